@@ -11,6 +11,7 @@ from dataclasses import dataclass
 from math import inf
 from typing import Any, NamedTuple
 
+from kubeproof.conformance.systems.kubernetes.objects.edges import Edges
 from kubeproof.impl.client.requests import Object, Resource
 from kubeproof.impl.client.view import Key
 from kubeproof.impl.release import Release
@@ -86,6 +87,8 @@ class Settings(NamedTuple):
     """The nodes whose heartbeats are recorded."""
     common_time: tuple[float, float] = (-inf, inf)
     """The period that the logs of all API servers cover."""
+    edges: Edges = Edges()
+    """Where the recording was cut."""
     active_until: float = -inf
     """When the last write of any kind was accepted. In an idle cluster that is one of a Lease, which is no call."""
     running: Collection[str] = ()

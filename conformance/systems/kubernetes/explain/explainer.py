@@ -26,6 +26,7 @@ from kubeproof.conformance.systems.kubernetes.explain.dependence import Dependen
 from kubeproof.conformance.systems.kubernetes.explain.search import Miss, Search
 from kubeproof.conformance.systems.kubernetes.explain.store import Store
 from kubeproof.conformance.systems.kubernetes.explain.subject import Subject
+from kubeproof.conformance.systems.kubernetes.objects.edges import AT_END
 from kubeproof.impl.client.requests import CONTROLLER_REVISIONS, PODS, REPLICA_SETS
 from kubeproof.impl.release import SUPPORTED
 
@@ -249,8 +250,8 @@ class Explainer:
             return Gap(GapKind.UNSETTLED, "the difference may have no consequences")
         if self._store.is_disturbed(call.began):
             return Gap(GapKind.UNSETTLED, "the control plane was disturbed, so the cache may have been older")
-        if self._store.is_near_end(call) and self._store.is_concurrent(call):
-            return Gap(GapKind.UNSETTLED, "it may react to a write that was still in flight when the logs ended")
+        if self._store.may_lack_cause(call):
+            return Gap(GapKind.UNSETTLED, AT_END)
         if reason := self._subject.doubt(call):
             return Gap(GapKind.UNSETTLED, reason)
         return None

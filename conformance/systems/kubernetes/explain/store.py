@@ -19,6 +19,7 @@ from kubeproof.conformance.systems.kubernetes.explain.calls import Call, Setting
 from kubeproof.conformance.systems.kubernetes.explain.effects import undo_call
 from kubeproof.conformance.systems.kubernetes.explain.versions import (
     ANY_REVISION,
+    NO_REACTION,
     NO_START,
     NO_WRITE,
     Clean,
@@ -28,7 +29,7 @@ from kubeproof.conformance.systems.kubernetes.explain.versions import (
     make_stand_in,
 )
 from kubeproof.conformance.systems.kubernetes.objects.fields import at
-from kubeproof.conformance.systems.kubernetes.objects.writes import SWEEP_PAUSE_S, SWEEPERS
+from kubeproof.conformance.systems.kubernetes.objects.writes import SCHEDULER, SWEEP_PAUSE_S, SWEEPERS
 from kubeproof.impl.client.requests import (
     ENDPOINTS,
     NAMESPACES,
@@ -98,13 +99,14 @@ class Store:
         self._indexes: dict[tuple[Resource, Index], dict[Hashable, list[Key]]] = {}
         self._periods: dict[Hashable, list[Key]] = {}
         self._distinct: dict[Hashable, list[Version]] = {}
+        self._clean = clean
         timeline = Timeline(calls)
         groups = _group_by_object(calls, before.versions)
         for resource, key in sorted(groups, key=lambda name: name[0] == ENDPOINTS):
             own = groups[resource, key]
             if resource == ENDPOINTS and not settings.is_complete:
                 own += self._list_silent_deletions(key)
-            if versions := derive_versions(own, timeline, before.versions.get((resource, key)), clean):
+            if versions := derive_versions(own, timeline, before.versions.get((resource, key)), self._vet):
                 self._add(resource, key, versions)
                 if own:
                     self._logged.add(resource)
@@ -113,6 +115,13 @@ class Store:
         self._disturbances = sorted([*settings.disturbances, *[call.ended for call in calls if self._shows_disturbance(call)]])
         self.has_kubelets = settings.is_complete or self._doubt_silent_nodes()
         """Whether the recording has any status of a pod from a kubelet."""
+
+    def _vet(self, version: Version) -> Version:
+        """Return a version without an invalid value, and with a lack if a write from before the recording may replace it."""
+        call = version.call
+        if version.value and self.settings.edges.may_lack_reactions(call.resource.plural, call.began, call.ended):
+            version.lack = version.lack or NO_REACTION
+        return self._clean(version)
 
     def _list_silent_deletions(self, key: Key) -> list[Call]:
         """Return the deletions of Endpoints that the API server makes when it removes their Service. They are not audited."""
@@ -205,8 +214,16 @@ class Store:
         """Whether requests that were concurrent with a call may have ended too late to be recorded."""
         return not self.settings.is_complete and call.ended > self.calls[-1].ended - IN_FLIGHT_S
 
-    def is_concurrent(self, call: Call) -> bool:
-        """Whether a call near the end overlaps another write. A write is logged only after watches have delivered it."""
+    def may_lack_cause(self, call: Call) -> bool:
+        """Whether a call may react to a write that was logged too late. In an excerpt, only a concurrent write suggests that."""
+        edges = self.settings.edges
+        # The scheduler and the controllers of nodes and volumes read the pods of all namespaces.
+        is_local = call.key.namespace and call.sender != SCHEDULER
+        namespaces = [call.key.namespace] if is_local else ["", *edges.terminating]
+        if any(edges.may_lack_cause(call.began, namespace) for namespace in namespaces):
+            return True
+        if not self.is_near_end(call):
+            return False
         first = bisect_left(self.calls, call.began, key=attrgetter("ended"))
         return any(other is not call and other.method != "GET" and other.began < call.ended for other in self.calls[first:])
 
@@ -322,7 +339,7 @@ def _guess_start(versions: list[Version]) -> None:
     """Let an object whose creation is not recorded have its first known state since its creationTimestamp."""
     start = Version(versions[0].call, -inf, -inf, 0, inf, None, NO_START)
     versions.insert(0, start)
-    count = next((index for index, version in enumerate(versions) if not version.lack), 0)
+    count = next((index for index, version in enumerate(versions) if version.lack in ("", NO_REACTION)), 0)
     known = versions[count].value
     if count and not known and at(versions[count].call.response, "kind") == "Pod":
         known = versions[count].call.response  # The removal of a pod returns it.

@@ -39,6 +39,7 @@ NO_BODY = "the body of a write"
 NO_OUTCOME = "the outcome of a failed write"
 NO_WRITE = "a write"
 NO_START = "the earlier versions"
+NO_REACTION = "the reactions to the first write"
 NO_MATCH = "a usable snapshot"
 """The value is from a snapshot that is stale, too late or edited, so any of its fields may be wrong."""
 

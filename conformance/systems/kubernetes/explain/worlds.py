@@ -39,7 +39,7 @@ from kubeproof.conformance.systems.kubernetes.explain.unknown_versions import (
     find_unsteady,
     vary_fields,
 )
-from kubeproof.conformance.systems.kubernetes.explain.versions import NO_MATCH, NO_START, Version, make_stand_in
+from kubeproof.conformance.systems.kubernetes.explain.versions import NO_MATCH, NO_REACTION, NO_START, Version, make_stand_in
 from kubeproof.impl.client.requests import (
     CONTROLLER_REVISIONS,
     DAEMON_SETS,
@@ -298,7 +298,7 @@ class World(Cache):
         versions = store.list_versions(resource, key)
         position = versions.index(version)
         later = versions[position + 1 :]
-        if self._may_lack_writes or not all(earlier.lack for earlier in versions[:position]):
+        if self._may_lack_writes or version.lack == NO_REACTION or not all(earlier.lack for earlier in versions[:position]):
             return find_unsteady(version, later)
         if not version.value:
             return {ANYTHING}

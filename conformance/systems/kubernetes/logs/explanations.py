@@ -160,7 +160,9 @@ def _build_settings(checker: LogChecker, lag_s: float | None, custom: Collection
         disturbances=disturbances, skew_s=clocks.shown_s, lack=lack, custom=custom, live_nodes=checker.context.audited.live_nodes
     )
     running = [SCHEDULER] if f"kube-system/{SCHEDULER}" in checker.context.processes.holders else []
-    settings = settings._replace(active_until=min(clocks.now, clocks.find_common_time()[1]), running=running)
+    settings = settings._replace(
+        active_until=min(clocks.now, clocks.find_common_time()[1]), running=running, edges=checker.controllers.edges
+    )
     if sum(bool(clock.earliest) for clock in clocks.all) > 1:
         settings = settings._replace(common_time=clocks.find_common_time())
     return settings if lag_s is None else settings._replace(lag_s=lag_s, longest_lag_s=lag_s)

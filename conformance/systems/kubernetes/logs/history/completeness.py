@@ -13,6 +13,9 @@ from collections.abc import Set
 from dataclasses import dataclass, field
 from math import inf
 
+from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import Clocks
+from kubeproof.conformance.systems.kubernetes.logs.facts.reading import Audited
+from kubeproof.conformance.systems.kubernetes.objects.edges import Edges
 from kubeproof.conformance.systems.kubernetes.objects.states import Key
 
 FEW_OBJECTS = 2
@@ -22,6 +25,16 @@ FEW_OBJECTS = 2
 def name_scope(key: Key) -> str:
     """Return the part of the cluster that a gap in an object puts in doubt: its namespace, or itself if it has none."""
     return key[0] or f"/{key[1]}"
+
+
+def find_edges(audited: Audited, clocks: Clocks) -> Edges:
+    """Return where audit logs were cut, once all are read.
+
+    Every cluster renews Leases all the time. Logs without any are an excerpt, whose author has chosen what belongs to it.
+    """
+    if audited.is_test or audited.is_simulated or "leases" not in audited.with_bodies | audited.without_bodies:
+        return Edges()
+    return Edges(*clocks.find_common_time())
 
 
 @dataclass(slots=True)

@@ -24,7 +24,7 @@ from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import Clocks
 from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Outcome
 from kubeproof.conformance.systems.kubernetes.logs.facts.objects import KINDS, describe_named_object, parse_resource_version
 from kubeproof.conformance.systems.kubernetes.logs.facts.providers import GKE
-from kubeproof.conformance.systems.kubernetes.logs.history.completeness import Completeness, name_scope
+from kubeproof.conformance.systems.kubernetes.logs.history.completeness import Completeness, find_edges, name_scope
 from kubeproof.conformance.systems.kubernetes.logs.history.decoding import Undecodable, decode_version
 from kubeproof.conformance.systems.kubernetes.logs.history.gaps import RecordedStore
 from kubeproof.conformance.systems.kubernetes.logs.history.inference import apply_outcome, mark_deleted
@@ -32,6 +32,7 @@ from kubeproof.conformance.systems.kubernetes.logs.history.notices import Change
 from kubeproof.conformance.systems.kubernetes.logs.history.patches import Ambiguous
 from kubeproof.conformance.systems.kubernetes.logs.history.screening import describe_invalid, describe_invalid_body
 from kubeproof.conformance.systems.kubernetes.logs.history.timing import SKEW_S, Timing
+from kubeproof.conformance.systems.kubernetes.objects.edges import Edges
 from kubeproof.conformance.systems.kubernetes.objects.fields import READ_ERRORS, Object, at, is_deleted, node_of, uid
 from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.objects.states import IN, Key, iter_version_chain
@@ -104,12 +105,18 @@ class WriteReconstructor:
         """Where the audit logs have every request. It may be used only when all of them are read."""
         return Completeness(self._clocks.find_common_time())
 
+    @cached_property
+    def _edges(self) -> Edges:
+        return find_edges(self._store.audited, self._clocks)
+
     def take_version(self, version: Changed) -> None:
         """Add the write that has made a version."""
         self._history.now = version.time
         kind = version.resource
         try:
             self._add_version(version, version.request)
+            if self._may_lack_reactions(kind, version.request) and version.change != facts.DELETED and not version.is_watched:
+                self._store.mark_unknown(kind, _split_name(version.name))
         except Ambiguous:
             self._skip_object(kind, version.name)
         except Undecodable as error:
@@ -372,7 +379,8 @@ class WriteReconstructor:
         added = self._timing.add(write, request)
         key = added.key
         if old is None:
-            store.note_creation(write)
+            if not self._may_lack_reactions(kind, request):
+                store.note_creation(write)
         elif new is None:
             self._inferred.pop(uid(old), None)
         elif _is_report(kind, request):
@@ -387,6 +395,9 @@ class WriteReconstructor:
             self._check(write, place)
         if new is None:
             self._remove_companions(kind, key)
+
+    def _may_lack_reactions(self, kind: str, request: facts.Request | None) -> bool:
+        return request is not None and self._edges.may_lack_reactions(kind, request.began, request.ended)
 
     def _remove_companions(self, kind: str, key: Key) -> None:
         """Remove what an API server deletes together with an object, without a request. A watch would show that."""

@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections import deque
 from collections.abc import Callable, Iterator, Mapping, Set
 from contextlib import contextmanager
-from functools import partial
+from functools import cached_property, partial
 
 from kubeproof.conformance.systems.kubernetes.logs.facts import facts
 from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import CLOCKS_DIFFER_S, Window
@@ -21,7 +21,7 @@ from kubeproof.conformance.systems.kubernetes.logs.facts.objects import EVENTS, 
 from kubeproof.conformance.systems.kubernetes.logs.facts.properties import MAX_SUSPECTED, ONE_LEADER, PROPERTIES
 from kubeproof.conformance.systems.kubernetes.logs.facts.providers import GKE
 from kubeproof.conformance.systems.kubernetes.logs.facts.reading import Audited
-from kubeproof.conformance.systems.kubernetes.logs.history.completeness import Completeness
+from kubeproof.conformance.systems.kubernetes.logs.history.completeness import Completeness, find_edges
 from kubeproof.conformance.systems.kubernetes.logs.history.history import TOO_FEW_VERSIONS, Life, Version
 from kubeproof.conformance.systems.kubernetes.logs.history.notices import (
     Listed,
@@ -50,6 +50,7 @@ from kubeproof.conformance.systems.kubernetes.logs.rules.hazards import (
     match_former_leader,
     match_hazards,
 )
+from kubeproof.conformance.systems.kubernetes.objects.edges import AT_END, Edges
 from kubeproof.conformance.systems.kubernetes.objects.writes import MANAGERS, SCHEDULER
 from kubeproof.conformance.systems.kubernetes.rules.checker import select_rules_with
 from kubeproof.conformance.systems.kubernetes.rules.guarantees import find_ids
@@ -173,6 +174,13 @@ class Controllers(of_logs.Rule):
         """By rule, the first invalid object that has kept it from checking a write."""
         return self._summary.invalid
 
+    @cached_property
+    def edges(self) -> Edges:
+        """Where the audit logs were cut. It may be used only after the last fact."""
+        namespaces = self.history.iter_live("namespaces")
+        terminating = {last.life.name[1:] for last in namespaces if last.object and last.object.metadata.deletion_timestamp}
+        return find_edges(self._audited, self.clocks)._replace(terminating=terminating)
+
     def has_skipped(self, rule: Rule) -> bool:
         """Whether the logs have a write that a rule is about, but lack what it needs."""
         return bool(self._summary.tallies[rule.id].skipped)
@@ -217,11 +225,19 @@ class Controllers(of_logs.Rule):
             self.unconfirmed.setdefault(rule.id, []).append(suspect._replace(doubt=doubt))
         elif handover.former_leaders or self._may_hide_former_leader(suspect):
             self.unconfirmed.setdefault(rule.id, []).append(suspect._replace(doubt=NEAR_HANDOVER))
+        elif self._may_lack_cause(suspect):
+            self.unconfirmed.setdefault(rule.id, []).append(suspect._replace(doubt=AT_END))
         else:
             justifies = f"no state of the {suspect.lag_s:.0f} s before justifies this write; --cache-lag sets that time"
             if rule is only_own_pods_are_bound:
                 justifies = "if kube-scheduler has a profile of that name, say so with --scheduler-profile"
             self.violated(rule.id, suspect, suspect.sentence, *suspect.about, (suspect.place, justifies))
+
+    def _may_lack_cause(self, suspect: Suspect) -> bool:
+        """Whether a write is at the end of the audit logs, and no watch shows what was in flight."""
+        if all(self.history.coverage.covers(kind, "", suspect.first - 1, suspect.last) for kind in suspect.kinds):
+            return False
+        return any(self.edges.may_lack_cause(suspect.time, scope) for scope in suspect.scopes)
 
     def _is_other_scheduler(self, sender: int) -> bool:
         """Whether a process of kube-scheduler is not the cluster's own: it has another Lease, or else another user."""
