@@ -29,6 +29,7 @@ from kubeproof.conformance.systems.kubernetes.explain.engine import explain_writ
 from kubeproof.conformance.systems.kubernetes.explain.subjects import SUBJECTS
 from kubeproof.conformance.systems.kubernetes.explain.wording import describe_deviation, format_path, format_value
 from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Exchange
+from kubeproof.conformance.systems.kubernetes.logs.facts.objects import is_trimmed_request, list_trimmed_parts
 from kubeproof.conformance.systems.kubernetes.logs.facts.properties import EXPLAINED, KEPT
 from kubeproof.conformance.systems.kubernetes.logs.facts.providers import GKE
 from kubeproof.conformance.systems.kubernetes.logs.history.timing import SKEW_S
@@ -160,9 +161,8 @@ def _build_settings(checker: LogChecker, lag_s: float | None, custom: Collection
         disturbances=disturbances, skew_s=clocks.shown_s, lack=lack, custom=custom, live_nodes=checker.context.audited.live_nodes
     )
     running = [SCHEDULER] if f"kube-system/{SCHEDULER}" in checker.context.processes.holders else []
-    settings = settings._replace(
-        active_until=min(clocks.now, clocks.find_common_time()[1]), running=running, edges=checker.controllers.edges
-    )
+    active_until = min(clocks.now, clocks.find_common_time()[1])
+    settings = settings._replace(active_until=active_until, running=running, edges=checker.controllers.edges)
     if sum(bool(clock.earliest) for clock in clocks.all) > 1:
         settings = settings._replace(common_time=clocks.find_common_time())
     return settings if lag_s is None else settings._replace(lag_s=lag_s, longest_lag_s=lag_s)
@@ -188,6 +188,12 @@ def _decode_call(exchange: Exchange) -> Call:
     if not isinstance(response, dict) or not isinstance(response.get("metadata"), dict) or response.get("kind") == "Table":
         response = None
     name = exchange.name or (str(response["metadata"].get("name", "")) if response else "")
+    body = _decode_body(exchange.sent)
+    is_trimmed = bool(list_trimmed_parts(response))
+    if is_trimmed:
+        response = None
+    if METHODS[request.verb] != "DELETE" and (is_trimmed or is_trimmed_request(body, request.subresource)):
+        body = None
     return Call(
         request.place,
         request.sender if exchange.agent or exchange.user else "",
@@ -195,7 +201,7 @@ def _decode_call(exchange: Exchange) -> Call:
         Resource(exchange.group_version, exchange.plural),
         Key("" if exchange.plural == "namespaces" else exchange.namespace, name),
         request.subresource,
-        _decode_body(exchange.sent),
+        body,
         exchange.code,
         response,
         request.began,

@@ -69,6 +69,37 @@ _GROUPS = {
 }
 KINDS = {guess_resource(name, ""): Kind(name, group) for group, names in _GROUPS.items() for name in names.split()}
 """By resource, the kinds that rules about controllers read. Secrets and ConfigMaps are not among them: logs should omit them."""
+_WITH_STATUS = (
+    "Pod Node Namespace Service ReplicationController ResourceQuota PersistentVolume PersistentVolumeClaim Deployment ReplicaSet "
+    "StatefulSet DaemonSet Job CronJob HorizontalPodAutoscaler PodDisruptionBudget VolumeAttachment"
+)
+_ENCODED_PARTS = {
+    **dict.fromkeys(_WITH_STATUS.split(), ("spec", "status")),
+    **dict.fromkeys(("Lease", "Scale", "LimitRange", "CSINode", "CSIDriver"), ("spec",)),
+}
+
+
+@lru_cache(maxsize=1024)
+def list_encoded_parts(api_version: str, kind: str) -> tuple[str, ...]:
+    """Return the parts that Go encodes even if they are empty. An object without one was trimmed later, as by a log shipper."""
+    is_built_in = qualify_resource(kind, api_version.rpartition("/")[0]) == kind
+    return _ENCODED_PARTS.get(kind, ()) if is_built_in else ()
+
+
+def list_trimmed_parts(value: object) -> list[str]:
+    """Return the parts that were removed from a decoded object."""
+    if not isinstance(value, dict):
+        return []
+    return [part for part in list_encoded_parts(str(value.get("apiVersion")), str(value.get("kind"))) if part not in value]
+
+
+def is_trimmed_request(body: object, subresource: str) -> bool:
+    """Whether a decoded object or patch lacks the part that its request writes."""
+    if not isinstance(body, dict):
+        return False
+    if subresource == "status":
+        return "status" not in body
+    return not body or "spec" in list_trimmed_parts(body)
 
 
 def describe_named_object(resource: str, name: str) -> str:
@@ -135,6 +166,10 @@ class Document(Parts, frozen=True):
     items: Raw = Raw(b"")
     rows: Raw = Raw(b"")
     details: Raw = Raw(b"")
+
+    def lacks(self, part: str) -> bool:
+        """Whether its "spec" or its "status" was trimmed."""
+        return not getattr(self, part) and part in list_encoded_parts(self.api_version, self.kind)
 
 
 class LeaseSpec(Fields, frozen=True, omit_defaults=True):

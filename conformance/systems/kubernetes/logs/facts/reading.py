@@ -94,7 +94,7 @@ def decode_field(where: str, content: bytes, place: int) -> Document:
 
 def get_form(document: Document) -> str:
     """Return the form of an object, or of the items of a list: PARTIAL, or else its apiVersion."""
-    return facts.PARTIAL if document.kind.startswith("PartialObjectMetadata") else document.api_version
+    return facts.PARTIAL if document.kind.startswith("PartialObjectMetadata") or document.lacks("spec") else document.api_version
 
 
 def parse_query_options(uri: str) -> dict[str, str]:

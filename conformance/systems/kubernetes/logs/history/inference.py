@@ -12,6 +12,7 @@ import msgspec
 from kubeproof.conformance.systems.kubernetes.logs.facts import facts
 from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import format_timestamp
 from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Outcome
+from kubeproof.conformance.systems.kubernetes.logs.facts.objects import is_trimmed_request
 from kubeproof.conformance.systems.kubernetes.logs.history.patches import Ambiguous, apply_patch
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, finalizers, has_ended, is_deleted, node_of
 from kubeproof.conformance.systems.kubernetes.objects.writes import KUBELET, SCHEDULER
@@ -61,6 +62,8 @@ def _apply_body(value: Object, outcome: Outcome) -> Object:
     """Apply an update or a patch, as far as its subresource may write."""
     request = outcome.request
     sent = msgspec.json.decode(outcome.sent)
+    if is_trimmed_request(sent, request.subresource):
+        raise Ambiguous
     if request.verb == "patch":
         sent = apply_patch(value, sent, is_strategic=request.sender in _STRATEGIC_SENDERS)
     has_spec = isinstance(value.get("spec"), dict)

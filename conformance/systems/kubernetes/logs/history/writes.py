@@ -22,7 +22,12 @@ from msgspec.structs import replace
 from kubeproof.conformance.systems.kubernetes.logs.facts import facts
 from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import Clocks
 from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Outcome
-from kubeproof.conformance.systems.kubernetes.logs.facts.objects import KINDS, describe_named_object, parse_resource_version
+from kubeproof.conformance.systems.kubernetes.logs.facts.objects import (
+    KINDS,
+    describe_named_object,
+    list_trimmed_parts,
+    parse_resource_version,
+)
 from kubeproof.conformance.systems.kubernetes.logs.facts.providers import GKE
 from kubeproof.conformance.systems.kubernetes.logs.history.completeness import Completeness, find_edges, name_scope
 from kubeproof.conformance.systems.kubernetes.logs.history.decoding import Undecodable, decode_version
@@ -228,10 +233,11 @@ class WriteReconstructor:
         if old is None and self._was_added(version):
             return  # its removal was inferred too early
         new = None
-        if version.change != facts.DELETED and (new := decode_version(version, key, old)) is None:
-            self._add_without_content(version, request, old)
-            return
-        if new is not None:
+        if version.change != facts.DELETED:
+            new = decode_version(version, key, old)
+            if new is None or self._lacks_status(version, key, old, new):
+                self._add_without_content(version, request, old)
+                return
             self._store.note_line(kind, new, version.place)
         if old is not None:
             self._add_change(version, request, old, new)
@@ -241,6 +247,12 @@ class WriteReconstructor:
             if request is None and not version.is_watched:
                 self._note_gap(kind, key)
             self._add(kind, None, new, request, version.place, version.at)
+
+    def _lacks_status(self, version: Changed, key: Key, old: Object | None, new: Object) -> bool:
+        """Whether the status of an object was trimmed, and may have been written since its creation."""
+        if "status" in new or version.change == facts.ADDED or not list_trimmed_parts(new):
+            return False
+        return old is None or "status" in old or self._store.is_unknown(version.resource, key)
 
     def _was_added(self, version: Changed) -> bool:
         """Whether the history has had an earlier version of this object, even if it has forgotten that."""

@@ -183,6 +183,9 @@ class AuditReader:
             self._audited.with_bodies.add(resource)
             return (heartbeat,)
         content, response = self._decode_read(event, place) if verb == "get" else _decode_response(event, place)
+        if response.lacks("spec") or (reference.subresource == "status" and response.lacks("status")):
+            event = _drop_objects(event)
+            content, response = _decode_response(event, place)
         request.at = parse_resource_version(response.metadata.resource_version)
         if reference.subresource == "scale" and content:
             request.replicas = _decode_scale(content).spec.replicas
@@ -275,6 +278,12 @@ class AuditReader:
 def _decode_response(event: AuditEvent, place: int) -> tuple[bytes, Document]:
     content = bytes(event.response_object)
     return content, decode_field("responseObject", content, place) if content and content != b"null" else _NO_DOCUMENT
+
+
+def _drop_objects(event: AuditEvent) -> AuditEvent:
+    """Return an event as at the level Metadata. What has trimmed its response may have trimmed a sent object or patch, too."""
+    options = event.request_object if event.verb == "delete" else NO_BODY
+    return msgspec.structs.replace(event, request_object=options, response_object=NO_BODY)
 
 
 def _try_heartbeat(event: AuditEvent, reference: _Reference, request: Request) -> Sighting | None:

@@ -24,6 +24,7 @@ from kubeproof.conformance.systems.kubernetes.explain.versions import (
     Version,
     shows_unlogged_write,
 )
+from kubeproof.conformance.systems.kubernetes.logs.facts.objects import list_trimmed_parts
 from kubeproof.conformance.systems.kubernetes.logs.snapshots.mentions import Mention, Mentions
 from kubeproof.conformance.systems.kubernetes.logs.snapshots.reading import ObjectList, Snapshot
 from kubeproof.conformance.systems.kubernetes.logs.snapshots.recorded import Span
@@ -126,7 +127,7 @@ class Baseline:
             if (mention and mention.is_created) or seconds(value["metadata"]["creationTimestamp"]) > self._span.until:
                 continue
             area = key.namespace or listed.resource
-            if snapshot.is_reduced and listed.resource not in (NODES, NAMESPACES):
+            if (snapshot.is_reduced and listed.resource not in (NODES, NAMESPACES)) or list_trimmed_parts(value):
                 doubted.add(area)  # Without its template, selector or address, it cannot even stand in.
                 continue
             trust = min(most, self._assess(listed, key, mention))
