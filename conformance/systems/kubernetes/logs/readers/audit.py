@@ -23,6 +23,7 @@ from kubeproof.conformance.systems.kubernetes.logs.facts.bodies import (
     NO_BODY,
     NOTHING_SENT,
     Body,
+    Sent,
     has_finalizers_in_spec,
     parse_body,
     read_deleted_uid,
@@ -35,6 +36,7 @@ from kubeproof.conformance.systems.kubernetes.logs.facts.objects import (
     Document,
     Fields,
     decode_lease,
+    list_encoded_parts,
     parse_resource_version,
     qualify_resource,
 )
@@ -197,6 +199,8 @@ class AuditReader:
         # The request is an accepted write. The body of a plain create is an object, like that of an update.
         is_plain = verb == "create" and not reference.subresource and resource != "bindings"
         body = parse_body(event.request_object, "update" if is_plain else verb)
+        if verb != "patch" and type(body.sent) is Sent and body.sent.kind and not body.sent.spec:
+            self._audited.has_trimmed_requests |= "spec" in list_encoded_parts(response.api_version, response.kind)
         if body.dry_run or ("dryRun=" in event.uri and is_dry_run(event.uri)):
             return (_read_dry_run(event, reference, request, resource, response, body),)
         if verb == "deletecollection":

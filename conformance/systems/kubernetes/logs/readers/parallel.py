@@ -130,6 +130,7 @@ class ParallelReader:
         audited.with_bodies |= summary.audited.with_bodies
         audited.without_bodies |= summary.audited.without_bodies
         audited.live_nodes |= summary.audited.live_nodes
+        audited.has_trimmed_requests |= summary.audited.has_trimmed_requests
         audited.has_controllers |= summary.audited.has_controllers
         read = partial(_read_renumbered, spill, lines.place, self._servers.number, actors)
         self._facts.versioned.adopt(summary.versioned, read)

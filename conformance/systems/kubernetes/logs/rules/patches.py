@@ -37,6 +37,10 @@ class Patches(Rule):
         """The responses to patches at the current revision."""
         self._losses: list[tuple[Version, Version, Request, Difference]] = []
 
+    @property
+    def applies(self) -> bool:
+        return not self.audited.has_trimmed_requests or self.audited.is_test
+
     def compared(self, sighting: Sighting, _request: Request) -> None:
         if sighting.patch:
             self._patches.append(sighting)
