@@ -124,7 +124,8 @@ class Baseline:
         is_edited = snapshot.is_reduced or snapshot.is_redacted
         for listed, key, value in _list_objects(snapshot):
             mention = self._mentions.objects[listed.resource].get(key)
-            if (mention and mention.is_created) or seconds(value["metadata"]["creationTimestamp"]) > self._span.until:
+            is_new = mention and mention.is_created and not (mention.has_hidden_past and read_revision(value) < self._first.at)
+            if is_new or seconds(value["metadata"]["creationTimestamp"]) > self._span.until:
                 continue
             area = key.namespace or listed.resource
             if (snapshot.is_reduced and listed.resource not in (NODES, NAMESPACES)) or list_trimmed_parts(value):
@@ -220,7 +221,9 @@ def _read_base(call: Call) -> int:
 
 
 def _contradicts(value: Object, mention: Mention) -> bool:
-    """Whether an object has changed after a state, and before the first call about it."""
+    """Whether an object has changed without a request, after a state and before the first call about it."""
+    if mention.has_hidden_past:
+        return False
     call = mention.first
     revision = read_revision(value)
     if mention.uid not in ("", value["metadata"]["uid"]) and not mention.is_deleted:

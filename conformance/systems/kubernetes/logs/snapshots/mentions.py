@@ -8,6 +8,7 @@ from dataclasses import dataclass, replace
 
 from kubeproof.conformance.systems.kubernetes.explain.calls import Call, read_revision
 from kubeproof.conformance.systems.kubernetes.explain.effects import PARTS, is_deletion
+from kubeproof.conformance.systems.kubernetes.explain.store import SELF_WRITTEN
 from kubeproof.conformance.systems.kubernetes.objects.fields import at
 from kubeproof.impl.client.requests import ENDPOINTS, SERVICES, Resource
 from kubeproof.impl.client.view import Key
@@ -18,6 +19,8 @@ class Mention:
     """The accepted calls about one name."""
 
     first: Call
+    has_hidden_past: bool
+    """Whether an earlier call may have changed or deleted it without naming it."""
     uid: str = ""
     """The first that a response has."""
     is_shown: bool = False
@@ -41,6 +44,7 @@ class Mentions:
         self.written: set[tuple[Resource, str]] = set()
         """The collections and namespaces with a write, which therefore neither the policy nor a filter omits."""
         self._emptied: set[tuple[Resource, str]] = set()
+        self._unnamed: set[tuple[Resource, str]] = set()
         for call in calls:
             if call.is_accepted:
                 self._take(call)
@@ -51,6 +55,7 @@ class Mentions:
             key
             for key, mention in self.objects[resource].items()
             if not self._may_be_deleted(resource, key)
+            and (resource, key.namespace) not in self._unnamed
             and (not mention.is_created or 0 < read_revision(mention.first.response) <= revision)
         }
 
@@ -66,8 +71,13 @@ class Mentions:
         if not call.key.name:
             if call.method == "DELETE":
                 self._emptied.add((call.resource, call.key.namespace))
+            elif call.method == "POST":
+                self._unnamed.add((call.resource, call.key.namespace))
             return
-        mention = self.objects[call.resource].setdefault(call.key, Mention(call))
+        mention = self.objects[call.resource].get(call.key)
+        if mention is None:
+            has_hidden_past = call.resource in SELF_WRITTEN or self._may_be_deleted(call.resource, call.key)
+            mention = self.objects[call.resource][call.key] = Mention(call, has_hidden_past)
         if call.began < mention.first.began:  # A pod's binding may end before its creation does.
             mention.first = call
         response = call.response or {"metadata": {}}
