@@ -42,6 +42,7 @@ NEIGHBOURS = 20
 NEAR_STATUSES = 6
 WITNESSES = 2
 """Of the NEAR_STATUSES around a write, so many must follow from the known objects to rule out further ones."""
+OBSERVED_GENERATION = ("status", "observedGeneration")
 
 
 class UnfitValue(Exception):
@@ -159,7 +160,9 @@ class Dependence:
             if outcome.has_lack or outcome.is_equal:
                 return None
             if variation.unknown is Unknown.COUNTED_MEMBERS and self._has_counted_nothing(call, outcome):
-                return None
+                remaining = tuple(difference for difference in remaining if difference.path == OBSERVED_GENERATION)
+                if not remaining:
+                    return None
             if outcome.misses and not first.request:
                 first = outcome.misses[0]
                 remaining = first.differences
@@ -201,7 +204,7 @@ class Dependence:
         if len(store.select_keys(ENDPOINT_SLICES, by_label, label, call.began, call.ended)) > 1:
             return False
         pod = Key(namespace, str(at(difference.logged, "targetRef", "name")))
-        return store.find_value(PODS, pod, call.began) is not None
+        return any(version.value for version in store.list_recent(PODS, pod, call.began - store.settings.lag_s, call.began))
 
     def _has_all_counted(self, position: int) -> bool:
         """Whether the statuses around a write follow from the known objects, and none of them differs as the write does."""

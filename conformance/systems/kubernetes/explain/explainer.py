@@ -27,6 +27,7 @@ from kubeproof.conformance.systems.kubernetes.explain.search import Miss, Search
 from kubeproof.conformance.systems.kubernetes.explain.store import Store
 from kubeproof.conformance.systems.kubernetes.explain.subject import Subject
 from kubeproof.conformance.systems.kubernetes.objects.edges import AT_END
+from kubeproof.conformance.systems.kubernetes.objects.fields import at
 from kubeproof.impl.client.requests import CONTROLLER_REVISIONS, PODS, REPLICA_SETS
 from kubeproof.impl.release import SUPPORTED
 
@@ -103,7 +104,8 @@ class Explainer:
                 return None
             misses.append(miss)
         # A new object names its owner, so no gap hides the key of its sync.
-        if not misses and not (call.method == "POST" and call.resource in OWNED):
+        is_owned = call.resource in OWNED or at(call.body, "metadata", "ownerReferences")
+        if not misses and not (call.method == "POST" and is_owned):
             return None
         gap = Gap(GapKind.UNSETTLED, f"{self._lacks[call]}, but no value that was tried for that changes the difference")
         return self._report(Status.UNEXPLAINED, call, next(iter(misses), Miss()), gap)

@@ -150,10 +150,23 @@ class Store:
                     elif version.call.subresource == "status" and not version.call.sender:
                         reporting.add(node)
         for node, versions in bindings.items():
-            if node not in reporting and len(versions) >= SILENT_PODS:
+            if node not in reporting and len(versions) >= SILENT_PODS and not self._are_unattended(versions):
                 for version in versions:
                     version.lack = "the kubelet's writes"
         return bool(reporting)
+
+    def _are_unattended(self, bindings: Iterable[Version]) -> bool:
+        """Whether later responses show that no kubelet has taken up some pods, although it has had the time."""
+        waited_s = 0.0
+        for binding in bindings:
+            for version in self.list_versions(PODS, binding.call.key):
+                pod = version.call.response
+                if at(pod, "metadata", "uid") != at(binding.value, "metadata", "uid") or not at(pod, "status"):
+                    continue
+                if at(pod, "status", "startTime") or at(pod, "status", "phase") in ("Running", "Succeeded"):
+                    return False
+                waited_s = max(waited_s, version.call.began - binding.ended)
+        return waited_s > self.settings.lag_s
 
     def _add(self, resource: Resource, key: Key, versions: list[Version]) -> None:
         first = versions[0]

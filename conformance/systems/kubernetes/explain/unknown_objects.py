@@ -133,6 +133,25 @@ def vary_stand_in(resource: Resource, value: Object, *, is_raised: bool) -> Obje
     return value | {"spec": value["spec"] | {"ports": [{"port": 1, "protocol": "TCP"}]}}
 
 
+def infer_pods(synced: Object) -> Iterator[Object]:
+    """Yield a pod that a workload or a Service would count, if its template or its selector tells all that it reads."""
+    namespace, name = key_of(synced)
+    blank = {"apiVersion": "v1", "kind": "Pod"}
+    key = Key(namespace, f"{name}-0")
+    if synced.get("kind") in ("ReplicaSet", "ReplicationController", "StatefulSet"):
+        pod = pod_of(synced["spec"]["template"], synced)
+        for revision in ("currentRevision", "updateRevision"):
+            labels = labels_of(pod) | {REVISION_LABEL: synced["status"].get(revision, "")}
+            yield blank | make_object(key, **pod["metadata"] | {"labels": labels}) | {"spec": pod["spec"]}
+    elif synced.get("kind") == "Service" and not has_named_ports(synced):
+        yield blank | make_object(key, labels=synced["spec"]["selector"]) | {"spec": {"containers": []}}
+
+
+def has_named_ports(service: Object | None) -> bool:
+    """Whether each pod decides by itself on which ports it serves."""
+    return any(isinstance(port.get("targetPort"), str) for port in items(service, "spec", "ports"))
+
+
 def infer_ordinals(owner: Object) -> Iterator[Object]:
     """Yield the pods that a StatefulSet has if it is healthy."""
     pod = pod_of(owner["spec"]["template"], owner)

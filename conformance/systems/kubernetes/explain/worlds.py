@@ -20,6 +20,7 @@ from kubeproof.conformance.systems.kubernetes.explain.unknown_objects import (
     TWIN,
     infer_node,
     infer_ordinals,
+    infer_pods,
     infer_revisions,
     infer_service,
     make_object,
@@ -123,6 +124,7 @@ class World(Cache):
         self.unknowns: set[Unknown] = set()
         self.has_inferred_pods = False
         self._owner: Object | None = None
+        self._synced: Object | None = None
         if self._call.release is None:
             self.release = KNOWN[self._choose_value(Unknown.RELEASE) or 0]
 
@@ -140,6 +142,7 @@ class World(Cache):
 
     def get(self, resource: Resource, key: tuple[str, str]) -> Object | None:
         value = super().get(resource, key) or self._infer(resource, Key(*key))
+        self._synced = self._synced or value
         if resource in (DAEMON_SETS, STATEFUL_SETS):
             self._owner = value
         return value
@@ -202,6 +205,8 @@ class World(Cache):
         known = members + inferred + self._list_ever(resource, index, value)
         if not known and resource == CONTROLLER_REVISIONS and self._owner:
             known = [make_revision(self._owner, "unknown")]
+        if not known and resource == PODS and self._synced:
+            known = [pod for pod in infer_pods(self._synced) if value in index(pod)]
         if not known:
             # The twin of an owner needs no dependents of its own.
             if not str(value).startswith(TWIN):
@@ -247,6 +252,8 @@ class World(Cache):
 
     def list_recent(self, resource: Resource, key: Key, until: float, digest: Digest | None = None) -> list[Version]:
         recent = super().list_recent(resource, key, until, digest)
+        if self.until >= self.store.calls[0].ended + START_S:
+            recent = _drop_superseded(recent)
         if (resource, key) != (self._call.resource, self._call.key):
             return recent
         # The write names the version that its sync has read, so unknown ones before that excuse nothing.
@@ -263,7 +270,7 @@ class World(Cache):
             self.note_lack(version.lack)
         if is_written and resource in (ENDPOINTS, ENDPOINT_SLICES) and version.lack and value:
             # The update shows that something was outdated, although the guess may lack just that.
-            value = value | {"metadata": value["metadata"] | {"labels": labels_of(value) | {"outdated": ""}}}
+            value = value | {"metadata": value["metadata"] | {"labels": labels_of(value) | {"outdated": "true"}}}
         if not fields or (resource == NODES and self._is_unmentioned(resource, key)):
             return value
         if resource == PODS and value and not is_written:
@@ -313,3 +320,11 @@ class World(Cache):
         if version.lack != NO_START or changed >= self.until or version.call.sender:
             return False
         return not any(changed - START_S < call.began < changed for call in self._earlier)
+
+
+def _drop_superseded(recent: list[Version]) -> list[Version]:
+    """Drop the unknown versions that precede the one which a snapshot has for the start of the recording."""
+    for count, version in enumerate(recent, 1):
+        if not version.lack and not version.call.is_logged:
+            return recent[:count]
+    return recent

@@ -38,6 +38,8 @@ NODE_FILTERS = Profile.of(
 )
 SUBSETS_MAX = 32
 """So many sets of assumed pods are tried for one view."""
+LIKELY_SUBSETS = 3
+"""So many are tried if the recording lacks something, which is then the likelier reason for a difference."""
 ASSUMED_S = 30
 """A pod without claims is assumed for at most this time before its binding arrives."""
 
@@ -139,7 +141,7 @@ def list_snapshots(attempt: Attempt, pod: PodInfo, node: str = "") -> Iterator[S
     pods = {other.key: other for other in map(parse, values)}
     waiting = [other for other in pods.values() if not other.node_name and other.key != pod.key]
     assumptions = sorted(filter(None, [_find_assumption(attempt, other) for other in waiting]))
-    for assumed in _list_subsets(assumptions, node):
+    for assumed in islice(_list_subsets(assumptions, node), LIKELY_SUBSETS if view.lack else None):
         places = {assumption.pod: assumption.node for assumption in assumed}
         yield _make_snapshot(attempt, nodes, [_assume(other, places.get(key)) for key, other in pods.items()])
 
