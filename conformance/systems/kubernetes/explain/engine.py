@@ -161,9 +161,7 @@ def _explain_task(segment: _Segment, store: Store, tasks: Sequence[Task], check:
     account = WriteAccount()
     budget = Budget(max(TASK_WRITES, sum(len(calls) for _, calls in tasks[number])))
     for subject, calls in tasks[number]:
-        for call, deviation in Explainer(subject, store, calls, budget).explain_all(check):
-            if not segment.since < call.ended <= segment.until:
-                continue
+        for _, deviation in Explainer(subject, store, calls, budget).explain_all(segment.since, segment.until, check):
             if deviation:
                 account.note(deviation)
             else:

@@ -74,14 +74,16 @@ class Explainer:
             key: Dependence(subject, store, budget, key, queue, self._explained) for key, queue in self._queues.items()
         }
 
-    def explain_all(self, check: Callable[[], None]) -> Iterator[tuple[Call, Deviation | None]]:
-        """Yield each write with its deviation, or with None if it is explained."""
+    def explain_all(self, since: float, until: float, check: Callable[[], None]) -> Iterator[tuple[Call, Deviation | None]]:
+        """Yield each write that ended between two times with its deviation, or with None. The others are only context."""
         deviations = {}
         for call in self._positions:
-            if call not in self._explained:
+            if call not in self._explained and call.began <= until + self._store.settings.lag_s:
                 check()
                 deviations[call] = self._explain(call)
         for call in self._positions:
+            if not since < call.ended <= until:
+                continue
             deviation = None if call in self._explained else deviations[call]
             if deviation and call in self._lacks:
                 check()

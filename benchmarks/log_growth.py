@@ -1,0 +1,59 @@
+"""How the processor time of `kubeproof check` grows with the length of an audit log.
+
+Wanted: ten times the log takes at most eleven times as long. The log repeats rollouts of the reference, each time in another
+namespace, and lacks their creation as a rotated log does. The longer one does not fit into one segment of the engine.
+"""
+
+from __future__ import annotations
+
+import json
+import re
+import tempfile
+from pathlib import Path
+from statistics import mean
+
+from benchmarks.explain_speed import NAMESPACE, AuditedCluster
+from benchmarks.snapshot_speed import measure
+from kubeproof.impl.client.times import seconds, timestamp
+
+ROLLOUTS = 10
+PERIOD_S = 60
+REVISIONS = 10_000
+"""Each repetition has PERIOD_S and so many revisions for itself."""
+SHORT = 4
+"""The repetitions in the shorter log."""
+
+
+def shift_events(text: str, number: int) -> str:
+    """Return events as those of a later repetition, with other names, uids and addresses."""
+    text = re.sub(r"\d{4}-\d\d-\d\dT[\d:]{8}", lambda time: timestamp(seconds(f"{time[0]}Z") + number * PERIOD_S)[:-1], text)
+    text = re.sub(r'(?<="resourceVersion": ")\d+', lambda revision: str(int(revision[0]) + number * REVISIONS), text)
+    text = re.sub(r'"uid": "(?=\w)', f'"uid": "{number}-', text)
+    return re.sub(r'"10\.\d+\.', f'"10.{number}.', text).replace(NAMESPACE, f"{NAMESPACE}-{number}")
+
+
+def main() -> None:
+    """Measure the shorter log before and after the longer one, since the speed of a machine drifts."""
+    cluster = AuditedCluster()
+    cluster.events.clear()
+    for number in range(ROLLOUTS):
+        cluster.roll_out(f"web-{number}")
+    text = "".join(json.dumps(event) + "\n" for event in cluster.events)
+    parts = [shift_events(text, number) for number in range(10 * SHORT)]
+    with tempfile.TemporaryDirectory() as folder:
+        short = Path(folder, "short.log")
+        short.write_text("".join(parts[:SHORT]))
+        long = Path(folder, "long.log")
+        long.write_text("".join(parts))
+        measure(str(short))  # This loads the modules.
+        before_s, few = measure(str(short))
+        long_s, many = measure(str(long))
+        after_s, _ = measure(str(short))
+    short_s = mean([before_s, after_s])
+    events = SHORT * len(cluster.events)
+    print(f"{events:,} events: {short_s:.1f} s, {few:,} writes explained")
+    print(f"{10 * events:,} events: {long_s:.1f} s, {many:,} writes explained; {long_s / short_s:.1f} times as long")
+
+
+if __name__ == "__main__":
+    main()
