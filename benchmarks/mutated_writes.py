@@ -37,6 +37,7 @@ from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Result
 from kubeproof.conformance.systems.kubernetes.explain import engine
+from kubeproof.conformance.systems.kubernetes.explain.accounts import Deviation
 from kubeproof.conformance.systems.kubernetes.explain.budget import Budget
 from kubeproof.conformance.systems.kubernetes.explain.calls import Call
 from kubeproof.conformance.systems.kubernetes.explain.explainer import Explainer
@@ -44,6 +45,7 @@ from kubeproof.conformance.systems.kubernetes.explain.omissions import Roster
 from kubeproof.conformance.systems.kubernetes.explain.store import Store
 from kubeproof.conformance.systems.kubernetes.explain.subject import Subject
 from kubeproof.conformance.systems.kubernetes.logs import explanations
+from kubeproof.conformance.systems.kubernetes.logs.snapshots import explaining
 from kubeproof.conformance.systems.kubernetes.objects.writes import SCHEDULER
 from kubeproof.impl.client.requests import Object
 
@@ -254,9 +256,23 @@ def list_outcomes(result: Result) -> dict[int | None, str]:
     return outcomes
 
 
+class _ShortExplainer(Explainer):
+    """Spends nothing on the writes after the last mutated one. They often differ because of it, and do not count."""
+
+    last_began = 0.0
+
+    def _explain(self, call: Call) -> Deviation | None:
+        if call.began > self.last_began:
+            self._budget = Budget(0)
+        return super()._explain(call)
+
+
 @contextmanager
 def explain_only(events: list[Object]) -> Iterator[None]:
-    """Skip the independent groups of writes that have none of some events, and the search for missing writes."""
+    """Skip the independent groups of writes that have none of some events, and the search for missing writes.
+
+    Nor is it decided whether a snapshot proves a violation, since the write is flagged either way.
+    """
     times = {round(datetime.fromisoformat(event["stageTimestamp"]).timestamp(), 4) for event in events}
 
     def make_explainer(subject: Subject, store: Store, calls: list[Call], budget: Budget) -> Explainer:
@@ -264,9 +280,15 @@ def explain_only(events: list[Object]) -> Iterator[None]:
         keys = {key for call in mutated if call.body is not None for key in subject.find_keys(call, store)}
         if mutated and subject.name == SCHEDULER:  # Its group has all namespaces, but each pod is explained by itself.
             calls = [call for call in calls if call in mutated or not keys.isdisjoint(subject.find_keys(call, store))]
-        return Explainer(subject, store, calls if mutated else [], budget)
+        explainer = _ShortExplainer(subject, store, calls if mutated else [], budget)
+        explainer.last_began = max((call.began for call in mutated), default=0)
+        return explainer
 
-    with patch.object(engine, "Explainer", make_explainer), patch.object(Roster, "find_omissions", lambda *_: ()):
+    with (
+        patch.object(engine, "Explainer", make_explainer),
+        patch.object(Roster, "find_omissions", lambda *_: ()),
+        patch.object(explaining, "list_suspects", lambda _: set()),
+    ):
         yield
 
 
@@ -302,7 +324,6 @@ def measure(events: list[Object], batches: list[list[Mutation]], is_eks: bool, s
         "EKS" if is_eks else "as logged",
         "with" if snapshot else "without",
         format_share(flagged, totals.total()),
-        totals["violated"],
         format_share(explained, compared),
         unexplained,
         result.verdict,
@@ -332,8 +353,8 @@ def main() -> None:
     gc.freeze()  # Each check would otherwise pay for a pass of the collector over the events.
     snapshots = dict.fromkeys((None, arguments.snapshot))
     rows = [measure(events, batches, is_eks, snapshot) for snapshot in snapshots for is_eks in (False, True)]
-    print("| levels | snapshot | mutated writes flagged | violated | unedited writes explained | unexplained | unedited log |")
-    print("|---|---|---|---|---|---|---|", *rows, sep="\n")
+    print("| levels | snapshot | mutated writes flagged | unedited writes explained | unexplained | unedited log |")
+    print("|---|---|---|---|---|---|", *rows, sep="\n")
 
 
 if __name__ == "__main__":

@@ -42,7 +42,7 @@ def explain_from_snapshots(
         return explain_writes(list_calls(), known, jobs=jobs, check=limits.check, start=baseline.summarize(trust))
 
     account = explain(Trust.PRESUMED, ())
-    if suspects := {deviation.controller for deviation in account.deviations if not deviation.gap}:
+    if suspects := list_suspects(account):
         again = explain(Trust.CERTAIN, {subject.name for subject in SUBJECTS} - suspects)
         proven = {deviation.place for deviation in again.deviations if not deviation.gap}
         account.deviations = [
@@ -56,3 +56,8 @@ def explain_from_snapshots(
     for place in [place for place in account.invalid if place < 0]:
         remarks.append(f"{snapshots[~place].path}: an object was not used: {shortened(account.invalid.pop(place))}")
     return account, remarks
+
+
+def list_suspects(account: WriteAccount) -> set[str]:
+    """Return the controllers with a write that is a violation if all presumptions are true."""
+    return {deviation.controller for deviation in account.deviations if not deviation.gap}
