@@ -15,7 +15,7 @@ from kubeproof.conformance.report.opening import describe_work
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.explain import worlds
-from kubeproof.impl.client.requests import DAEMON_SETS, DEPLOYMENTS, JOBS, SERVICES, STATEFUL_SETS
+from kubeproof.impl.client.requests import DAEMON_SETS, DEPLOYMENTS, JOBS, REPLICA_SETS, SERVICES, STATEFUL_SETS
 from tests.conformance.systems.kubernetes.logs.test_explanations import ID, list_statuses, record, select
 from tests.recorded import TESTDATA, needs_recordings
 
@@ -71,6 +71,19 @@ def test_unseen_pods_excuse_a_count_but_not_the_generation():
     event = select(events, "update", "replicasets", "status")[-1]
     event["requestObject"]["status"] |= {"readyReplicas": 3, "observedGeneration": 7}
     assert list_unexcused(events, event) == ["status.observedGeneration"]
+
+
+def test_a_workload_without_a_known_pod_excuses_only_its_counts():
+    cluster = AuditedCluster()
+    cluster.create(REPLICA_SETS, "web", selector={"matchLabels": {"app": "web"}}, template=build_template("web", "app:1"))
+    cluster.events.clear()
+    for image in ("app:2", "app:3"):
+        cluster.run_for(20)
+        cluster.change(REPLICA_SETS, "web", template=build_template("web", image))
+    event = select(cluster.events, "update", "replicasets", "status")[-1]
+    assert list_unexcused(cluster.events, event) == []
+    event["requestObject"]["status"]["observedGeneration"] = 7
+    assert list_unexcused(cluster.events, event) == ["status.observedGeneration"]
 
 
 def test_neighbouring_statuses_rule_out_unseen_objects():

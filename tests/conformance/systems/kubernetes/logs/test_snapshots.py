@@ -22,7 +22,17 @@ from kubeproof.conformance.systems.kubernetes.logs.facts.objects import guess_re
 from kubeproof.conformance.systems.kubernetes.logs.facts.reduction import reduce_object
 from kubeproof.conformance.systems.kubernetes.logs.snapshots.detection import COMMAND
 from kubeproof.conformance.systems.kubernetes.logs.snapshots.mentions import Mentions
-from kubeproof.impl.client.requests import DEPLOYMENTS, LEASES, PODS, SERVICES, create, delete_by_name, get
+from kubeproof.impl.client.requests import (
+    DEPLOYMENTS,
+    ENDPOINT_SLICES,
+    ENDPOINTS,
+    LEASES,
+    PODS,
+    SERVICES,
+    create,
+    delete_by_name,
+    get,
+)
 from kubeproof.impl.client.view import Key
 from tests.commands import run
 from tests.conformance.systems.kubernetes.logs.test_explanations import select
@@ -235,3 +245,25 @@ def test_a_new_pod_is_not_expected_in_a_snapshot_if_its_binding_ends_first():
     creation = Call(2, "", "POST", PODS, Key("n", "new"), "", None, 201, {"metadata": {"resourceVersion": "9"}}, 1, 4)
     mentions = Mentions([binding, creation])
     assert (mentions.list_existing(PODS, 8), mentions.list_existing(PODS, 9)) == (set(), {creation.key})
+
+
+def test_an_object_is_not_expected_in_a_snapshot_after_a_creation_without_a_name():
+    creation = Call(1, "", "POST", ENDPOINT_SLICES, Key("n", ""), "", None, 201, None, 1, 2)
+    update = Call(2, "", "PUT", ENDPOINT_SLICES, Key("n", "web-x"), "", None, 200, None, 3, 4)
+    assert Mentions([update]).list_existing(ENDPOINT_SLICES, 1) == {update.key}
+    assert not Mentions([creation, update]).list_existing(ENDPOINT_SLICES, 1)
+
+
+@pytest.mark.parametrize(("resource", "name"), [(SERVICES, "web"), (ENDPOINTS, "")])
+def test_a_deletion_may_change_an_object_that_it_does_not_name(resource, name):
+    deletion = Call(1, "", "DELETE", resource, Key("n", name), "", None, 200, None, 1, 2)
+    creation = Call(2, "", "POST", ENDPOINTS, Key("n", "web"), "", None, 201, None, 3, 4)
+    assert Mentions([deletion, creation]).objects[ENDPOINTS][creation.key].has_hidden_past
+    assert not Mentions([creation]).objects[ENDPOINTS][creation.key].has_hidden_past
+
+
+@pytest.mark.parametrize("part", ["spec", "status"])
+def test_a_trimmed_snapshot_raises_no_alarm(check, cluster, part):
+    for value in cluster.during:
+        value.pop(part, None)
+    assert check(cluster.events, as_json(cluster.during)).verdict == "holds"
