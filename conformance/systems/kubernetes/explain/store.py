@@ -86,6 +86,8 @@ class Store:
         """The uids of the objects whose creation is recorded, and the names of such namespaces."""
         self.kinds: dict[tuple[str, str], tuple[Resource, bool]] = {}
         """By apiVersion and kind, the collection and whether it has namespaces."""
+        self.listed_since = min(settings.listed.values(), default=inf)
+        """The time whose state a snapshot has."""
         self.has_conflicts = any(call.code == 409 for call in calls)
         self.unnamed = {(call.resource, call.key.namespace) for call in calls if call.code == 201 and not call.key.name}
         """The collections and namespaces in which an object was created under an unknown name."""

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Hashable, Iterable, Iterator, Sequence
 from enum import IntEnum, auto
-from math import inf
+from math import inf, nextafter
 from typing import NamedTuple
 
 from kubeproof.conformance.systems.kubernetes.explain.caches import Cache, Omission
@@ -115,7 +115,10 @@ class World(Cache):
         settings = store.settings
         lag_s = settings.longest_lag_s if store.is_disturbed(until) else settings.lag_s
         release = call.release or SUPPORTED[0]
-        since = store.get_decision_time(calls[0]) - lag_s
+        decided = store.get_decision_time(calls[0])
+        since = decided - lag_s
+        if decided >= store.listed_since + START_S and not store.is_disturbed(until):
+            since = max(since, nextafter(store.listed_since, inf))
         super().__init__(store, release, call.key.namespace, since, until + settings.skew_s, subject.digests, subject.rereads)
 
     def reset(self, omitted: frozenset[Omission], pending: list[Call], horizon: float = inf) -> None:
@@ -252,8 +255,6 @@ class World(Cache):
 
     def list_recent(self, resource: Resource, key: Key, until: float, digest: Digest | None = None) -> list[Version]:
         recent = super().list_recent(resource, key, until, digest)
-        if self.until >= self.store.calls[0].ended + START_S:
-            recent = _drop_superseded(recent)
         if (resource, key) != (self._call.resource, self._call.key):
             return recent
         # The write names the version that its sync has read, so unknown ones before that excuse nothing.
@@ -320,11 +321,3 @@ class World(Cache):
         if version.lack != NO_START or changed >= self.until or version.call.sender:
             return False
         return not any(changed - START_S < call.began < changed for call in self._earlier)
-
-
-def _drop_superseded(recent: list[Version]) -> list[Version]:
-    """Drop the unknown versions that precede the one which a snapshot has for the start of the recording."""
-    for count, version in enumerate(recent, 1):
-        if not version.lack and not version.call.is_logged:
-            return recent[:count]
-    return recent

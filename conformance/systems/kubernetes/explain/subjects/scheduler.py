@@ -304,7 +304,8 @@ def _start_decided(attempt: Attempt) -> Steps:
         nomination = (at(call.body, "status") or {}).get(NOMINATION, pod.nominated_node) or ""
         if nomination not in ("", pod.nominated_node) and not _may_fit(attempt, pod, nomination):
             nomination = ""
-        yield from _send(Report(pod, reason, condition.get("message", ""), nomination), attempt)
+        # The message counts the nodes by their reasons, so it may have changed. The reference would not repeat an equal one.
+        yield from _send(Report(pod, reason, "unknown", nomination), attempt)
 
 
 def _may_fit(attempt: Attempt, pod: PodInfo, name: str) -> bool:

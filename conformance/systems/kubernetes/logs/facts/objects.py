@@ -87,10 +87,10 @@ def list_encoded_parts(api_version: str, kind: str) -> tuple[str, ...]:
 
 
 def list_trimmed_parts(value: object) -> list[str]:
-    """Return the parts that were removed from a decoded object."""
-    if not isinstance(value, dict):
+    """Return the parts that were removed from a decoded object, if it names its type."""
+    if not isinstance(value, dict) or "apiVersion" not in value:
         return []
-    return [part for part in list_encoded_parts(str(value.get("apiVersion")), str(value.get("kind"))) if part not in value]
+    return [part for part in list_encoded_parts(str(value["apiVersion"]), str(value.get("kind"))) if part not in value]
 
 
 def is_trimmed_request(body: object, subresource: str) -> bool:

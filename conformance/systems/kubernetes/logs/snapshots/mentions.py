@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterable
 from dataclasses import dataclass, replace
+from math import inf
 
 from kubeproof.conformance.systems.kubernetes.explain.calls import Call, read_revision
 from kubeproof.conformance.systems.kubernetes.explain.effects import PARTS, is_deletion
@@ -19,7 +20,7 @@ class Mention:
     """The accepted calls about one name."""
 
     first: Call
-    has_hidden_past: bool
+    has_hidden_past: bool = False
     """Whether an earlier call may have changed or deleted it without naming it."""
     uid: str = ""
     """The first that a response has."""
@@ -43,11 +44,16 @@ class Mentions:
         """The names of the nodes that pods are bound to."""
         self.written: set[tuple[Resource, str]] = set()
         """The collections and namespaces with a write, which therefore neither the policy nor a filter omits."""
-        self._emptied: set[tuple[Resource, str]] = set()
+        self._deletions: dict[tuple[Resource, Key], float] = {}
+        """When the first deletion of a Service or, without a name, of a collection began."""
         self._unnamed: set[tuple[Resource, str]] = set()
         for call in calls:
             if call.is_accepted:
                 self._take(call)
+        for resource, mentions in self.objects.items():
+            for key, mention in mentions.items():
+                is_hit = self._find_indirect_deletion(resource, key) < mention.first.ended
+                mention.has_hidden_past = is_hit or resource in SELF_WRITTEN
 
     def list_existing(self, resource: Resource, revision: int) -> set[Key]:
         """Return the objects that have existed from a revision to the end of the logs."""
@@ -59,25 +65,30 @@ class Mentions:
             and (not mention.is_created or 0 < read_revision(mention.first.response) <= revision)
         }
 
+    def _find_indirect_deletion(self, resource: Resource, key: Key) -> float:
+        """Return when the first request began that may have deleted an object without naming it."""
+        collection = Key(key.namespace, "")
+        targets = [(resource, collection)]
+        if resource == ENDPOINTS:
+            targets += [(SERVICES, key), (SERVICES, collection)]
+        return min(self._deletions.get(target, inf) for target in targets)
+
     def _may_be_deleted(self, resource: Resource, key: Key) -> bool:
         mention = self.objects[resource].get(key)
-        if (mention and mention.is_deleted) or (resource, key.namespace) in self._emptied:
+        if (mention and mention.is_deleted) or self._find_indirect_deletion(resource, key) < inf:
             return True
         return resource == ENDPOINTS and self._may_be_deleted(SERVICES, key)  # The API server deletes both.
 
     def _take(self, call: Call) -> None:
         if call.method != "GET":
             self.written.add((call.resource, call.key.namespace))
+        if call.method == "DELETE" and (call.resource == SERVICES or not call.key.name):
+            self._deletions.setdefault((call.resource, call.key), call.began)
         if not call.key.name:
-            if call.method == "DELETE":
-                self._emptied.add((call.resource, call.key.namespace))
-            elif call.method == "POST":
+            if call.method == "POST":
                 self._unnamed.add((call.resource, call.key.namespace))
             return
-        mention = self.objects[call.resource].get(call.key)
-        if mention is None:
-            has_hidden_past = call.resource in SELF_WRITTEN or self._may_be_deleted(call.resource, call.key)
-            mention = self.objects[call.resource][call.key] = Mention(call, has_hidden_past)
+        mention = self.objects[call.resource].setdefault(call.key, Mention(call))
         if call.began < mention.first.began:  # A pod's binding may end before its creation does.
             mention.first = call
         response = call.response or {"metadata": {}}

@@ -202,6 +202,7 @@ def test_a_scheduler_with_its_own_lease_has_its_own_profiles(lease, expected):
     create(logs, "a", schedulerName="packer")
     logs.lease("system:kube-scheduler", lease, "one")
     logs.bind("system:kube-scheduler", "team/a", "a")
+    logs.lease("system:kube-scheduler", lease, "one")
     assert decide(logs.audit, "only_own_pods_are_bound") == expected
 
 

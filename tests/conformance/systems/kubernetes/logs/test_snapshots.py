@@ -259,6 +259,8 @@ def test_a_deletion_may_change_an_object_that_it_does_not_name(resource, name):
     deletion = Call(1, "", "DELETE", resource, Key("n", name), "", None, 200, None, 1, 2)
     creation = Call(2, "", "POST", ENDPOINTS, Key("n", "web"), "", None, 201, None, 3, 4)
     assert Mentions([deletion, creation]).objects[ENDPOINTS][creation.key].has_hidden_past
+    deletion.ended = 5
+    assert Mentions([creation, deletion]).objects[ENDPOINTS][creation.key].has_hidden_past
     assert not Mentions([creation]).objects[ENDPOINTS][creation.key].has_hidden_past
 
 
