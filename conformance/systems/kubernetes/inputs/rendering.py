@@ -55,7 +55,7 @@ SCHEMA = "values.schema.json"
 REMOTE_SCHEMA = re.compile(rb'"\$(?:ref|dynamicRef)"\s*:\s*"http|"\$(?:schema|id)"\s*:\s*"https?:(?!//json-schema\.org/)')
 ACTION = re.compile(rb"\{\{.{0,9999}?\}\}", re.DOTALL)
 CALL = rb"(?:(?<=[{(|])|(?<=[-{(|=]\s))"
-REQUIRED = re.compile(CALL + rb'required\s+(?:"(?:[^"\\]|\\.)*+"|`[^`]*+`|\((?:[^()]|\([^()]*+\))*+\)|\$\w+)')
+REQUIRED = re.compile(CALL + rb'required\s+(?:"(?>(?:[^"\\]|\\.)*)"|`[^`]*+`|\((?>(?:[^()]|\([^()]*+\))*)\)|\$\w+)')
 FAIL = re.compile(CALL + rb"fail\b")
 
 OFFLINE_HELM = """#!/bin/sh

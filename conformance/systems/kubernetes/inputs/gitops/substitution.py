@@ -15,7 +15,7 @@ from typing import Any
 
 from kubeproof.conformance.systems.kubernetes.inputs.yaml_bodies import NotYaml, convert_documents
 
-VARIABLE = re.compile(r"\$\$|\$\{([A-Za-z_]\w*+)((?:[^${}]|\$\{\w+\})*+)\}")
+VARIABLE = re.compile(r"\$\$|\$\{([A-Za-z_]\w*+)((?>(?:[^${}]|\$\{\w+\})*))\}")
 QUOTED = re.compile(r"""^[\s!"#%&'*,>@\[\]`{|}]|^[-?] |: | #|\n|[:\s]$""")
 """What makes YAML quote a text."""
 OPAQUE = ("value", "args", "command", "image", "annotations", "nfs", "hostPath", "volumeAttributes", "httpHeaders")

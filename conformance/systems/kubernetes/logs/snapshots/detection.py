@@ -11,7 +11,7 @@ RESOURCES = (
 """What the controllers read, without Secrets and ConfigMaps. Leases are renewed all the time, so they date what follows them."""
 COMMAND = f"kubectl get {RESOURCES} -A -o yaml > snapshot.yaml"
 START_BYTES = 1 << 18
-_YAML = re.compile(rb"(?:\s|---|[#$].*+)*+(?:- )?(?:apiVersion|items|kind|metadata):\s")
+_YAML = re.compile(rb"(?>(?:\s|---|[#$].*+)*)(?:- )?(?:apiVersion|items|kind|metadata):\s")
 _JSON = re.compile(rb'\s*+(?:\[\s*+)?\{\s*+"(?:apiVersion|kind"\s*:\s*"\w*List)"')
 _LIST = re.compile(rb'\s*+(?:\[|\{(?:[^{}]|\{[^{}]*+\})*?"items"\s*:)')
 _SPEC = re.compile(rb'\bspec"?:')
