@@ -74,6 +74,7 @@ def test_static_invariants_name_their_offender_and_add_no_state():
     assert invoke(f"replay {result.counterexample}")[0] == 0
 
 
+@pytest.mark.slow
 def test_equal_nodes_are_different_offenders():
     write({"web.yaml": dump(web(1), *b.nodes(2))})
     given = {"open": {"resources": "no", "always": "!object.spec.?unschedulable.orValue(false)"}}
@@ -129,6 +130,7 @@ def test_separate_searches_find_the_offences_of_a_joint_one(name):
     assert found[0] == found[1]
 
 
+@pytest.mark.slow
 def test_a_count_may_improve_but_not_get_worse():
     commit(rule("'objects(\"pods\").size() >= 4'", "install") | {"web.yaml": dump(web(2))})
     for replicas, offenders in (3, set()), (1, {None}):
@@ -159,6 +161,7 @@ def test_an_application_without_workloads_is_bound_and_can_accept_an_offender():
     assert not find_offenders()
 
 
+@pytest.mark.slow
 def test_an_application_answers_for_the_budget_that_it_lends_to_another():
     text = '{ applications = "policies", resources = "pdb", always = "has(object.spec.maxUnavailable)" }'
     owners = {f"{name}.yaml": make_application(name) for name in ("web", "policies")}

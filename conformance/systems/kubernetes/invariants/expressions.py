@@ -65,9 +65,9 @@ def name_operation(node: Node) -> str:
     return {"literal": "exists_one", "list": "map"}.get(first.kind, "")
 
 
-def list_words(tree: Node) -> set[str]:
+def list_words(tree: Node, accesses: tuple[str, ...] = ("select", "has")) -> set[str]:
     """Return the fields and strings that an expression names."""
-    words = {node.name for node in tree.walk() if node.kind in ("select", "has")}
+    words = {node.name for node in tree.walk() if node.kind in accesses}
     return words | {node.value for node in tree.walk() if isinstance(node.value, str)}
 
 

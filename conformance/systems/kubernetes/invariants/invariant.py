@@ -116,9 +116,9 @@ class Invariant:
         return True
 
     def may_read(self, field: str, key: str | None = None) -> bool:
-        """Whether it names a field, and either names a key in it or computes some key."""
+        """Whether it names a field outside of has(), and either names a key in it or computes some key."""
         tree = self.program.tree
-        names = list_words(tree)
+        names = list_words(tree, ("select",))
         return field in names and (key is None or key in names or any(map(_computes_key, tree.walk())))
 
     def resolve(self, kinds: Iterable[Kind]) -> Invariant:

@@ -223,8 +223,8 @@ def _check_application(
         except OSError as error:
             raise InvalidInput("--out", None, f"cannot create {out}: {error.strerror}") from None
     if base and (assessed := base.assessed.get(application.name)):
-        origins = {**assessed.origins, **inputs.origins}
-        inputs = replace(inputs, assessment=assessed.assessment, origins=origins, accepted=inputs.accepted + assessed.accepted)
+        places = {**assessed.origins, **inputs.origins}
+        inputs = replace(inputs, assessment=assessed.assessment, origins=places, accepted=inputs.accepted + assessed.accepted)
     elif own:
         inputs = inputs.assess(own, select_for(old, base.invariants) if base and old else own, settings.events)
     problem = Problem(

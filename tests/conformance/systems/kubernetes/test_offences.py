@@ -101,6 +101,10 @@ def test_limits_select_objects_and_applications(limit):
     assert not list_new(count, [], [deploy("b"), b.priority_class("high", 1)])
 
 
+def test_asking_whether_a_field_exists_reads_no_confidential_value():
+    assert not read('objects("cm").all(c, has(c.data))')[0].may_read("data")
+
+
 def test_replicas_follow_their_autoscaler():
     objects = [deploy("a", replicas=3), b.autoscaler("a", 2, 5)]
     assert list_new(EACH, [], objects) == {"a"}

@@ -73,7 +73,8 @@ def _select_reported(outcome: Outcome, inheritance: Inheritance) -> Iterator[Cou
 
 def find_user_reason(inputs: Inputs, example: Counterexample) -> str | None:
     """Return why the user accepts a violation, or None if no acceptance fits its event, property and objects."""
-    return inputs.find_acceptance_reason(example.violation.property, example.event, list_concerned(example))
+    concerned = list_concerned(example) or [*inputs.origins]  # An invariant without an offender concerns all objects.
+    return inputs.find_acceptance_reason(example.violation.property, example.event, concerned)
 
 
 def list_concerned(example: Counterexample) -> list[Ref]:
