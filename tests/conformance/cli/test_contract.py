@@ -12,6 +12,7 @@ from kubeproof.conformance.cli.main import cli
 from tests.conformance.cli.test_manifests_command import invoke
 from tests.conformance.cli.test_pull_requests import commit, configure, folder  # noqa: F401 (a fixture)
 from tests.conformance.cli.test_repositories import annotated_places, write
+from tests.conformance.run.test_details import validate
 from tests.conformance.systems.kubernetes.inputs.test_gitops import (
     make_application,
     make_kustomization,
@@ -143,7 +144,7 @@ def test_no_property_of_a_changed_custom_owner_holds():
     propose([web(), CACHE], [web("2"), change(CACHE, replicas=1)])
     code, [result, comparison] = invoke("verify --base HEAD")
     assert (code, result["properties"]) == (0, {"rendered": "holds"})
-    assert "Cache cache" in comparison["not_modelled"][0]
+    assert "Cache cache" in validate(comparison).not_modelled[0]
 
 
 @pytest.mark.slow

@@ -338,7 +338,7 @@ def test_argo_cd_must_be_able_to_sync(files, text):
     commit(owners | {"web/web.yaml": BOTH})
     write(files)
     code, results = invoke("verify --base HEAD")
-    assert code == (2 if text else 0)
+    assert code == {"": 0, "too large": 1}.get(text, 2)
     assert text in results[0]["message"]
 
 
@@ -356,7 +356,7 @@ def test_a_refusal_is_accepted_only_by_name_and_hides_no_violation(refused):
     owners = {"argo/web.yaml": make_shop(), "argo/project.yaml": make_project(), "argo/shop.yaml": make("Namespace", "shop")}
     commit(owners | {"web/web.yaml": BOTH})
     write(refused)
-    assert verify_accepting("*") == verify_accepting("other") == ["unknown"]
+    assert verify_accepting("*") == verify_accepting("other") == ["violated" if refused is LARGE else "unknown"]
     assert verify_accepting("web") == ["holds"]
     write({"web/web.yaml": SINGLE})
     assert verify_accepting("*") == verify_accepting("web") == ["violated"]

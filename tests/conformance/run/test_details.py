@@ -36,6 +36,7 @@ from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.details.evidence import Evidence
 from kubeproof.conformance.run.details.exploration import ExplorationDetails, RefinementCounts
 from kubeproof.conformance.run.details.kinds import KINDS, read_details
+from kubeproof.conformance.run.details.manifests import BaseDetails
 from kubeproof.conformance.run.details.proof import ProofDetails
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.unfinished import UnfinishedResults
@@ -102,7 +103,7 @@ def test_every_type_and_field_is_described():
 @pytest.mark.parametrize("kind", sorted(KINDS.keys() - {"operator", "conform"}))
 def test_the_output_of_a_command_obeys_the_schema(kind):
     types = {type(validate(printed)) for printed in run(*COMMANDS[kind]) if printed["kind"] == kind}
-    assert types == set(KINDS[kind] or [Details])
+    assert types == set(KINDS[kind] or [Details]) - {BaseDetails}  # That needs a repository: see cli/test_contract.py.
 
 
 @pytest.mark.long

@@ -21,10 +21,11 @@ from kubeproof.conformance.systems.kubernetes.inputs.updates import has_annotati
 from kubeproof.conformance.systems.kubernetes.manifests.app_version import AppVersion, read_template
 from kubeproof.conformance.systems.kubernetes.manifests.changing import find_strategy_conflicts
 from kubeproof.conformance.systems.kubernetes.manifests.releases import require_valid
-from kubeproof.conformance.systems.kubernetes.manifests.risks import OBJECTS_ACCEPTED, Effect, Risk, locate, make_fact
+from kubeproof.conformance.systems.kubernetes.manifests.risks import OBJECTS_ACCEPTED, START, Effect, Risk, locate, make_fact
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 from kubeproof.impl.apiserver.alone import Alone
 from kubeproof.impl.apiserver.schema import repeated_keys
+from kubeproof.impl.release import MIXED, Release
 
 VALIDATED = BY_RESOURCE.keys() - {"customresourcedefinitions"}
 """Definitions are generated, and so large that only `--release` validates them."""
@@ -60,7 +61,19 @@ def find_rejections(old: AppVersion | None, new: AppVersion, deployer: Deployer,
             except InvalidInput as error:
                 file, line, problem = error.args
                 text = f"it cannot be applied: {problem.removeprefix(f'{manifest}: ')}"
-                yield make_fact(OBJECTS_ACCEPTED, ref, Location(file, line or 1), text, "rejected")
+                risk = make_fact(OBJECTS_ACCEPTED, ref, Location(file, line or 1), text, "rejected")
+                if decoder.release is MIXED and _suits_oldest_release(decoder, ref, manifest):
+                    text += "; an earlier Kubernetes accepts it, so give --release"
+                    risk = Risk(ref, risk.location, text, "release", Effect.GAP, (OBJECTS_ACCEPTED, *START))
+                yield risk
+
+
+def _suits_oldest_release(decoder: Decoder, ref: Ref, manifest: Manifest) -> bool:
+    try:
+        _validate(admission.start_server(Release.V1_34), decoder, ref, manifest)
+    except InvalidInput:
+        return False
+    return True
 
 
 def _find_doubts(version: AppVersion, deployer: Deployer, ref: Ref, manifest: Manifest) -> Iterator[Risk]:
