@@ -86,7 +86,7 @@ def _reconcile(
     fits = {node["metadata"]["name"]: placement.fit(node) for node in view.all(NODES)}
     daemons = Daemons(daemon_set, hash_, fits, by_target(found), now)
     memory = _without_outdated(memory, daemon_set, now)
-    changes, backoffs = _correct(daemons, {each.node: each for each in memory.backoffs})
+    changes, backoffs = _correct(daemons, {each.node: each for each in memory.backoffs}, pick)
     if stage is not Stage.MANAGE:
         changes = Changes([], [])
     is_rolling = daemon_set["spec"]["updateStrategy"]["type"] == "RollingUpdate"
@@ -128,7 +128,7 @@ def _clean_up(daemon_set: Object, old: Sequence[Object], pods: Iterable[Object])
     yield from forget(old, used, max(0, daemon_set["spec"]["revisionHistoryLimit"] - len(used)))
 
 
-def _correct(daemons: Daemons, backoffs: dict[str, Backoff]) -> tuple[Changes, Iterable[Backoff]]:
+def _correct(daemons: Daemons, backoffs: dict[str, Backoff], pick: Pick) -> tuple[Changes, Iterable[Backoff]]:
     """Create pods where one is missing, and delete those that are too much, have ended, or no longer belong there."""
     missing, surplus = (
         [],
@@ -142,7 +142,10 @@ def _correct(daemons: Daemons, backoffs: dict[str, Backoff]) -> tuple[Changes, I
             continue
         running = [pod for pod in present if phase(pod) not in ("Succeeded", "Failed")]
         surplus += [pod for pod in present if phase(pod) == "Succeeded"]
-        for pod in [pod for pod in present if phase(pod) == "Failed"]:
+        failed = [pod for pod in present if phase(pod) == "Failed"]
+        if len(failed) > 1:
+            failed = [*pick(failed, 1)]  # The first one in the cache starts the backoff, which keeps the others.
+        for pod in failed:
             old = backoffs.get(node)
             if old is None or old.since + old.delay_s <= daemons.now:
                 backoffs[node] = Backoff(node, daemons.now, min(old.delay_s * 2, DELAY_MAX_S) if old else FIRST_DELAY_S)

@@ -23,6 +23,7 @@ from kubeproof.impl.client.controller import Controller
 from kubeproof.impl.client.owners import controller_of
 from kubeproof.impl.client.requests import (
     CONTROLLER_REVISIONS,
+    DAEMON_SETS,
     DEPLOYMENTS,
     JOBS,
     NODES,
@@ -32,15 +33,16 @@ from kubeproof.impl.client.requests import (
     STATEFUL_SETS,
     Object,
 )
-from kubeproof.impl.client.view import Key, by_controller
+from kubeproof.impl.client.view import Key, by_controller, key_of
 from kubeproof.impl.controllers.bugs import AS_RELEASED
 from kubeproof.impl.controllers.daemon_pods import target_of
-from kubeproof.impl.controllers.daemon_set import DAEMON_SET, Stage, daemon_set
+from kubeproof.impl.controllers.daemon_set import DAEMON_SET, DELAY_MAX_S, Memory, Stage, daemon_set
+from kubeproof.impl.controllers.daemon_set import Backoff as NodeBackoff
 from kubeproof.impl.controllers.deployment import DEPLOYMENT, deployment_controller
 from kubeproof.impl.controllers.disruption import DISRUPTION
 from kubeproof.impl.controllers.job import JOB, Expectations, job_controller
-from kubeproof.impl.controllers.job_pods import Backoff
-from kubeproof.impl.controllers.pods import has_ended, is_deleted, is_ready
+from kubeproof.impl.controllers.job_pods import Backoff, is_tracked
+from kubeproof.impl.controllers.pods import has_ended, is_deleted, is_ready, phase
 from kubeproof.impl.controllers.replica_set import replica_set, replication_controller
 from kubeproof.impl.controllers.rollout import template_of
 from kubeproof.impl.controllers.stateful_set import stateful_set
@@ -94,6 +96,13 @@ def _awaits_counted_pods(variant: State | Stage, call: Call, cache: Cache) -> bo
     return _awaits_pods(variant, call, cache) and not (call.method == "DELETE" and _may_be_miscounted(call, cache))
 
 
+def _awaits_job_pods(variant: State, call: Call, cache: Cache) -> bool:
+    """A Job that has ended deletes pods that still have its finalizer, and expects nothing of that (deleteActivePods)."""
+    if call.method == "DELETE" and call.response and is_tracked(call.response):
+        return False
+    return _awaits_counted_pods(variant, call, cache)
+
+
 def _may_be_miscounted(deletion: Call, cache: Cache) -> bool:
     """Whether the watch may have delivered an unexpected change of a terminating sibling while a deletion was expected."""
     store = cache.store
@@ -124,9 +133,36 @@ def _start_deployment(attempt: Attempt) -> Steps:
 
 
 def _start_daemon_set(attempt: Attempt) -> Steps:
-    return attempt.reconcile(
-        daemon_set(partial(_pick_logged, attempt), hasher=partial(_read_hash, attempt), stage=attempt.variant)
-    )
+    controller = daemon_set(partial(_pick_logged, attempt), hasher=partial(_read_hash, attempt), stage=attempt.variant)
+    return attempt.reconcile(controller, _recall_backoffs(attempt))
+
+
+def _recall_backoffs(attempt: Attempt) -> Memory | None:
+    """Return a memory in which each node backs off whose failed pods the logged sync leaves alone."""
+    owner = attempt.view.get(DAEMON_SETS, attempt.key)
+    if owner is None or attempt.variant is not Stage.MANAGE:
+        return None
+    uid = owner["metadata"]["uid"]
+    failed = [pod for pod in attempt.view.select(PODS, by_controller, uid) if phase(pod) == "Failed"]
+    if not failed or not (attempt.calls or _has_replaced_failure(attempt, uid)):
+        return None
+    deleted = {
+        call.key for call in takewhile(lambda call: call.subresource != "status", attempt.calls) if call.method == "DELETE"
+    }
+    nodes = {*map(target_of, failed)} - {target_of(pod) for pod in failed if key_of(pod) in deleted}
+    backoffs = [NodeBackoff(node, attempt.now, DELAY_MAX_S) for node in sorted(nodes)]
+    return Memory(owner["metadata"]["generation"], tuple(backoffs))
+
+
+def _has_replaced_failure(attempt: Attempt, uid: str) -> bool:
+    """Whether a DaemonSet has deleted a failed pod so recently that the deletion of the next one is not overdue."""
+    store = attempt.view.store
+    since = attempt.now - DELAY_MAX_S
+    for key in store.select_keys(PODS, by_controller, uid, since, attempt.now):
+        for version in store.list_recent(PODS, key, since, attempt.now):
+            if version.call.sender == DAEMON_SET.name and at(version.value, "status", "phase") == "Failed":
+                return True
+    return False
 
 
 def _start_job(attempt: Attempt) -> Steps:
@@ -196,7 +232,7 @@ OF_WORKLOADS = (
         digests={NODES: lambda node: (node["metadata"].get("labels"), node["spec"].get("taints"))},
         watcher=DAEMON_SET,
     ),
-    Subject(JOB.name, _start_job, _find_job_keys, variants=tuple(State), awaits=_awaits_counted_pods, watcher=JOB),
+    Subject(JOB.name, _start_job, _find_job_keys, variants=tuple(State), awaits=_awaits_job_pods, watcher=JOB),
     Subject(
         DISRUPTION.name,
         lambda attempt: attempt.reconcile(DISRUPTION),

@@ -45,6 +45,7 @@ def test_a_release_holds(release):
         pytest.param("evicted-too-late", "taint-eviction-controller", id="a pod is removed between the read and the mark"),
         pytest.param("unready-pod-ends", "endpointslice-controller", id="the end of an unready pod starts no sync"),
         pytest.param("slice-name-taken", "endpointslicemirroring-controller", id="failed creations back off"),
+        pytest.param("daemons-keep-failing", "daemon-set-controller", id="any one of a node's failed pods is deleted"),
     ],
 )
 def test_all_writes_of_a_controller_are_explained(release, controller):

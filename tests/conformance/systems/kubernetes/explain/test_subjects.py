@@ -13,13 +13,14 @@ from kubeproof.conformance.systems.kubernetes.explain.store import Store
 from kubeproof.conformance.systems.kubernetes.explain.subjects import SUBJECTS
 from kubeproof.conformance.systems.kubernetes.scripted.objects import ACCOUNT, node, pod, report
 from kubeproof.conformance.systems.kubernetes.scripted.script import Converge, Script, Wait, create, patch
-from kubeproof.impl.client.requests import ENDPOINTS, NODES, PODS, SERVICES
+from kubeproof.impl.client.requests import ENDPOINTS, JOBS, NODES, PODS, SERVICES
 from kubeproof.impl.cloud import Cloud, cloud_controllers
 from kubeproof.impl.control_plane.names import ACCOUNTS, SCHEDULER
 from kubeproof.impl.controllers import Options, all_controllers
 from kubeproof.impl.controllers.bugs import AS_RELEASED
 from kubeproof.impl.controllers.endpoint_slice import endpoint_slices
 from kubeproof.impl.controllers.endpoint_slice_mirroring import ENDPOINT_SLICE_MIRRORING, reconcile
+from kubeproof.impl.controllers.job import JOB
 from kubeproof.impl.controllers.taint_eviction import taint_eviction
 from kubeproof.impl.release import SUPPORTED
 from tests.conformance.systems.kubernetes.explain.scripted_calls import COMPLETE, record_calls, record_script
@@ -204,3 +205,19 @@ def test_a_sweep_of_evictions_may_outlast_its_taint(pause_s, is_explained):
         call.ended += number * pause_s
     calls.insert(calls.index(tainting) + 1, removal)
     assert (explain("taint-eviction-controller", calls).deviations == []) is is_explained
+
+
+def test_a_job_that_fails_may_repeat_its_sync_on_a_stale_cache():
+    template = {"spec": {"restartPolicy": "Never", "containers": [{"name": "main", "image": "app"}]}}
+    actions = [create(JOBS, "web", spec={"activeDeadlineSeconds": 60, "template": template}), Converge(1), Wait(70), Converge(1)]
+    calls = record_calls(Script((), [ACCOUNT], actions, [JOB]))
+    deletion = next(call for call in calls if call.method == "DELETE")
+    status = next(call for call in calls if call.subresource == "status" and call.began > deletion.began)
+    end = calls[-1].ended
+    body = deepcopy(status.body)
+    del body["status"]["uncountedTerminatedPods"]  # It remembers that it has removed the finalizer.
+    repeated = [
+        replace(deletion, code=404, response=None, began=end + 0.1, ended=end + 0.2),
+        replace(status, body=body, code=409, response=None, began=end + 0.3, ended=end + 0.4),
+    ]
+    assert explain(JOB.name, [*calls, *repeated]).deviations == []
