@@ -279,19 +279,23 @@ class Store:
             return ()
         if digest is None:
             return versions
-        if (resource, key, digest) not in self._distinct:
+        distinct = self._distinct.get((resource, key, digest))
+        if distinct is None:
             digests = [None, *[(version.lack, version.value and digest(version.value)) for version in versions]]
             distinct = [version for index, version in enumerate(versions) if digests[index + 1] != digests[index]]
             self._distinct[resource, key, digest] = distinct
-        return self._distinct[resource, key, digest]
+        return distinct
 
     def list_recent(
         self, resource: Resource, key: Key, since: float, until: float, digest: Digest | None = None
     ) -> list[Version]:
         """Return the versions that may have been the latest between two times, the newest first."""
         versions = self.list_versions(resource, key, digest)
+        count = bisect_left(versions, until, key=_get_began)
+        if count and versions[count - 1].ended < since:
+            return [versions[count - 1]]  # Most objects that a sync reads have not changed lately.
         recent = []
-        for index in reversed(range(bisect_left(versions, until, key=_get_began))):
+        for index in reversed(range(count)):
             recent.append(versions[index])
             if versions[index].ended < since:
                 break
