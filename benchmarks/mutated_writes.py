@@ -47,12 +47,13 @@ from kubeproof.conformance.systems.kubernetes.explain.subject import Subject
 from kubeproof.conformance.systems.kubernetes.logs import explanations
 from kubeproof.conformance.systems.kubernetes.logs.snapshots import explaining
 from kubeproof.conformance.systems.kubernetes.objects.writes import SCHEDULER
+from kubeproof.conformance.workers.processes import map_in_order
 from kubeproof.impl.client.requests import Object
 
 Field = tuple[str | int, ...]
 
 BATCHES = 8
-"""A namespace gets at most so many mutations."""
+"""By default, a namespace gets at most so many mutations."""
 COMPONENTS = ("kube-controller-manager/", "kube-scheduler/")
 BODIES = ("requestObject", "responseObject")
 FLAGGED = ("violated", "unconfirmed", "unexplained")
@@ -132,7 +133,7 @@ class Mutator:
             if get_uid(event) and event["responseObject"]["kind"] != "Scale":
                 self._versions[get_uid(event)].append(position)
 
-    def draw_batches(self, count: int) -> list[list[Mutation]]:
+    def draw_batches(self, count: int, per_namespace: int = BATCHES) -> list[list[Mutation]]:
         """Return up to `count` mutations of different writes, in batches that have at most one in each namespace."""
         writes = [position for position, event in enumerate(self._events) if is_controller_write(event)]
         self._random.shuffle(writes)
@@ -142,7 +143,7 @@ class Mutator:
             own = drawn[self._events[position]["objectRef"].get("namespace", "")]
             # An object that outlives its deletion looks like a restore of etcd, which is a gap for the whole log.
             is_deletion = self._events[position]["verb"] == "delete"
-            if count and own.total() < BATCHES and (mutation := self._mutate(position)):
+            if count and own.total() < per_namespace and (mutation := self._mutate(position)):
                 batches[is_deletion, own[is_deletion]].append(mutation)
                 own[is_deletion] += 1
                 count -= 1
@@ -344,15 +345,19 @@ def main() -> None:
     parser.add_argument("seed", type=int, nargs="?", default=1)
     parser.add_argument("--snapshot", type=Path, help="a snapshot of the same cluster")
     parser.add_argument("--from-line", type=int, default=1, help="the first line to keep")
+    parser.add_argument("--per-namespace", type=int, default=BATCHES, help="the most mutations in one; each costs a check")
+    parser.add_argument("--jobs", type=int, default=1, help="the rows to measure concurrently")
     arguments = parser.parse_args()
     if arguments.log is None:
         print("skipped: name an audit log with the policy of docs/checking-kubernetes.md and some thirty busy namespaces")
         return
     events = [json.loads(line) for line in arguments.log.read_bytes().splitlines()[arguments.from_line - 1 :]]
-    batches = Mutator(events, arguments.seed).draw_batches(arguments.count)
+    batches = Mutator(events, arguments.seed).draw_batches(arguments.count, arguments.per_namespace)
     gc.freeze()  # Each check would otherwise pay for a pass of the collector over the events.
     snapshots = dict.fromkeys((None, arguments.snapshot))
-    rows = [measure(events, batches, is_eks, snapshot) for snapshot in snapshots for is_eks in (False, True)]
+    cells = [(is_eks, snapshot) for snapshot in snapshots for is_eks in (False, True)]
+    results = map_in_order(lambda index: measure(events, batches, *cells[index]), range(len(cells)), arguments.jobs, lambda: None)
+    rows = [row for _, row in results]
     print("| levels | snapshot | mutated writes flagged | unedited writes explained | unexplained | unedited log |")
     print("|---|---|---|---|---|---|", *rows, sep="\n")
 
