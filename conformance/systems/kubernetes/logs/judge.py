@@ -234,6 +234,8 @@ class LogChecker:
             try:
                 if fullest.content and fullest.form != PARTIAL:
                     version.object = decode(fullest.content)
+                elif fullest.source == WATCH and fullest.content and b'"PartialObjectMetadata"' not in fullest.content:
+                    version.object = decode_object(fullest.content)  # Only its spec was trimmed.
                 known = history.append(version)
                 for method in methods:
                     method(version, known)

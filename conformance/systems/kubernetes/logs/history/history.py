@@ -19,7 +19,7 @@ from msgspec import Struct
 
 from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import CLOCKS_DIFFER_S, Clocks, Window
 from kubeproof.conformance.systems.kubernetes.logs.facts.coverage import Coverage
-from kubeproof.conformance.systems.kubernetes.logs.facts.facts import DELETED, REDUCED, Outcome, Request, Sighting
+from kubeproof.conformance.systems.kubernetes.logs.facts.facts import DELETED, PARTIAL, REDUCED, Outcome, Request, Sighting
 from kubeproof.conformance.systems.kubernetes.logs.facts.objects import EVENTS, Object, describe_named_object
 
 TOO_FEW_VERSIONS = "the logs have fewer than two lines with a resourceVersion"
@@ -120,7 +120,7 @@ class Version(Struct, gc=False, eq=False):
     @property
     def is_whole(self) -> bool:
         """Whether a line has all its fields."""
-        return self.object is not None and self.fullest.form != REDUCED
+        return self.object is not None and self.fullest.form not in (PARTIAL, REDUCED)
 
     @property
     def is_direct(self) -> bool:

@@ -76,7 +76,8 @@ class Effects(Rule):
         sent = sighting.sent if is_same_size or version.write is not request else b""
         if request.replicas is not None and version.life.resource in WORKLOADS:
             sent = b'{"spec":{"replicas":%d}}' % request.replicas
-        if sent and version.object is not None and (loss := _find_loss(sent, version, request)):
+        has_spec = version.object is not None and version.fullest.form != facts.PARTIAL
+        if sent and has_spec and (loss := _find_loss(sent, version, request)):
             self._report(version, request, *loss.texts)
 
     def _report(self, version: Version, request: Request, field: str, sent: str, stored: str) -> None:
