@@ -17,7 +17,16 @@ from kubeproof.impl.apiserver.patches.json_patch import json_patched
 from kubeproof.impl.apiserver.patches.merge import merge_patched
 from kubeproof.impl.apiserver.patches.strategic_merge import strategic_merge_patched
 from kubeproof.impl.apiserver.schema import type_of
-from kubeproof.impl.client.requests import JOBS, NAMESPACES, NODES, PODS, REPLICA_SETS, REPLICATION_CONTROLLERS, Object
+from kubeproof.impl.client.requests import (
+    ENDPOINT_SLICES,
+    JOBS,
+    NAMESPACES,
+    NODES,
+    PODS,
+    REPLICA_SETS,
+    REPLICATION_CONTROLLERS,
+    Object,
+)
 from kubeproof.impl.client.times import seconds, timestamp
 
 PARTS = ("Scale", "PartialObjectMetadata")
@@ -100,6 +109,9 @@ def _outdate(new: Object, update: Call) -> Object:
         return {"status": new["status"] | {"observedGeneration": observed - 1}}
     if update.resource == REPLICA_SETS and not update.subresource:
         return {"spec": new["spec"] | {"replicas": new["status"]["replicas"]}}
+    if update.resource == ENDPOINT_SLICES and not update.base:
+        # A new slice takes the name of one that is no longer needed (k8s.io/endpointslice, reconciler.go, finalize).
+        return {"endpoints": [], "ports": [{"name": "outdated", "port": 1, "protocol": "TCP"}]}
     return {name: [] for name in ("subsets", "endpoints") if name in new}
 
 

@@ -86,6 +86,16 @@ def test_a_workload_without_a_known_pod_excuses_only_its_counts():
     assert list_unexcused(cluster.events, event) == ["status.observedGeneration"]
 
 
+def test_a_slice_that_is_first_seen_when_it_is_reused_had_other_ports():
+    cluster = AuditedCluster()
+    cluster.roll_out("web")
+    earlier = select(cluster.events, "create", "endpointslices") + select(cluster.events, "update", "endpointslices")
+    cluster.run_for(20)
+    cluster.change(SERVICES, "web", ports=[{"port": 81}])
+    result = check([event for event in cluster.events if event not in earlier])
+    assert result.details.writes["endpointslice-controller"].explained == 1
+
+
 def test_neighbouring_statuses_rule_out_unseen_objects():
     events = record_running()
     event = select(events, "update", "deployments", "status")[-1]
