@@ -1,12 +1,15 @@
 """`kubeproof failover`: what each failure does to a user's own control plane, and for how long.
 
-    reading  description  discovery           the user's file, or a dump with kubeadm's configuration
-    layout  flags  versions  plane            the machines and timers that follow from these
-    failures  stories                         what is tried: each failure is a list of timed faults
-    periods  bounds  replacement              the longest outages, from counts and timers. Only these can make a limit hold
-    workloads  spare_nodes                    whether a replacement finds a node at all, by a count or the search of `manifests`
-    simulation  measures                      the same faults on impl/control_plane, for typical times and to witness an excess
-    fixes  hazards  caveats  result           what to change, what else can happen, and the entry point
+    reading  description  discovery  readers/   the user's files
+    merging/  flags  versions  describing       what these say together, and `--describe`
+    layout  expansion  records  plane  spec     one record for each process, which is all that the rest reads
+    failures  faults                            what is tried: each failure is a schedule of faults
+    periods  servers  routing  bounds           the longest outages of etcd, API servers, their clients and leaders
+    replacement  workloads  spare_nodes         when pods are replaced, and whether they find a node at all
+    simulation  simulated_plane                 the same faults on impl/control_plane, for typical times and to witness an excess
+    addresses  idling                           the further processes of that simulation
+    outages  result                             both times of each outage, and the entry point
+    fixes  changes  hazards  caveats            what to change, and what else can happen
 
-The simulation uses the bounds only to decide when to stop, so it is an oracle for them.
+Only bounds can make a limit hold. The simulation uses them only to decide when to stop, so it is an oracle for them.
 """

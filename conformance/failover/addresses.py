@@ -7,7 +7,6 @@ from functools import partial
 from http import HTTPStatus
 from math import inf
 
-from kubeproof.conformance.failover.description import Component
 from kubeproof.conformance.failover.records import Vrrp
 from kubeproof.impl.apiserver.messages import Response
 from kubeproof.impl.client.requests import get
@@ -16,6 +15,7 @@ from kubeproof.impl.control_plane.endpoint import Balancer, has_etcd, is_serving
 from kubeproof.impl.control_plane.endpoint import Endpoint as Balancing
 from kubeproof.impl.control_plane.etcd import EtcdProcess
 from kubeproof.impl.control_plane.machine import Connections, Machine, Process
+from kubeproof.impl.control_plane.program import Component
 
 POLL_S = 0.25
 PROXY_SYNC_S = 1.0

@@ -8,6 +8,7 @@ timer, and every placement of leaders and connections. docs/reference/control-pl
 from __future__ import annotations
 
 from collections.abc import Iterator
+from dataclasses import replace
 from functools import cache, cached_property
 from math import floor, inf
 from typing import NamedTuple
@@ -30,6 +31,7 @@ from kubeproof.conformance.failover.routing import (
     bound_empty_pool,
     bound_empty_service,
     bound_misrouting,
+    bound_removal,
     bound_service_misrouting,
     list_dead_backends,
 )
@@ -187,10 +189,26 @@ class Bounds(ServerBounds):
                     yield outage.extend(retry_s)
                     continue
                 takeovers = [self._bound_takeover(leader, outage, successor, own) for successor, own in candidates]
+                if outage.end == inf and (restarted := self._reconnect(leader, outage)):
+                    takeovers.append(self._bound_takeover(leader, outage, leader, self._bound_candidate(restarted)))
                 takeover = min(takeovers, key=lambda period: period.end)
                 if takeover.end < inf:
                     takeover = takeover._replace(cause="; then ".join(filter(None, (takeover.cause, _describe_wait(leader)))))
                 yield takeover
+
+    def _reconnect(self, leader: Process, outage: Period) -> Process | None:
+        """Return a leader as if its endpoint closed connections, if its exit has that effect in the last outage.
+
+        The endpoint must take the failed server out before the restart. A candidate that does not lead would stay on it.
+        """
+        endpoint = leader.endpoint
+        if endpoint is None or endpoint.kind not in ("balancer", "vip", "local"):
+            return None
+        if any(fault.start > outage.start or fault.hits(leader.host, leader.component) for fault in self.schedule):
+            return None
+        if bound_removal(endpoint, times_out=True) >= leader.timers.election.renew_deadline + self.plane.durations.restart:
+            return None
+        return replace(leader, endpoint=replace(endpoint, balancing=endpoint.balancing._replace(closes_connections=True)))
 
     def _bound_takeover(self, leader: Process, outage: Period, successor: Process, obstacles: list[Period]) -> Period:
         """Return the period from an outage of the leader until one candidate, with outages of its own, has the Lease."""

@@ -15,7 +15,8 @@ from kubeproof.conformance.failover.plane import Plane
 from kubeproof.conformance.failover.records import ELECTED, KUBELET, Timers
 from kubeproof.conformance.failover.replacement import POD_COLLECTION_S, Replacements, Shortage
 from kubeproof.conformance.failover.routing import list_dead_backends
-from kubeproof.conformance.failover.simulation import NODE_WRITES, Goal, Observation
+from kubeproof.conformance.failover.simulated_plane import NODE_WRITES, Goal
+from kubeproof.conformance.failover.simulation import Observation
 from kubeproof.conformance.failover.spec import API_WRITES, LEADER, PODS_REPLACED, SERVICE_WRITES, ClusterSpec
 from kubeproof.conformance.failover.workloads import Loss, Profile
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
@@ -242,7 +243,6 @@ def _observe_shortage(spec: ClusterSpec, profile: Profile, shortage: Shortage, s
             end = min(end, tainted + wait_s)
         if fencing is not None and not profile.tolerates_fencing:
             end = min(end, max(tainted, fault.start + fencing) + POD_COLLECTION_S / 2)
-    outages = (
-        [period for name in (NODE_WRITES, *ELECTED) for period in seen.outages.get(name, ())] if shortage.is_replaced else []
-    )
-    return Period(fault.start, finish_work(end, 0.0, outages).end + shortage.start_s)
+    if shortage.is_replaced:
+        end = finish_work(end, 0.0, [period for name in (NODE_WRITES, *ELECTED) for period in seen.outages.get(name, ())]).end
+    return Period(fault.start, end + shortage.start_s)

@@ -41,7 +41,8 @@ from kubeproof.conformance.failover.periods import Period, find_longest, format_
 from kubeproof.conformance.failover.plane import Plane
 from kubeproof.conformance.failover.reading import read_spec
 from kubeproof.conformance.failover.records import ELECTED, KUBELET
-from kubeproof.conformance.failover.simulation import Goal, Observation, compute_read_chance, simulate
+from kubeproof.conformance.failover.simulated_plane import Goal
+from kubeproof.conformance.failover.simulation import Observation, compute_read_chance, simulate
 from kubeproof.conformance.failover.spec import API_WRITES, LEADER, PODS_REPLACED, SERVICE_WRITES, ClusterSpec
 from kubeproof.conformance.failover.workloads import Loss
 from kubeproof.conformance.run.collector import throttle_collector

@@ -106,7 +106,7 @@ def _bound_balancers(bounds: ServerBounds, vrrp: Vrrp | None) -> Iterator[Period
             yield Period(fault.start, max(fault.start, end), cause)
 
 
-def _bound_removal(endpoint: Endpoint, *, times_out: bool, is_machine: bool = False) -> float:
+def bound_removal(endpoint: Endpoint, *, times_out: bool, is_machine: bool = False) -> float:
     """Return the seconds until an endpoint takes a server out, whose checks are refused or time out."""
     balancing = endpoint.balancing
     seconds = balancing.check_failures * balancing.check_every_s
@@ -132,18 +132,18 @@ def _bound_dead_connections(host: str, fault: Fault) -> Period:
 def _bound_failed_server(bounds: ServerBounds, endpoint: Endpoint, server: Process, fault: Fault) -> Iterator[Period]:
     host = server.host
     balancing = endpoint.balancing
-    refused_s = _bound_removal(endpoint, times_out=False, is_machine=fault.component is None)
-    timed_out_s = _bound_removal(endpoint, times_out=True, is_machine=fault.component is None)
+    refused_s = bound_removal(endpoint, times_out=False, is_machine=fault.component is None)
+    timed_out_s = bound_removal(endpoint, times_out=True, is_machine=fault.component is None)
     removal = _describe_removal(endpoint, host)
     if fault.component and not balancing.checks_port:
         yield from _bound_unnoticed(bounds, endpoint, host, Period(fault.start, fault.end, f"the API server on {host} is down"))
     warning_s = get_warning_seconds(server, endpoint, fault)
-    if warning_s >= _bound_removal(endpoint, times_out=False):
+    if warning_s >= bound_removal(endpoint, times_out=False):
         if balancing.closes_connections:
             yield Period(fault.start, fault.start, f"the endpoint resets the requests and watches that {host} still serves")
         return
     if not fault.manner.drops_packets:
-        yield Period(fault.start, fault.start + min(refused_s, _bound_removal(endpoint, times_out=False) - warning_s), removal)
+        yield Period(fault.start, fault.start + min(refused_s, bound_removal(endpoint, times_out=False) - warning_s), removal)
     elif balancing.closes_connections:
         yield Period(fault.start, fault.start + timed_out_s, removal)
     else:
@@ -177,7 +177,7 @@ def _find_exit(bounds: ServerBounds, server: Process, time: float) -> float:
 
 def _bound_unnoticed(bounds: ServerBounds, endpoint: Endpoint, host: str, period: Period) -> Iterator[Period]:
     """Yield the part of an outage of a server for which an endpoint that checks only the machine stays with it."""
-    end = min(period.end, bounds.find_loss(host) + _bound_removal(endpoint, times_out=True, is_machine=True))
+    end = min(period.end, bounds.find_loss(host) + bound_removal(endpoint, times_out=True, is_machine=True))
     if end >= period.start:
         yield Period(period.start, end, f"{period.cause}, and the endpoint stays with {host} while that machine is up")
 
@@ -199,10 +199,10 @@ def _bound_server_without_etcd(bounds: ServerBounds, endpoint: Endpoint, server:
             continue
         # The clients of a server that has long been out of the pool have left it.
         if balancing.checks_readiness and (balancing.closes_connections or period.start < 0):
-            left = period.start + _bound_removal(endpoint, times_out=True)
+            left = period.start + bound_removal(endpoint, times_out=True)
             cause = _describe_removal(endpoint, host)
         else:
-            left = _find_exit(bounds, server, period.start) + _bound_removal(endpoint, times_out=False)
+            left = _find_exit(bounds, server, period.start) + bound_removal(endpoint, times_out=False)
             cause = "clients keep their connections"
         yield Period(period.start, min(period.end, left), f"{period.cause}, and {cause}")
 

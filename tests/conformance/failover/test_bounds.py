@@ -9,7 +9,8 @@ from kubeproof.conformance.failover import routing
 from kubeproof.conformance.failover.outages import bound_failure, bound_schedule
 from kubeproof.conformance.failover.periods import find_longest
 from kubeproof.conformance.failover.result import Checker
-from kubeproof.conformance.failover.simulation import Goal, simulate
+from kubeproof.conformance.failover.simulated_plane import Goal
+from kubeproof.conformance.failover.simulation import simulate
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.impl.client.requests import DEPLOYMENTS, create
 from kubeproof.impl.control_plane.api_server import Unobserved

@@ -64,7 +64,8 @@ def test_different_leases_are_a_violation_that_no_failure_accepts(tmp_path):
 
 
 def test_a_candidate_waits_for_the_lease_that_the_leader_has_written(tmp_path):
-    spec = change(read(tmp_path, failures=["machine"]), MANAGER, ["cp-2"], timers=Timers(Timing(Fraction(120))))
+    stories = {host: [{"crash": f"{MANAGER} on {host}"}] for host in NODES[:2]}
+    spec = change(read(tmp_path, failures=[], stories=stories), MANAGER, ["cp-2"], timers=Timers(Timing(Fraction(120))))
     usual, slow = (result.details.times[MANAGER].worst for result in check_all(spec))
     assert slow - usual == pytest.approx(120 - 15)
 

@@ -2,7 +2,7 @@
 
 from dataclasses import replace
 from fractions import Fraction
-from itertools import permutations
+from itertools import permutations, product
 from math import inf
 from random import Random
 
@@ -10,11 +10,15 @@ import pytest
 
 from kubeproof.conformance.failover.description import Step
 from kubeproof.conformance.failover.failures import read_scripted
+from kubeproof.conformance.failover.faults import Fault, Manner
 from kubeproof.conformance.failover.outages import bound_failure
 from kubeproof.conformance.failover.periods import find_longest
 from kubeproof.conformance.failover.records import ELECTED, ETCD, KUBELET, Health, point_to
+from kubeproof.conformance.failover.result import Checker
 from kubeproof.conformance.failover.servers import ServerBounds
-from kubeproof.conformance.failover.simulation import Goal, simulate
+from kubeproof.conformance.failover.simulated_plane import Goal
+from kubeproof.conformance.failover.simulation import simulate
+from kubeproof.conformance.report.outages import format_cluster
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.election.failover_time import Timing
 from kubeproof.impl.control_plane.cluster import API_SERVER
@@ -34,6 +38,7 @@ def draw_some(random, names):
 
 def draw_endpoint(random):
     check = {"every": random.choice([1, 4]), "failures": 2, "path": random.choice(["/readyz", "/readyz", "tcp", "ping", "none"])}
+    check["sequential"] = check["every"] == 1
     balancer = {"check": check, "closes-connections": random.random() < 0.5}
     election = {"lease-duration": random.choice([5, 15]), "renew-deadline": 3, "retry-period": 1}
     return random.choice(
@@ -100,29 +105,43 @@ def list_disagreements(spec, failure, seed):
     """A bound covers every placement of leaders and connections, so one that says "never" needs only one such placement."""
     bounds = {name: bound for name, bound in bound_failure(spec, failure).items() if not bound.profile}
     finite = {name: bound.worst.length for name, bound in bounds.items() if bound.worst.end < inf and not bound.delay}
-    last_s = failure.schedule[-1].start
 
-    def run(names, seconds, **choices):
-        seen = simulate(spec.plane, failure.schedule, Goal(tuple(names), (), last_s + seconds, **choices), seed, Limits())
+    def run(names, seconds, again_at=None, **choices):
+        # A simulation ends at the first recovery. A fault that hits nothing shows whether that lasts.
+        schedule = failure.schedule
+        if again_at:
+            schedule += (Fault(Manner.RESET, ("worker-3",), KUBELET, again_at),)
+        seen = simulate(spec.plane, schedule, Goal(tuple(names), (), schedule[-1].start + seconds, **choices), seed, Limits())
         return {name: find_longest(periods).length for name, periods in seen.outages.items()}
 
     order = tuple(Random(seed).sample(NODES, seed % 3))
-    for name, seconds in run(finite, max(finite.values(), default=0) + 10, is_unlucky=seed % 2 == 0, order=order).items():
+    ends = [failure.schedule[-1].start, *[period.end for name in finite for period in bounds[name].periods]]
+    again_at = max(ends) + 10 if seed % 5 == 4 else None
+    lengths = run(finite, max(finite.values(), default=0) + 10, again_at, is_unlucky=seed % 2 == 0, order=order)
+    for name, seconds in lengths.items():
         # Without an outage, the simulation has the time until the next write or renewal.
         pause_s = max([float(own.timers.election.retry_period) for own in spec.plane.list_processes(name)], default=0) + 1
         if seconds > max(finite[name], len(failure.schedule) * pause_s):
             yield name, seconds, bounds[name].worst
     endless = [name for name, bound in bounds.items() if bound.worst.end == inf]
-    for order in [(), *permutations(NODES)]:
+    for again_at, order in product([None, NEVER_S], [(), *permutations(NODES)]):
         if endless:
-            endless = [name for name, seconds in run(endless, NEVER_S, is_unlucky=True, order=order).items() if seconds < inf]
+            lengths = run(endless, NEVER_S, again_at, is_unlucky=True, order=order)
+            endless = [name for name, seconds in lengths.items() if seconds < inf]
     for name in endless:
         yield name, "recovers", bounds[name].worst
 
 
-@pytest.mark.parametrize("seed", sample(range(300), range(8)))
+@pytest.mark.parametrize("seed", sample(range(400), range(8)))
 def test_never_agrees_with_the_simulation_and_no_time_exceeds_its_bound(tmp_path, seed):
     assert [*list_disagreements(*draw_case(tmp_path, seed), seed)] == []
+
+
+@pytest.mark.parametrize("every", [2, 20])
+def test_a_leader_leaves_a_server_without_etcd_by_its_restart_if_the_checks_are_faster(tmp_path, every):
+    endpoint = {"check": {"every": every}, "used-by": ELECTED}
+    spec = read(tmp_path, endpoint=endpoint, durations={"liveness": "never"}, story=[{"lose": "etcd on cp-1"}])
+    assert not [*list_disagreements(spec, *spec.scripted, 0)]
 
 
 def test_bounds_that_forget_a_member_that_is_down_are_found(tmp_path, monkeypatch):
@@ -133,3 +152,10 @@ def test_bounds_that_forget_a_member_that_is_down_are_found(tmp_path, monkeypatc
     assert not [*list_disagreements(spec, *spec.scripted, 0)]
     monkeypatch.setattr(ServerBounds, "list_faults", list_only_new_faults)
     assert {seconds for _, seconds, _ in list_disagreements(spec, *spec.scripted, 0)} == {inf}
+
+
+@pytest.mark.parametrize("seed", sample(range(150), range(3)))
+def test_what_never_recovers_is_a_violation_with_a_table(tmp_path, seed):
+    spec, failure = draw_case(tmp_path, seed)
+    result = Checker(spec, 0, Limits()).check("drawn", failure)
+    assert (result.verdict == "violated") == any("never !" in line for line in format_cluster([result]))
