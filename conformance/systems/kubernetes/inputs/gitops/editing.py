@@ -6,11 +6,38 @@ its `replicas` and `images`. The sources are `GenerateManifest` of fluxcd/pkg, a
 
 from __future__ import annotations
 
+import json
 from collections.abc import Sequence
 from typing import Any
 
 from kubeproof.conformance.systems.kubernetes.inputs.files import get_list, get_mapping, list_mappings
+from kubeproof.conformance.systems.kubernetes.inputs.kustomizations import FIELDS
 from kubeproof.conformance.systems.kubernetes.objects.references import Json
+
+GENERATOR = ("name", "namespace", "behavior", "literals", "files", "envs", "env", "options")
+ENTRIES = {
+    "images": ("name", "newname", "newtag", "tagsuffix", "digest"),
+    "patches": ("path", "patch", "target", "options"),
+    "labels": ("pairs", "includeselectors", "includetemplates", "includevolumeclaimtemplates", "fields"),
+    "configMapGenerator": GENERATOR,
+    "secretGenerator": (*GENERATOR, "type"),
+}
+"""The fields of the entries of some lists, in lower case."""
+
+
+def decode_leniently(written: Json) -> Json:
+    """Return a kustomization as Flux writes it anew: without unknown fields, and with texts for numbers."""
+    kustomization = {name: part for name, part in written.items() if name in FIELDS}
+    kustomization["resources"] = kustomization.get("resources") or []
+    for field, known in ENTRIES.items():
+        for entry in list_mappings(kustomization, field):
+            for name in [name for name in entry if name.lower() not in known]:
+                del entry[name]
+    mappings = [get_mapping(kustomization, field) for field in ("commonLabels", "commonAnnotations")]
+    mappings += [get_mapping(entry, "pairs") for entry in list_mappings(kustomization, "labels")]
+    for texts in (*mappings, *list_mappings(kustomization, "images")):
+        texts.update({name: json.dumps(part) for name, part in texts.items() if isinstance(part, int | float)})
+    return kustomization
 
 
 def set_texts(kustomization: Json, **texts: str) -> None:

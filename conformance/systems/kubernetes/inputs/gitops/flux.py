@@ -21,13 +21,18 @@ from kubeproof.conformance.systems.kubernetes.inputs.charts import ChartName, Un
 from kubeproof.conformance.systems.kubernetes.inputs.decoding import HOOK
 from kubeproof.conformance.systems.kubernetes.inputs.deployers import Deployer
 from kubeproof.conformance.systems.kubernetes.inputs.documents import read_documents
-from kubeproof.conformance.systems.kubernetes.inputs.files import CHART, Manifest, get_mapping, list_mappings, read_manifests
+from kubeproof.conformance.systems.kubernetes.inputs.files import CHART, Manifest, get_mapping, read_manifests
 from kubeproof.conformance.systems.kubernetes.inputs.gitops.builds import IS_NAMESPACED, Build, decode_spec, refer_to
 from kubeproof.conformance.systems.kubernetes.inputs.gitops.controllers import find_post_render_strategy, is_substitution_strict
-from kubeproof.conformance.systems.kubernetes.inputs.gitops.editing import append_entries, merge_image, set_texts
+from kubeproof.conformance.systems.kubernetes.inputs.gitops.editing import (
+    append_entries,
+    decode_leniently,
+    merge_image,
+    set_texts,
+)
 from kubeproof.conformance.systems.kubernetes.inputs.gitops.ignoring import is_ignored
-from kubeproof.conformance.systems.kubernetes.inputs.gitops.substitution import list_unset, substitute
-from kubeproof.conformance.systems.kubernetes.inputs.kustomizations import FIELDS, find_kustomization, read_parts
+from kubeproof.conformance.systems.kubernetes.inputs.gitops.substitution import find_malformed, list_unset, substitute
+from kubeproof.conformance.systems.kubernetes.inputs.kustomizations import find_kustomization, read_parts
 from kubeproof.conformance.systems.kubernetes.inputs.overlays import Omission, Overlay, format_json
 from kubeproof.conformance.systems.kubernetes.inputs.rendering import Chart, render_overlay
 from kubeproof.conformance.systems.kubernetes.inputs.versions import get_api_group
@@ -212,11 +217,7 @@ def _add_folder(build: Build, spec: _Kustomization, folder: Path) -> None:
     """Build a folder as `GenerateManifest` and `SecureBuild` do."""
     files = []
     if _has_kustomization(build, folder):
-        # Flux decodes the file leniently, and writes it anew.
-        kustomization = {name: part for name, part in build.open_kustomization(folder).items() if name in FIELDS}
-        kustomization["resources"] = kustomization.get("resources") or []
-        for image in list_mappings(kustomization, "images"):
-            image.update({name: str(part) for name, part in image.items() if isinstance(part, int | float)})
+        kustomization = decode_leniently(build.open_kustomization(folder))
     else:
         files = [*_scan(build, folder)]
         kustomization = {"resources": [f"./{os.path.relpath(path, folder)}" for path in files]}
@@ -412,6 +413,8 @@ def _substitute_variables(build: Build, spec: _PostBuild) -> None:
     for position, manifest in enumerate(build.manifests):
         marks = [get_mapping(manifest.metadata, field).get(f"{PREFIX}/substitute") for field in ("labels", "annotations")]
         if "disabled" not in marks and "$" in manifest.origin.text:
+            if variables and (malformed := find_malformed(manifest.origin.text)):
+                build.refuse(manifest, f"Flux cannot parse the variable {malformed}; escape it with a second $")
             value = substitute(manifest.value, variables, build.unresolved, is_complete=is_complete)
             if value != manifest.value:
                 rewritten = manifest.rewrite(value | {"kind": str(value["kind"])})

@@ -15,7 +15,7 @@ from typing import Any
 
 from kubeproof.conformance.systems.kubernetes.inputs.yaml_bodies import NotYaml, convert_documents
 
-VARIABLE = re.compile(r"\$\$|\$\{([A-Za-z_]\w*+)((?>(?:[^${}]|\$\{\w+\})*))\}")
+VARIABLE = re.compile(r"\$\$|\$\{(\w++)((?>(?:[^${}]|\$\{\w+\})*))\}")
 QUOTED = re.compile(r"""^[\s!"#%&'*,>@\[\]`{|}]|^[-?] |: | #|\n|[:\s]$""")
 """What makes YAML quote a text."""
 OPAQUE = ("value", "args", "command", "image", "annotations", "nfs", "hostPath", "volumeAttributes", "httpHeaders")
@@ -61,6 +61,11 @@ def list_unset(text: str, variables: Collection[str]) -> tuple[str, ...]:
     """Return the variables of a text that have neither a value nor a default. Most are meant for a shell."""
     required = {name for name, operation in VARIABLE.findall(text) if name and not re.match(":[-=]|=", operation)}
     return tuple(sorted(required.difference(variables)))
+
+
+def find_malformed(text: str) -> str | None:
+    """Return the name of a variable with an index or a field, as in a script or a dashboard. Flux fails on that."""
+    return next((name for name, operation in VARIABLE.findall(text) if operation.startswith(("[", "."))), None)
 
 
 def find_decisive(value: Any, unresolved: Collection[str], *, is_values: bool = False) -> Iterator[str]:

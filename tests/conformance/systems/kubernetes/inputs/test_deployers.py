@@ -73,8 +73,10 @@ def read_update(root, before, after):
 
 
 def test_flux_writes_its_fields_into_the_kustomization():
-    images = [{"name": IMAGE, "newName": "mirror", "newTag": 1}]
-    files = make_overlay(namePrefix="a-", replicas=[{"name": "web", "count": 3}], images=images, unknown=True)
+    images = [{"name": IMAGE, "newName": "mirror", "newTag": 1, "unknown": True}]
+    files = make_overlay(
+        namePrefix="a-", replicas=[{"name": "web", "count": 3}], images=images, commonLabels={"a": 1}, unknown=True
+    )
     value = read_deployment(
         deploy(make_kustomization("web", namePrefix="b-", patches=[SCALE], images=[{"name": IMAGE, "newTag": "2"}]), files)
     )
@@ -113,6 +115,12 @@ def test_flux_builds_an_empty_folder(files):
 
 def test_stray_yaml_is_reported_at_its_line():
     assert deploy(make_kustomization("web"), PLAIN | {"web/notes.yaml": "\na: b"}).error.args[:2] == ("web/notes.yaml", 2)
+
+
+@pytest.mark.parametrize(("text", "fails"), [("${all[@]}", True), ("$${all[@]} ${1}", False)])
+def test_flux_cannot_parse_an_array_of_bash(text, fails):
+    root = make_kustomization("web", postBuild={"substitute": {"a": "b"}})
+    assert bool(deploy(root, {"web/web.yaml": WEB + make("ConfigMap", "a", data={"a": text})}).refusals) == fails
 
 
 def test_flux_reads_hidden_folders():
