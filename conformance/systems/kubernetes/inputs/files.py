@@ -167,7 +167,9 @@ def unpack_objects(document: Document, kind: str = "", api_version: str = "") ->
         if isinstance(metadata := value.get("metadata"), dict) and metadata.get("continue"):
             raise origin.make_error("metadata.continue: expected a whole list, got one page", "metadata", "continue")
         if value["items"]:
-            yield from unpack_objects(fields["items"], str(own_kind).removesuffix("List"), str(value.get("apiVersion", api_version)))
+            yield from unpack_objects(
+                fields["items"], str(own_kind).removesuffix("List"), str(value.get("apiVersion", api_version))
+            )
     elif not own_kind and BY_RESOURCE.keys() & value.keys():
         for resource, member in fields.items():
             if member.value and (known := BY_RESOURCE.get(str(resource))):
