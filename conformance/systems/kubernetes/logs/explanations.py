@@ -194,7 +194,9 @@ def _decode_call(exchange: Exchange) -> Call:
     is_trimmed = bool(list_trimmed_parts(response))
     if is_trimmed:
         response = None
-    if METHODS[request.verb] != "DELETE" and (is_trimmed or is_trimmed_request(body, request.subresource)):
+    # The node controller does send empty patches. With a whole response, nothing suggests that one was trimmed.
+    may_be_empty = METHODS[request.verb] == "DELETE" or (body == {} and response and not request.subresource)
+    if not may_be_empty and (is_trimmed or is_trimmed_request(body, request.subresource)):
         body = None
     return Call(
         request.place,
