@@ -260,6 +260,8 @@ class SimulatedPlane(Unobserved):
         for host in self._servers:
             self._start(host, API_SERVER)
             self._pass(0.2)
+            if self._proxies:  # How soon the Service drops a server depends on the phases of their registrations.
+                self._pass(REGISTRATION_S * self._stream.between(0, 100) / 100)
 
     def _degrade(self) -> None:
         """End the members that are down already, and skip the time in which the others notice what is down."""
