@@ -66,6 +66,7 @@ class Explainer:
         self._syncs: dict[Hashable, list[list[Call]]] = defaultdict(list)
         self._explained: set[Call] = set()
         self._lacks: dict[Call, str] = {}
+        self._unread = [call for call in calls if _lacks_body(call, subject)]
         for call in calls:
             for key in self._find_keys(call):
                 self._positions[call][key] = len(self._queues[key])
@@ -254,6 +255,9 @@ class Explainer:
             return Gap(GapKind.UNSETTLED, "the difference may have no consequences")
         if self._store.is_disturbed(call.began):
             return Gap(GapKind.UNSETTLED, "the control plane was disturbed, so the cache may have been older")
+        earlier = [other for other in self._unread if other.key.namespace == call.key.namespace and other.began < call.ended]
+        if earlier and call.began < earlier[-1].ended + self._store.settings.lag_s:
+            return Gap(GapKind.UNREAD, "it may continue the sync of a write whose body the logs lack")
         if self._store.may_lack_cause(call):
             return Gap(GapKind.UNSETTLED, AT_END)
         if reason := self._subject.doubt(call):

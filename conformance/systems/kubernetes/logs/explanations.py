@@ -73,7 +73,7 @@ def add_explanations(
     def list_calls() -> Iterator[Call]:
         calls = _note_unmodelled(_decode_calls(chain.from_iterable(checker.context.exchanges.peek())), unmodelled)
         if checker.context.audited.has_trimmed_requests:
-            calls = (replace(call, body=None) if call.method == "PATCH" else call for call in calls)
+            calls = (replace(call, body=None) if call.method in ("PUT", "PATCH") else call for call in calls)
         if checker.context.audited.provider == GKE:
             return (replace(call, began=call.ended - USUAL_REQUEST_S) for call in calls)
         return calls

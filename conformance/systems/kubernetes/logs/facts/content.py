@@ -14,6 +14,7 @@ from typing import Any, NamedTuple
 import msgspec
 
 from kubeproof.conformance.systems.kubernetes.logs.facts.facts import PARTIAL, REDUCED
+from kubeproof.conformance.systems.kubernetes.logs.facts.objects import decode_document
 from kubeproof.conformance.systems.kubernetes.logs.facts.reduction import reduce_object
 
 MAX_VALUE_LENGTH = 60
@@ -51,6 +52,9 @@ def compare(first: bytes, first_form: str, second: bytes, second_form: str) -> I
         return
     one = _decode_for_comparison(first)
     other = _decode_for_comparison(second)
+    if ("status" in one) != ("status" in other) and any(decode_document(copy).lacks("status") for copy in (first, second)):
+        one.pop("status", None)
+        other.pop("status", None)
     if first_form != second_form and REDUCED in (first_form, second_form):
         one = reduce_object(one)
         other = reduce_object(other)

@@ -185,7 +185,8 @@ class AuditReader:
             self._audited.with_bodies.add(resource)
             return (heartbeat,)
         content, response = self._decode_read(event, place) if verb == "get" else _decode_response(event, place)
-        if response.lacks("spec") or (reference.subresource == "status" and response.lacks("status")):
+        is_trimmed = response.lacks("spec") or (reference.subresource == "status" and response.lacks("status"))
+        if is_trimmed and not self._audited.is_test:
             event = _drop_objects(event)
             content, response = _decode_response(event, place)
         request.at = parse_resource_version(response.metadata.resource_version)
