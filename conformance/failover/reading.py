@@ -207,6 +207,7 @@ def _read(tree: Tree, origin: Origin, facts: Facts, limits: Limits) -> ClusterSp
         tuple(omitted),
         tuple(assumptions),
         unresolved=tuple(unresolved),
+        are_members_known=bool(facts.members) or "zones" not in dict(gaps),
         long_form=_detach(tree, facts, [*map(locate, given.workloads)], needs_objects=bool(profiles or omitted or invariants)),
     )
     return replace(spec, accepted=read_accepted(given, spec))

@@ -139,7 +139,7 @@ class Checker:
         account.findings += [Finding(LEADER, text) for text in list_split_elections(spec.plane)]
         objections.sort(key=lambda objection: objection.gap is not None)
         for objection in objections:
-            if failure.name in spec.accepted:
+            if failure.name in spec.accepted and objection.gap in (None, GapKind.UNSETTLED):
                 account.findings.append(
                     accept(Finding(objection.property, objection.cause), failure.name, spec.accepted[failure.name])
                 )
@@ -160,7 +160,7 @@ class Checker:
             layout=summarize_plane(spec) if with_layout else None,
             operators=spec.plane.operators,
             degraded=[*list_defects(spec.plane)],
-            accepted=spec.accepted.get(failure.name) if objections else None,
+            accepted=spec.accepted.get(failure.name) if any(finding.excuse for finding in account.findings) else None,
         )
         message = _describe_decision(decision, details)
         return decision.make_result(subject, KIND, details, message=message, seconds=time.perf_counter() - started)
@@ -232,7 +232,7 @@ class Checker:
         is_understood = not spec.unmodelled and (longest.limit == LEADER or not spec.unresolved)
         if longest.worst.end == inf:
             # No flag brings a majority back.
-            is_certain = is_understood or Bounds(spec.plane, longest.schedule).loses_majority
+            is_certain = is_understood or (spec.are_members_known and Bounds(spec.plane, longest.schedule).loses_majority)
             extent = "permanently"
         else:
             observed = self._find_witness(failure, longest.schedule, names, runs, limit)

@@ -45,6 +45,8 @@ class ClusterSpec:
     """The failures that may exceed the limits, by their names, with the user's reasons."""
     unresolved: tuple[str, ...] = ()
     """What is unknown about an endpoint that no candidate uses. Nothing holds, but the outage of a leader stays certain."""
+    are_members_known: bool = True
+    """False if the machines are only assumed, so that not even a lost majority is certain."""
     long_form: Tree = field(default_factory=dict)
     """The description from which the plane was built, with the origin of each value, for output only."""
 

@@ -188,7 +188,9 @@ def _merge_explanations(rows: Sequence[FailoverDetails], explain: Callable[[Fail
 def _explain_excesses(row: FailoverDetails) -> Iterator[str]:
     if row.accepted is not None:
         yield f"accepted (*): {row.accepted or 'no reason given'}"
-        yield from (f"  {excess.cause}" for excess in row.excesses)
+        for excess in row.excesses:
+            is_open = (row.properties or {}).get(excess.property) is Verdict.UNKNOWN and not excess.measures
+            yield f"undecided: {excess.cause}" if is_open else f"  {excess.cause}"
         return
     fixes: dict[str | None, list[str]] = {}
     for excess in row.excesses:

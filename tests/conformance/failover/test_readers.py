@@ -212,6 +212,12 @@ def test_an_unknown_script_matters_only_if_a_process_fails():
     read_plane(ZONES, text, "#!/bin/sh\nnc -z localhost 6443")
 
 
+@pytest.mark.parametrize(("text", "verdict"), [(HAPROXY, "unknown"), (files.MEMBERS, "violated")], ids=["backends", "members"])
+def test_a_lost_majority_is_certain_only_if_the_members_are_known(text, verdict):
+    [result] = check_failover(write(text, "failures: []\nstories: {all: [{lose: control-plane}]}"), Limits(), seeds=0)
+    assert result.verdict == verdict
+
+
 def test_an_unstarted_member_votes_and_a_learner_does_not():
     for machines in (ZONES, dump()):
         members = read_plane(machines, files.MEMBERS).list_processes(ETCD)

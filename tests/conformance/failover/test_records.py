@@ -132,6 +132,11 @@ def test_an_operator_waits_for_its_lease_or_its_only_pod(tmp_path, operator, sec
     assert fix in hit.details.excesses[0].fix
 
 
+def test_what_was_not_read_cannot_be_accepted(tmp_path):
+    [result] = check(tmp_path, failures=["worker"], accept=["lose worker-1"], require={"pods-replaced": "1h"})
+    assert (result.verdict, result.details.accepted) == ("unknown", None)
+
+
 def test_only_the_named_failure_is_accepted(tmp_path):
     results = check(tmp_path, zones=make_zones(1, 1), failures=["zone", "machine"], accept={"lose zone a": "we have two sites"})
     assert [result.verdict for result in results] == ["holds", "violated"]
