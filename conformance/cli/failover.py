@@ -6,19 +6,23 @@ Programs get one result for each failure. People get one table for each cluster.
 from __future__ import annotations
 
 from collections.abc import Sequence
+from contextlib import ExitStack
 
 import click
 
 from kubeproof.conformance.cli.command import Command
 from kubeproof.conformance.cli.options import add_engine_options, add_pairs_option
 from kubeproof.conformance.cli.output import Report
+from kubeproof.conformance.cli.progress import show_preview
 from kubeproof.conformance.jobs.failover import describe_cluster, list_clusters
 from kubeproof.conformance.jobs.job import split_job
-from kubeproof.conformance.report.outages import format_cluster
+from kubeproof.conformance.report.outages import format_cluster, tabulate_outages
 from kubeproof.conformance.report.results import format_result
 from kubeproof.conformance.run.decision import report_gap
+from kubeproof.conformance.run.details.failover import FailoverDetails
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import LimitReached, Limits
+from kubeproof.conformance.run.progress import is_progress_shown
 from kubeproof.conformance.run.verdict import Result
 from kubeproof.conformance.scenarios.entries import FailoverEntry
 
@@ -47,10 +51,16 @@ def failover(files: tuple[str, ...], faults: int, seeds: int, release: str | Non
     entry = FailoverEntry([*files], faults == 2, seeds, release)
     if describe:
         return _describe(entry, report)
+    previews = ExitStack()
+
+    def show_bounds(rows: list[FailoverDetails]) -> None:
+        previews.enter_context(show_preview("Upper bounds in seconds; typical times follow.", tabulate_outages(rows)))
+
     results: list[Result] = []
-    for subject, check in list_clusters(entry):
+    for subject, check in list_clusters(entry, show_bounds if seeds and is_progress_shown() else None):
         limits = Limits(report.time_limit, report.memory_limit)
-        own = [job.run(limits) for job in split_job("failover", subject, check, format_result)]
+        with previews:
+            own = [job.run(limits) for job in split_job("failover", subject, check, format_result)]
         results += map(report.print, own) if report.as_json else _print_cluster(own, report)
     return report.end(results)
 

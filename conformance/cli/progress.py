@@ -6,10 +6,13 @@ Only a terminal gets it. In the log of a CI job, every update would stay.
 from __future__ import annotations
 
 import os
-from contextlib import AbstractContextManager, nullcontext
+from collections.abc import Iterator, Sequence
+from contextlib import AbstractContextManager, contextmanager, nullcontext, suppress
 from functools import partial
 
-from kubeproof.conformance.run.progress import open_progress
+from kubeproof.conformance.report.results import make_printable
+from kubeproof.conformance.report.tables import format_table
+from kubeproof.conformance.run.progress import hide_progress, open_progress
 from kubeproof.conformance.run.terminal import get_unescaped_stderr, rewrite_line
 
 ACTIVITIES = {
@@ -35,6 +38,7 @@ ACTIVITIES = {
 """What each command spends its time on. All others are reading files."""
 SERVERS = "serve", "envtest"
 """These wait for clients, with which they share the terminal."""
+ERASE_ROW_ABOVE = "\x1b[A\r\x1b[K"
 
 
 def open_command_progress(command: str) -> AbstractContextManager[None]:
@@ -43,3 +47,22 @@ def open_command_progress(command: str) -> AbstractContextManager[None]:
     if command in SERVERS or not stream or not stream.isatty() or os.environ.get("TERM") == "dumb":
         return nullcontext()
     return open_progress(ACTIVITIES.get(command, "reading files"), partial(rewrite_line, stream))
+
+
+@contextmanager
+def show_preview(title: str, table: Sequence[Sequence[str]]) -> Iterator[None]:
+    """Show a table above the open progress line during a block. Only what fits on the screen can be erased again."""
+    terminal = get_unescaped_stderr()
+    shown = []
+    with hide_progress(), suppress(OSError):
+        size = os.get_terminal_size(terminal.fileno())
+        width = (size.columns or 80) - 1
+        height = (size.lines or 24) - 1
+        lines = [title, *format_table([[*map(make_printable, row)] for row in table], width, heads=1)]
+        shown = [line[:width] for line in lines[:height]]
+        print(*shown, sep="\n", file=terminal, flush=True)
+    try:
+        yield
+    finally:
+        with hide_progress(), suppress(OSError):
+            print(ERASE_ROW_ABOVE * len(shown), end="", file=terminal, flush=True)

@@ -7,7 +7,7 @@ it. Between the longest simulated time and the bound, it is unknown.
 from __future__ import annotations
 
 import time
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import replace
 from itertools import chain
 from math import ceil, inf
@@ -88,15 +88,26 @@ class _Objection(NamedTuple):
 
 @throttle_collector()
 def check_failover(
-    paths: Sequence[str], limits: Limits, *, faults: int = 1, seeds: int = SEEDS, release: str | None = None
+    paths: Sequence[str],
+    limits: Limits,
+    *,
+    faults: int = 1,
+    seeds: int = SEEDS,
+    release: str | None = None,
+    preview: Callable[[list[FailoverDetails]], None] | None = None,
 ) -> list[Result]:
-    """Return a result for each failure of the cluster in some files. Raises InvalidInput."""
+    """Return a result for each failure of the cluster in some files. Raises InvalidInput.
+
+    `preview` gets the bounds of all failures before the first simulation.
+    """
     subject = " ".join(paths)
     results: list[Result] = []
     try:
         spec = read_spec(paths, limits, release)
         checker = Checker(spec, seeds, limits)
         failures = spec.list_failures(faults)
+        if preview and failures:
+            preview([*map(checker.summarize_bounds, failures)])
         for failure in failures:
             show_progress(f"failure {len(results) + 1} of {len(failures)}, {failure.name}")
             limits.check()
@@ -120,12 +131,31 @@ class Checker:
         self._seeds = seeds
         self._limits = limits
         self._observations: dict[tuple[Schedule, Goal, int], Observation] = {}
+        self._bounds: dict[str, dict[str, OutageBound]] = {}
+
+    def summarize_bounds(self, failure: Failure) -> FailoverDetails:
+        """Return one row of the table with only its bounds, which `check` will reuse. Raises LimitReached."""
+        self._limits.check()
+        spec = self._spec
+        outages = self._bounds[failure.name] = bound_failure(spec, failure)
+        times = {name: _summarize(spec, outage, (), None) for name, outage in outages.items()}
+        return FailoverDetails(
+            failure=failure.name,
+            release=spec.plane.version.label,
+            times=times,
+            excesses=[],
+            notes=[],
+            hazards=[],
+            assumptions_made=[],
+            not_modelled=[],
+            operators=spec.plane.operators,
+        )
 
     def check(self, subject: str, failure: Failure, *, with_layout: bool = False) -> Result:
         """Return one row of the table. Raises LimitReached."""
         started = time.perf_counter()
         spec = self._spec
-        outages = bound_failure(spec, failure)
+        outages = self._bounds.pop(failure.name, None) or bound_failure(spec, failure)
         # Pairs are many, and their typical time depends on the gap between them anyway.
         seeds = self._seeds if len(failure.parts) == 1 else min(1, self._seeds)
         runs: list[Outages] = []

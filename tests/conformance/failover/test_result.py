@@ -7,6 +7,7 @@ import pytest
 
 from kubeproof.conformance.failover import workloads
 from kubeproof.conformance.failover.result import check_failover
+from kubeproof.conformance.run.limits import Limits
 from tests.commands import run
 from tests.conformance.failover.clusters import (
     BALANCER,
@@ -279,3 +280,14 @@ def test_the_command_writes_a_table_json_and_a_page_in_which_names_stay_text(tmp
     assert page.count('<i class="never"') == 3
     result, missing = map(json.loads, run(["failover", "--json", path, "missing.yaml"], tmp_path).stdout.splitlines())
     assert (result["failure"], result["times"]["api-writes"]["worst"], missing["verdict"]) == ("<b>two", None, "invalid")
+
+
+def test_the_bounds_are_previewed_before_any_simulation(tmp_path, monkeypatch):
+    path = tmp_path / "cluster.yaml"
+    path.write_text("zones: {a: {control-plane: 3}}")
+    results = check_failover([str(path)], Limits(), seeds=0)
+    previewed = []
+    monkeypatch.setattr("kubeproof.conformance.failover.result.simulate", lambda *_: 1 / 0)
+    with pytest.raises(ZeroDivisionError):
+        check_failover([str(path)], Limits(), preview=previewed.extend)
+    assert [row.times for row in previewed] == [result.details.times for result in results]
