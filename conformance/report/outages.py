@@ -114,8 +114,8 @@ def _format_pods(times: OutageTimes) -> str:
     if pods is None or not pods.most:
         return ""
     if _may_be_down(times):
-        return " down" if pods.certain else " may be down"
-    return f" lacks {pods.most} of {pods.replicas}"
+        return " [down]" if pods.certain else " [may be down]"
+    return f" [lacks {pods.most} of {pods.replicas}]"
 
 
 def find_excess(row: FailoverDetails, name: str) -> Verdict | None:

@@ -148,12 +148,12 @@ def test_only_the_named_failure_is_accepted(tmp_path):
 @pytest.mark.parametrize(
     ("replicas", "pod", "failure", "words"),
     [
-        (1, {}, "worker", ") down"),
-        (3, {}, "worker", "may be down"),
-        (3, {}, "cold-start", ") down"),
-        (3, {"affinity": {"podAntiAffinity": APART}}, "worker", "lacks 1 of 3"),
-        (3, {"affinity": {"podAntiAffinity": APART}}, "zone", "lacks 2 of 3"),
-        (3, {"topologySpreadConstraints": [SPREAD]}, "worker", "lacks 1 of 3"),
+        (1, {}, "worker", "[down]"),
+        (3, {}, "worker", "[may be down]"),
+        (3, {}, "cold-start", "[down]"),
+        (3, {"affinity": {"podAntiAffinity": APART}}, "worker", "[lacks 1 of 3]"),
+        (3, {"affinity": {"podAntiAffinity": APART}}, "zone", "[lacks 2 of 3]"),
+        (3, {"topologySpreadConstraints": [SPREAD]}, "worker", "[lacks 1 of 3]"),
     ],
 )
 def test_the_table_tells_a_missing_pod_from_a_workload_that_is_down(tmp_path, replicas, pod, failure, words):
