@@ -5,6 +5,8 @@ Programs get one result for each failure. People get one table for each cluster.
 
 from __future__ import annotations
 
+import atexit
+import gc
 from collections.abc import Sequence
 from contextlib import ExitStack
 
@@ -18,6 +20,7 @@ from kubeproof.conformance.jobs.failover import describe_cluster, list_clusters
 from kubeproof.conformance.jobs.job import split_job
 from kubeproof.conformance.report.outages import format_cluster, tabulate_outages
 from kubeproof.conformance.report.results import format_result
+from kubeproof.conformance.run.collector import throttle_collector
 from kubeproof.conformance.run.decision import report_gap
 from kubeproof.conformance.run.details.failover import FailoverDetails
 from kubeproof.conformance.run.gaps import Gap, GapKind
@@ -36,6 +39,7 @@ from kubeproof.conformance.scenarios.entries import FailoverEntry
 @click.option("--release", metavar="VERSION", help="Your version of Kubernetes. Default: that of the files, or 1.36.")
 @click.option("--describe", is_flag=True, help="Only print what was understood, and from where, as a file for this command.")
 @add_engine_options
+@throttle_collector()
 def failover(files: tuple[str, ...], faults: int, seeds: int, release: str | None, describe: bool, report: Report) -> int:
     """What each failure does to your control plane, and for how long.
 
@@ -48,6 +52,7 @@ def failover(files: tuple[str, ...], faults: int, seeds: int, release: str | Non
       kubeproof failover examples/cluster.yaml
       kubectl get nodes,pods,deploy,sts,ds,pvc,pv,sc -A -o yaml | kubeproof failover - kubeadm.yaml
     """
+    atexit.register(gc.freeze)  # Otherwise Python frees all simulated clusters before it exits.
     entry = FailoverEntry([*files], faults == 2, seeds, release)
     if describe:
         return _describe(entry, report)
