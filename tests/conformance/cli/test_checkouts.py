@@ -71,8 +71,9 @@ def test_what_git_ignores_is_checked_only_if_it_is_named(root):
         ('{{ required "Give \\"it\\"." .Values.key }}', 'key: ""'),
         pytest.param('"{{ .Values.image }}:1"', 'image: ""', marks=pytest.mark.slow),
         pytest.param("{{ .Values.key }}", "key: <your image>", marks=pytest.mark.slow),
+        ("a\n        envFrom:\n        - secretRef:\n            name: {{ .Values.key }}", "key:"),
     ],
-    ids=["required", "empty", "marked"],
+    ids=["required", "empty", "marked", "blank"],
 )
 def test_a_placeholder_hides_no_workload(image, value):
     template = "charts/web/templates/web.yaml"

@@ -20,6 +20,7 @@ from typing import Any
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.ndjson import read_text
 from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.systems.kubernetes.inputs.blanks import fill_blanks
 from kubeproof.conformance.systems.kubernetes.inputs.charts import ChartStore, list_chart_folders
 from kubeproof.conformance.systems.kubernetes.inputs.checkouts import list_ignored
 from kubeproof.conformance.systems.kubernetes.inputs.deployers import Deployer, Refusal
@@ -94,6 +95,8 @@ class Application:
     store: ChartStore | None = None
     part_of: str | None = None
     """The application for whose remote charts, remote bases and plugins it stands."""
+    blanks: frozenset[str] = frozenset()
+    """The kinds of reference that its chart leaves to whoever installs it."""
 
     def render(self, limits: Limits, values: Mapping[str, Any] | None = None, namespace: str | None = None) -> list[Readable]:
         """Return what there is to read. A chart gets these further values. Raises InvalidInput and LimitReached."""
@@ -106,7 +109,10 @@ class Application:
             return [Loaded(self.name, self.manifests), *rest]
         if self.chart:
             render = render_chart if self.deployer and self.deployer.tool == "argocd" else render_release
-            return [render(self.chart, limits, values, self.namespace or namespace, self.store), *rest]
+            rendered = render(self.chart, limits, values, self.namespace or namespace, self.store)
+            if self.blanks:
+                rendered = Loaded(self.name, [fill_blanks(each, self.blanks) for each in read_manifests([rendered], limits)])
+            return [rendered, *rest]
         if self.kustomization:
             return [_render_local_parts(self.kustomization, limits), *rest]
         return rest

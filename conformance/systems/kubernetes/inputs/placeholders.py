@@ -13,6 +13,7 @@ from pathlib import Path
 from typing import Any
 
 from kubeproof.conformance.systems.kubernetes.inputs.applications import Application
+from kubeproof.conformance.systems.kubernetes.inputs.blanks import PLACEHOLDER, REFERENCES, find_blanks
 from kubeproof.conformance.systems.kubernetes.inputs.charts import Unavailable
 from kubeproof.conformance.systems.kubernetes.inputs.documents import read_mappings
 from kubeproof.conformance.systems.kubernetes.inputs.fields import walk
@@ -32,7 +33,7 @@ def needs_values(rendered: Application) -> bool:
     if not rendered.chart or rendered.owner or isinstance(rendered.error, Unavailable):
         return False
     texts = (text for manifest in rendered.manifests or () for _, text in walk(manifest.value))
-    return _may_lack_image(rendered) or any(map(_has_mark, texts))
+    return _may_lack_image(rendered) or any(map(_has_mark, texts)) or bool(find_blanks(rendered.manifests or ()))
 
 
 def read_values(chart: Chart | None) -> Json:
@@ -51,7 +52,9 @@ def fill_placeholders(application: Application, witness: Application, former: Js
     values = read_values(application.chart)
     filled = _fill(values, former, IMAGE_KEYS if _may_lack_image(witness) else ())
     chart = application.chart._replace(inline=(json.dumps(_subtract(filled, values)),), fills_required=bool(witness.error))
-    return replace(application, chart=chart, error=None, manifests=None, assumptions=(*application.assumptions, ASSUMPTION))
+    blanks = frozenset(REFERENCES) if witness.error else find_blanks(witness.manifests or ())
+    assumptions = (*application.assumptions, ASSUMPTION)
+    return replace(application, chart=chart, blanks=blanks, error=None, manifests=None, assumptions=assumptions)
 
 
 def _may_lack_image(rendered: Application) -> bool:
@@ -75,8 +78,8 @@ def _fill(value: Any, former: Any, needed: tuple[str, ...], key: str = "") -> An
     if former and not _has_mark(former):
         return value
     if key in needed and value in ("", None):
-        return "placeholder"
-    return MARK.sub("placeholder", value) if _has_mark(value) else value
+        return PLACEHOLDER
+    return MARK.sub(PLACEHOLDER, value) if _has_mark(value) else value
 
 
 def _subtract(filled: Any, values: Any) -> Any:
