@@ -81,7 +81,8 @@ def print_jobs(report: Report, jobs: Iterable[Job], limits: Callable[[], Limits]
     for result, its_lines in zip(results, lines, strict=True):
         if result.kind not in _SUMMARIZED and decide_ci_verdict(result) is not Verdict.HOLDS:
             report.print(result, its_lines)
-    report.omitted["passed part"] += sum(map(bool, results))
+    if not _is_skipped(results):
+        report.omitted["passed part"] += sum(map(bool, results))
     report.annotate(*[result for result in results if result.kind == "failover"])
     report.print_lines([*_summarize_failovers(results), *_summarize_manifests(results), _format_total(results)])
     return report.end(results)
@@ -153,7 +154,7 @@ def _print_line(
     label = format_verdict(worst)
     if coverage := format_coverage(results):
         figures = f"{coverage}{others}, {time.perf_counter() - started:.1f} s"
-        if worst is Verdict.HOLDS and len(results) == 1:  # Only the comparison has a result, so no application holds.
+        if _is_skipped(results):
             label = "SKIPPED "
     report.print_lines([f"{label}  {name}  ({figures})  {make_printable('; '.join(remarks(results)))}".rstrip()])
     return results
@@ -176,7 +177,14 @@ def _list_caveats(results: Sequence[Result]) -> Iterator[str]:
             yield f"{title}: {', '.join(names[:NAMED_MAX])}{more}"
 
 
+def _is_skipped(results: Sequence[Result]) -> bool:
+    """Whether only the comparison with the base has a result, and that has passed."""
+    return len(results) == 1 and isinstance(results[0].details, BaseDetails) and decide_ci_verdict(results[0]) is Verdict.HOLDS
+
+
 def _format_total(results: Sequence[Result]) -> str:
+    if _is_skipped(results):
+        return "nothing was checked"
     held = sum(decide_ci_verdict(result) is Verdict.HOLDS for result in results)
     noun = "part" if len(results) == 1 else "parts"
     verb = "holds" if held == 1 else "hold"

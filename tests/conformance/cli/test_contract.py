@@ -137,6 +137,7 @@ def test_what_neither_side_renders_is_counted_and_named_but_does_not_hold():
     assert done.exit_code == 0
     assert done.stdout.startswith("SKIPPED   manifests  (0 of 1 changed application checked")
     assert "not checked: HelmRelease web" in done.stdout
+    assert done.stdout.endswith("nothing was checked\n")
     assert [check(["left_out"])[0], check(["left_out"], ["left_out"])[0]] == [2, 0]
 
 
