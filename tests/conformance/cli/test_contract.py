@@ -206,3 +206,14 @@ def test_a_removed_application_is_annotated():
     done = CliRunner().invoke(cli, ["verify", "--base", "HEAD"], env={"GITHUB_ACTIONS": "true"})
     assert "::warning file=flux/all.yaml,line=1,title=warning::the change removes the application" in done.output
     assert [done.exit_code, check(["withdrawn"])[0], check(["withdrawn"], ["withdrawn"])[0]] == [0, 2, 0]
+
+
+@pytest.mark.parametrize(("replicas", "violated"), [(1, ""), (2, "available")])
+def test_a_pod_without_the_named_port_is_no_replica_of_a_service(replicas, violated):
+    front = web(replicas=replicas, labels={"chart": "shop"}, ports=[{"name": "http", "containerPort": 80}])
+    database = b.workload("db", replicas, "StatefulSet")
+    database["spec"]["template"]["metadata"]["labels"]["chart"] = "shop"
+    objects = [change(front, strategy={"type": "Recreate"}), database, service("http", selector={"chart": "shop"})]
+    write({"all.yaml": yaml.safe_dump_all(objects)})
+    _, [result] = invoke("manifests all.yaml --event rollout --nodes 2 --jobs 1 --no-suggestions")
+    assert " ".join(violation["property"] for violation in result["violations"]) == violated

@@ -72,6 +72,10 @@ class Relations:
         for workload in inventory.workloads:
             self._by_namespace.setdefault(workload.ref.namespace, []).append(workload)
         self._services = [(service, self._select_for_service(service)) for service in inventory.services]
+        self._backends = {
+            make_ref(service): [workload for workload in selected if not inventory.is_portless(service, workload)]
+            for service, selected in self._services
+        }
         self._budgets = [(budget, self._select_for_budget(budget)) for budget in inventory.budgets]
         self._links = self._find_links()
         self.dependencies = Dependencies(inventory, self.find_backends())
@@ -104,7 +108,7 @@ class Relations:
         limited = self.limited(stages) & {workload.ref.namespace for workload in own}
         members = set(workloads)
         shared = [
-            make_ref(service) for service, selected in self._services if own & {*selected} and not members.issuperset(selected)
+            service for service, selected in self._backends.items() if own & {*selected} and not members.issuperset(selected)
         ]
         webhooks = self.dependencies.collect_webhooks(workloads)
         has_needs = bool(self.dependencies.collect_needs(workloads))
@@ -112,8 +116,8 @@ class Relations:
         return Group(tuple(workloads), services, budgets, limited, frozenset(shared), webhooks, has_needs, dependents)
 
     def find_backends(self) -> dict[Ref, list[Workload]]:
-        """Return the workloads whose pods each Service may select."""
-        return {make_ref(service): selected for service, selected in self._services}
+        """Return the workloads whose pods may be endpoints of each Service."""
+        return self._backends
 
     def _find_limited_namespaces(self, stages: tuple[Stage, ...]) -> frozenset[str]:
         """Return the namespaces in which the pods of all workloads, including terminating ones, may exceed a quota."""

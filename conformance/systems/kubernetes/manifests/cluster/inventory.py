@@ -18,7 +18,7 @@ from kubeproof.conformance.systems.kubernetes.inputs.hooks import is_awaited, li
 from kubeproof.conformance.systems.kubernetes.inputs.jobs import UID_LABELS
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.api import RESOURCES, Api
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.jobs import derive_job, is_recurring, is_selected
-from kubeproof.conformance.systems.kubernetes.manifests.cluster.routes import find_reroutings
+from kubeproof.conformance.systems.kubernetes.manifests.cluster.routes import find_portless, find_reroutings
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.storage import Storage
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.webhooks import Webhooks
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.workloads import KINDS, Order, Workload, get_pod_template
@@ -75,6 +75,15 @@ class Inventory:
     def list_kind(self, kind: str) -> list[Json]:
         """Return the objects of a built-in kind."""
         return [value for value in self.objects if value["kind"] == kind]
+
+    def is_portless(self, service: Json, workload: Workload) -> bool:
+        """Whether a Service selects the pods of a workload without sending them traffic. A rerouting has its own ports."""
+        ref = make_ref(service)
+        return ref not in self.reroutings and workload in self._portless[ref]
+
+    @cached_property
+    def _portless(self) -> dict[Ref, set[Workload]]:
+        return {make_ref(service): find_portless(service, self.workloads) for service in self.services}
 
     @cached_property
     def samples(self) -> dict[Workload, list[PodInfo]]:

@@ -1,4 +1,4 @@
-"""Finds the Services that lose endpoints because a release changes selectors, labels or named ports.
+"""Finds the pods that are no endpoints of a Service: they lack its named ports, or a release changes selectors or labels.
 
 A Service is updated immediately, while its pods are replaced gradually. So renaming a label or a target port causes an outage,
 even though both versions are consistent in themselves. For `kubeproof manifests --from`, `find_reroutings` marks such Services.
@@ -24,6 +24,26 @@ class Rerouting(NamedTuple):
     def serves(self, pod: Json) -> bool:
         """Whether a pod has the ports."""
         return all(target_port(port, pod) for port in self.ports)
+
+
+def find_portless(service: Json, workloads: Sequence[Workload]) -> set[Workload]:
+    """Return the selected workloads that get no traffic, since only others have the named ports of a Service.
+
+    The EndpointSlice controller skips a port that a pod lacks (getEndpointPorts). Clients of a headless Service need no port.
+    """
+    ports = _get_ports(service)
+    is_named = all(isinstance(port.get("targetPort"), str) for port in ports)
+    if not is_named or service["spec"].get("clusterIP") == "None":
+        return set()
+    selected = set()
+    serving = set()
+    for workload in workloads:
+        for version in workload.versions:
+            if not workload.is_recurring and _selects(service, version):
+                selected.add(workload)
+                if any(target_port(port, get_pod_template(version)) for port in ports):
+                    serving.add(workload)
+    return selected - serving if serving else set()
 
 
 def find_reroutings(

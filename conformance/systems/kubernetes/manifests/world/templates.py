@@ -193,6 +193,9 @@ class Templates:
         claims = tuple([storage.number_claim(info.namespace, name) for name in claim_names(info)])
         # The pod of a CronJob or a hook serves nothing, and must not hide an outage.
         served = () if group.workloads[workload].is_recurring else group.services
+        portless = {
+            number for number, service in enumerate(served) if self._inventory.is_portless(service, group.workloads[workload])
+        }
         services = [(service, {"matchLabels": service["spec"]["selector"]}) for service in served]
         former_services: list[tuple[Json, Json | None]] = []
         for service in served:
@@ -215,9 +218,13 @@ class Templates:
             is_daemon=kind == "DaemonSet",
             claims=claims,
             services=tuple(
-                [number for number in _find_selecting(services, info) if self._has_ports(group.services[number], pod)]
+                [
+                    number
+                    for number in _find_selecting(services, info)
+                    if number not in portless and self._has_ports(group.services[number], pod)
+                ]
             ),
-            former_services=_find_selecting(former_services, info),
+            former_services=tuple([number for number in _find_selecting(former_services, info) if number not in portless]),
             budgets=_find_selecting([(budget, budget["spec"].get("selector")) for budget in group.budgets], info),
             needs=find_needs(group.workloads[workload].versions[-1], body),
             rejection=next(filter(None, [storage.claims[claim].rejection for claim in claims]), ""),
