@@ -217,3 +217,10 @@ def test_a_pod_without_the_named_port_is_no_replica_of_a_service(replicas, viola
     write({"all.yaml": yaml.safe_dump_all(objects)})
     _, [result] = invoke("manifests all.yaml --event rollout --nodes 2 --jobs 1 --no-suggestions")
     assert " ".join(violation["property"] for violation in result["violations"]) == violated
+
+
+@pytest.mark.parametrize(("before", "after", "code"), [(2, 3, 1), (3, "100%", 0), (2, "60%", 0)])
+def test_a_drain_that_unready_pods_block_excuses_no_budget_that_forbids_all_evictions(before, after, code):
+    crowded = web(replicas=3, pod=b.apart("web"))
+    propose([crowded, b.budget("web", minAvailable=before)], [crowded, b.budget("web", minAvailable=after)])
+    assert check() == (code, "drain_ends" if code else "", 1)

@@ -27,7 +27,9 @@ from kubeproof.impl.apiserver.label_selectors import selector_of
 from kubeproof.impl.apiserver.registry.persistent_volume_claim import storage_class
 from kubeproof.impl.apiserver.selectors import Selector
 from kubeproof.impl.controllers.daemon_pods import GENERATION_LABEL
+from kubeproof.impl.controllers.disruption import SCALABLE
 from kubeproof.impl.controllers.job_pods import INDEX
+from kubeproof.impl.controllers.limits import pods_of_limit
 from kubeproof.impl.controllers.revisions import REVISION_LABEL
 from kubeproof.impl.controllers.rollout import HASH
 from kubeproof.impl.controllers.stateful_set import NAME_LABEL, ORDINAL_LABEL
@@ -118,6 +120,27 @@ class Relations:
     def find_backends(self) -> dict[Ref, list[Workload]]:
         """Return the workloads whose pods may be endpoints of each Service."""
         return self._backends
+
+    def allows_eviction(self, ref: Ref | None) -> bool | None:
+        """Whether the budgets allow an eviction from a workload while all pods are ready, and autoscalers at their minimum.
+
+        Return None if that depends on pods whose number is not written. The API server evicts no pod with several budgets.
+        """
+        budgets = [(budget, covered) for budget, covered in self._budgets if any(member.ref == ref for member in covered)]
+        if not budgets:
+            return True
+        for budget, covered in budgets:
+            if any(term.key in GENERATED for term in selector_of(budget["spec"]["selector"]).requirements):
+                return None
+            if any(member.ref.kind not in SCALABLE for member in covered):
+                return None
+        if len(budgets) > 1:
+            return False
+        [(budget, covered)] = budgets
+        total = sum(max(1, member.limits[0]) if member.limits else member.count_replicas(()) for member in covered)
+        if "minAvailable" in budget["spec"]:
+            return pods_of_limit(budget["spec"]["minAvailable"], total, rounds_up=True) < total
+        return pods_of_limit(budget["spec"].get("maxUnavailable", 0), total, rounds_up=True) > 0
 
     def _find_limited_namespaces(self, stages: tuple[Stage, ...]) -> frozenset[str]:
         """Return the namespaces in which the pods of all workloads, including terminating ones, may exceed a quota."""

@@ -110,6 +110,8 @@ class _Comparison:
             *inventory.former_selectors,
         ):
             return True
+        if counterexample.violation.property == "drain_ends" and self._forbids_evictions(counterexample.subject):
+            return True
         missing = [entry for entry in self._problem.change.missing if entry not in self._deployed.change.missing]
         if not missing:
             return False
@@ -122,6 +124,10 @@ class _Comparison:
             if any(find_obstacles(missing, workload.ref, dict(inventory.samples[workload][-1].spec))):
                 return True
         return False
+
+    def _forbids_evictions(self, workload: Ref | None) -> bool:
+        """Whether the change blocks every drain of a workload. The deployed version can at most block some, by unready pods."""
+        return self._after.relations.allows_eviction(workload) is False and bool(self._before.relations.allows_eviction(workload))
 
     def is_unchanged(self, counterexample: Counterexample) -> bool:
         """Return whether a search of the deployed version would be the same one. An invariant may read any object."""
