@@ -86,6 +86,8 @@ class Base:
         """The changed applications that were checked."""
         self.unchecked: list[str] = []
         """The changed applications and objects that neither side can check, each with the reason."""
+        self.warnings: list[Place] = []
+        """The warnings of the applications that have no result."""
         self.gaps: list[Gap] = []
         """The gaps that belong to no application."""
         self._undeployed: list[str] = []
@@ -179,6 +181,7 @@ class Base:
         account = Account(["compared_with_base"], gaps=[*self.gaps])
         account.gaps += report_unmatched(invariants, self.invariants, self._applications)
         details = BaseDetails(len(self._changed), len(self.checked), self.unchecked)
+        details.warnings += self.warnings
         for name, old in removed.items():
             if is_accepted(old, WITHDRAWN, accepted):
                 continue

@@ -28,6 +28,7 @@ from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
 from kubeproof.conformance.systems.kubernetes.inputs.applications import Application
 from kubeproof.conformance.systems.kubernetes.inputs.charts import Incomplete, Unavailable
 from kubeproof.conformance.systems.kubernetes.inputs.documents import Location, Printed
+from kubeproof.conformance.systems.kubernetes.inputs.files import BY_RESOURCE
 from kubeproof.conformance.systems.kubernetes.inputs.gitops.builds import refer_to
 from kubeproof.conformance.systems.kubernetes.inputs.nodes import Nodes
 from kubeproof.conformance.systems.kubernetes.inputs.rendering import run_command
@@ -42,6 +43,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.accepted import (
     Acceptance,
 )
 from kubeproof.conformance.systems.kubernetes.manifests.base import Base, render_application
+from kubeproof.conformance.systems.kubernetes.manifests.cluster.workloads import KINDS
 from kubeproof.conformance.systems.kubernetes.manifests.discovery import find_versions, name_some
 from kubeproof.conformance.systems.kubernetes.manifests.events import parse_event
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.changed_lines import point_at_changes
@@ -287,15 +289,27 @@ def _add_refusals(inputs: Inputs, application: Application, accepted: Sequence[A
 
 
 def _count_coverage(base: Base, subject: str, inputs: Inputs, results: list[Result]) -> list[Result]:
-    """Tell the base what was checked of an application, and return its results. If that is no changed object, none holds."""
+    """Tell the base what was checked of an application, and return its results. If its change is left out, none holds."""
     owners = [owner for owner in inputs.left_out if owner.ref in inputs.changed]
     base.unchecked += [f"{subject}: {describe(owner)}" for owner in owners]
-    if owners and {*inputs.changed} <= {owner.ref for owner in owners if not owner.events}:
+    if _is_change_left_out(inputs):
+        for result in filter(None, results):
+            if isinstance(result.details, ManifestsDetails):
+                base.warnings += [warning for warning in result.details.warnings or () if warning not in base.warnings]
         results = [result for result in results if not result]
     verdicts = {result.verdict for result in results}
     if Verdict.VIOLATED in verdicts or verdicts == {Verdict.HOLDS}:
         base.checked.append(subject)
     return results
+
+
+def _is_change_left_out(inputs: Inputs) -> bool:
+    """Whether all changed owners of pods are left out, or all changed objects if no such owner is among them."""
+    left_out = {owner.ref for owner in inputs.left_out if not owner.events}
+    built_in = {kind.name for kind in BY_RESOURCE.values()}
+    custom = {ref for ref in left_out if ref.kind not in built_in} | {stand_in.owner for stand_in in inputs.stand_ins}
+    owners = {ref for ref in inputs.changed if ref.kind in (*KINDS, "CronJob") or ref in custom}
+    return bool(inputs.changed) and left_out.issuperset(owners or inputs.changed)
 
 
 def _create_finder(
