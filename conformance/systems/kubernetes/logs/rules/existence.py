@@ -17,7 +17,13 @@ from kubeproof.conformance.systems.kubernetes.logs.facts.findings import make_fi
 from kubeproof.conformance.systems.kubernetes.logs.facts.objects import describe_named_object
 from kubeproof.conformance.systems.kubernetes.logs.facts.properties import MAX_SUSPECTED
 from kubeproof.conformance.systems.kubernetes.logs.history.history import Absence, Life, Version, is_first_step_of_deletion
-from kubeproof.conformance.systems.kubernetes.logs.rules.hazards import IGNORES_VERSION, LOSES_STATUS, StaleRemoval, match_hazards
+from kubeproof.conformance.systems.kubernetes.logs.rules.hazards import (
+    IGNORES_VERSION,
+    LOSES_DERIVED,
+    LOSES_STATUS,
+    StaleRemoval,
+    match_hazards,
+)
 from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Rule, Shared
 
 KEPT = "acknowledged_write_is_kept"
@@ -248,5 +254,6 @@ class Existence(Absences):
         reason = f"{sent} is accepted, but the object had {last.at}"
         lines = (last.place, f"{last.what} had {last.at}"), (request.place, "it is removed")
         finding = make_finding("cas_no_lost_update", last.life, reason, *lines)
-        hazards = [IGNORES_VERSION] if self.audited.is_test else [LOSES_STATUS, IGNORES_VERSION]
-        self.findings.add(match_hazards(finding, StaleRemoval(request, window, later), *hazards))
+        hazards = [IGNORES_VERSION] if self.audited.is_test else [LOSES_STATUS, LOSES_DERIVED, IGNORES_VERSION]
+        writers = {self.processes.actors[version.write.actor].product if version.write else "" for version in later}
+        self.findings.add(match_hazards(finding, StaleRemoval(request, window, later, writers), *hazards))

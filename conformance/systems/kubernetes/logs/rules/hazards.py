@@ -14,6 +14,7 @@ from kubeproof.conformance.run.findings import ALL_RELEASES, Excuse, apply_excus
 from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import Window
 from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Listing, Request
 from kubeproof.conformance.systems.kubernetes.logs.facts.findings import LogFinding
+from kubeproof.conformance.systems.kubernetes.logs.facts.processes import COMPONENTS
 from kubeproof.conformance.systems.kubernetes.logs.history.history import Version
 from kubeproof.conformance.systems.kubernetes.rules.nodes import SUCCESSOR_EVICTED
 from kubeproof.conformance.systems.kubernetes.rules.placement import ZONE_LABEL_IGNORED
@@ -25,6 +26,7 @@ RACES = (REMOVES_SUCCESSOR, IGNORES_VERSION, IGNORES_FINALIZER)
 """The races by which kube-apiserver itself violates its guarantees: it decides on a removal, and deletes in a second step."""
 PAGES_BY_NAMESPACE = "namespace_selector_breaks_pages"
 LOSES_STATUS = "last_finalizer_loses_status"
+LOSES_DERIVED = "last_finalizer_loses_controller_write"
 UNFENCED = "former_leader_is_unfenced"
 MUTATED = "webhook_changes_request"
 RECOUNTED = "recount_misses_new_object"
@@ -38,6 +40,8 @@ class StaleRemoval(NamedTuple):
     request: Request
     window: Window
     later: Sequence[Version]
+    writers: set[str]
+    """The products that have written these, with "" for an unknown one."""
 
 
 class Handover(NamedTuple):
@@ -79,6 +83,10 @@ def _has_changed_meanwhile(_finding: LogFinding, removal: StaleRemoval) -> bool:
 def _has_lost_only_status(finding: LogFinding, removal: StaleRemoval) -> bool:
     is_only_status = all(version.write and version.write.subresource == "status" for version in removal.later)
     return is_only_status and _has_changed_meanwhile(finding, removal)
+
+
+def _has_lost_only_derived(finding: LogFinding, removal: StaleRemoval) -> bool:
+    return removal.writers <= COMPONENTS and _has_changed_meanwhile(finding, removal)
 
 
 def _was_read_without_finalizers(_finding: LogFinding, readable: Sequence[Version]) -> bool:
@@ -141,6 +149,13 @@ TOLERATED = _index(
         ("cas_no_lost_update",),
         ALL_RELEASES,
         _has_lost_only_status,
+    ),
+    Excuse(
+        LOSES_DERIVED,
+        "a known race of kube-apiserver, which has lost only what the control plane itself wrote to a terminating object",
+        ("cas_no_lost_update",),
+        ALL_RELEASES,
+        _has_lost_only_derived,
     ),
     Excuse(
         UNFENCED, "a former leader was still active, and Kubernetes has no fencing", (), ALL_RELEASES, _involves_former_leader

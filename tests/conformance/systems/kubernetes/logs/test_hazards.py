@@ -65,6 +65,14 @@ def lose_status(fits):
     return check(test.lines, source="a cluster")
 
 
+def lose_controller_write(fits):
+    test = overtake_last_finalizer()
+    if fits:
+        binder = "system:serviceaccount:kube-system:persistent-volume-binder"
+        find_last(test, requestObject=CHANGE)["args"]["user"] = {"username": binder}
+    return check(test.lines, source="a cluster")
+
+
 def ignore_finalizer(fits):
     test = Races(0, AS_RELEASED, overtaking=0)
     test.send("create", "a", {"metadata": {"name": "a"}})
@@ -161,6 +169,7 @@ CASES = {
     hazards.IGNORES_FINALIZER: (ignore_finalizer, "finalizers_delay_removal", "violated"),
     hazards.PAGES_BY_NAMESPACE: (end_after_a_page, "list_consistent", "violated"),
     hazards.LOSES_STATUS: (lose_status, "cas_no_lost_update", "violated"),
+    hazards.LOSES_DERIVED: (lose_controller_write, "cas_no_lost_update", "violated"),
     hazards.UNFENCED: (bind_near_handover, "fast_disks", "unknown"),
 }
 """For each hazard, what checks its logs, the property, and the verdict of the near miss."""
