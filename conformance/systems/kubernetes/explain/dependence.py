@@ -57,6 +57,7 @@ class _Outcome(NamedTuple):
     has_lack: bool
     is_of_latest: bool = False
     """Whether it has counted the latest versions of the known objects, and no others."""
+    has_inferred_pods: bool = False
 
     @property
     def is_equal(self) -> bool:
@@ -96,7 +97,13 @@ class _Probe(Search):
             for request in {request.body: request for request in requests}.values()
         ]
         is_of_latest = not is_stale and not world.has_inferred_pods
-        return _Outcome(sorted(misses, key=lambda miss: miss.distance), frozenset(world.unknowns), bool(world.lack), is_of_latest)
+        return _Outcome(
+            sorted(misses, key=lambda miss: miss.distance),
+            frozenset(world.unknowns),
+            bool(world.lack),
+            is_of_latest,
+            world.has_inferred_pods,
+        )
 
 
 class Dependence:
@@ -122,7 +129,9 @@ class Dependence:
         if likeliest[-1].is_equal or likeliest[-1].has_lack or not any(outcome.misses for outcome in likeliest):
             return None
         ruled_out = set()
-        if Unknown.COUNTED_MEMBERS in likeliest[0].unknowns and self._has_all_counted(position):
+        # A sync that has counted inferred pods must also be tried without them.
+        counts_only_known = Unknown.COUNTED_MEMBERS in likeliest[0].unknowns and not likeliest[0].has_inferred_pods
+        if counts_only_known and self._has_all_counted(position):
             ruled_out.add(Unknown.COUNTED_MEMBERS)
         examined = set()
         misses: list[tuple[float, Miss]] = []
@@ -234,11 +243,12 @@ class Dependence:
 
     def _list_likeliest(self, position: int) -> list[_Outcome]:
         if position not in self._likeliest:
-            outcomes = self._likeliest[position] = []
+            outcomes = []
             for probe in islice(self._try_caches(position), LIKELY_CACHES):
                 outcomes.append(probe.outcome)
                 if probe.outcome.is_equal or probe.outcome.has_lack:
                     break
+            self._likeliest[position] = outcomes
         return self._likeliest[position]
 
     def _try_caches(self, position: int) -> Iterator[_Probe]:

@@ -25,6 +25,7 @@ from kubeproof.conformance.systems.kubernetes.explain.effects import (
 )
 from kubeproof.impl.client.requests import CONFIG_MAPS, PODS, SECRETS, Object, Resource
 from kubeproof.impl.client.times import timestamp
+from kubeproof.impl.controllers.kinds import BY_NAME
 from kubeproof.impl.controllers.pods import is_ready, phase
 
 ANY_REVISION = "0"
@@ -34,6 +35,12 @@ OPAQUE: dict[Resource, Object] = {
     SECRETS: {"apiVersion": "v1", "kind": "Secret", "type": "Opaque"},
 }
 """Audit policies omit the bodies of these. Each has the fields that stand in for one."""
+TYPES: dict[Resource, Object] = {
+    stored.resource: {"apiVersion": version, "kind": kind}
+    for (version, kind), stored in BY_NAME.items()
+    if stored.resource.group_version.endswith(version)
+}
+"""Every stored object names its type, although a request need not."""
 UNNAMED_S = 60
 NO_BODY = "the body of a write"
 NO_OUTCOME = "the outcome of a failed write"
@@ -276,7 +283,9 @@ def _name_opaque(call: Call) -> Object | None:
 def make_stand_in(call: Call) -> Object:
     """Return the sent object in place of a stored one that is not recorded. Whatever reads it must note a lack."""
     body = call.body if call.method in ("POST", "PUT") and call.body else {}
-    return {"status": {}} | body | {"metadata": (body.get("metadata") or {}) | _make_metadata(call)}
+    return (
+        {"status": {}} | TYPES.get(call.resource, {}) | body | {"metadata": (body.get("metadata") or {}) | _make_metadata(call)}
+    )
 
 
 def _make_metadata(call: Call) -> Object:

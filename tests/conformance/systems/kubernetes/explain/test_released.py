@@ -54,6 +54,18 @@ def test_all_writes_of_a_controller_are_explained(release, controller):
     assert (counts.unexplained, counts.undecided, counts.missing) == (0, 0, 0)
 
 
+@pytest.mark.parametrize(
+    "name",
+    [
+        pytest.param("ordinals-moved", id="a pod outside the ordinals implies none within them"),
+        pytest.param("owned-claims", id="an assumed pod is compared with the owners of its claim"),
+    ],
+)
+def test_a_rotated_log_of_a_stateful_set_holds(name):
+    result = check_release(name)
+    assert result.verdict is Verdict.HOLDS, result.message
+
+
 def test_the_race_of_a_quota_is_named():
     result = check_release("quota-recount")
     assert result.verdict is Verdict.HOLDS
