@@ -7,7 +7,7 @@ compared with its declared type here. A key that takes a list also takes one val
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from functools import cache
 from typing import Any, TypeVar
 
@@ -52,15 +52,13 @@ class InvalidKey(InvalidInput):
         return f"{place}: {problem}" if place else problem
 
 
+# msgspec evaluates all annotations of a type, which takes longer than a conversion.
+_inspect_type: Callable[[Any], inspect.Type] = cache(inspect.type_info)
+
+
 def convert(value: Any, type_: type[Decoded]) -> Decoded:
     """Convert a parsed value to a Struct. Raises InvalidKey."""
     return msgspec.convert(_normalize(value, _inspect_type(type_), ()), type_)
-
-
-@cache
-def _inspect_type(type_: Any) -> inspect.Type:
-    """Return the declaration of a type. msgspec evaluates all its annotations, which takes longer than a conversion."""
-    return inspect.type_info(type_)
 
 
 def _normalize(value: Any, type_: inspect.Type, keys: Keys) -> Any:
