@@ -37,7 +37,7 @@ def _summarize(members: list[Machine]) -> set[tuple[str, bool]]:
     return {(member.name, ETCD in member.runs) for member in members}
 
 
-def _make_member(name: str, urls: str, is_learner: bool, source: Source) -> tuple[str, Machine]:
+def _make_member(name: str, urls: str, is_learner: bool, source: Source, *, is_unstarted: bool = False) -> tuple[str, Machine]:
     """Return a member with its peer URL, which is unique. It has no name until it has started."""
     found = URL.findall(urls)
     if not found:
@@ -45,7 +45,7 @@ def _make_member(name: str, urls: str, is_learner: bool, source: Source) -> tupl
     member = Machine(name, source, addresses=[*dict.fromkeys(map(parse_host, found))])
     if not is_learner:
         member.runs.add(ETCD)
-        if not name:
+        if is_unstarted or not name:
             member.down[ETCD] = Value("unstarted", source)
     return found[0], member
 
@@ -54,7 +54,8 @@ def _read_rows(text: Text) -> Members:
     for number, line in enumerate(text.lines, 1):
         if row := ROW.match(line) or OLD_ROW.match(line):
             is_learner = bool(re.search(r"[,|│] *true\b", row[2]))
-            yield _make_member((row[1] or "").strip(), row[2], is_learner, text.locate(number))
+            is_unstarted = bool(re.match(r"\W*\w+\W+unstarted", line))
+            yield _make_member((row[1] or "").strip(), row[2], is_learner, text.locate(number), is_unstarted=is_unstarted)
 
 
 def _read_fields(text: Text) -> Members:

@@ -218,6 +218,18 @@ def test_a_lost_majority_is_certain_only_if_the_members_are_known(text, verdict)
     assert result.verdict == verdict
 
 
+@pytest.mark.parametrize(
+    "text",
+    [
+        "| a1 | started | unstarted | http://m1:2380 | http://m1:2379 |\n| a2 | unstarted | m2 | http://m2:2380 | |",
+        "a1: name=m1 peerURLs=http://m1:2380 clientURLs=http://m1:2379 isLeader=true\na2[unstarted]: peerURLs=http://m2:2380",
+    ],
+    ids=["table", "v2"],
+)
+def test_the_status_of_a_member_decides_its_health(text):
+    assert [member.health for member in read(text).plane.list_processes(ETCD)] == [Health.UP, Health.DOWN]
+
+
 def test_an_unstarted_member_votes_and_a_learner_does_not():
     for machines in (ZONES, dump()):
         members = read_plane(machines, files.MEMBERS).list_processes(ETCD)
