@@ -208,7 +208,9 @@ class Inventory:
                 if self.identify(machine) is None:
                     self.add(machine, "cp", {*SERVING, KUBELET})
             listed = "server of the balancer" if backends else "member of etcd"
-            facts.add_gap("zones", f"the machines, of which each {listed} is taken as a control-plane node ({ADVICE})")
+            # The gap `zones` says that not even the members are known, also in a stored description.
+            name = "roles" if voters else "zones"
+            facts.add_gap(name, f"the machines, of which each {listed} is taken as a control-plane node ({ADVICE})")
         elif facts.sqlite and not facts.has_local_etcd:
             self._add_counted("cp", {"": Value(1, facts.sqlite)}, {*SERVING, KUBELET})
             facts.add_gap("zones", f"the number of servers, which is taken as 1, with SQLite in place of etcd ({ADVICE})")

@@ -50,7 +50,7 @@ def read(*texts):
     again = read_spec(["elsewhere/described"], Limits())
     assert (again.plane, again.limits, again.scripted) == (spec.plane, spec.limits, spec.scripted)
     assert ({*again.unmodelled}, len(again.profiles)) == ({*spec.unmodelled}, len(spec.profiles))
-    assert again.unresolved == spec.unresolved
+    assert (again.unresolved, again.are_members_known) == (spec.unresolved, spec.are_members_known)
     return spec
 
 
