@@ -12,13 +12,14 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 
 from kubeproof.conformance.failover.readers.addresses import parse_host
-from kubeproof.conformance.failover.readers.facts import TRACK_SCRIPT, Facts, Machine, Provider, Value
+from kubeproof.conformance.failover.readers.facts import TRACK_SCRIPT, Facts, Machine, Provider, Tree, Value, strip_sources
 from kubeproof.conformance.failover.readers.texts import LOOP, Text, has_variable
 from kubeproof.conformance.failover.records import Setting, Source
 
 SIGN = re.compile(r"^[ \t]*(vrrp_instance|virtual_server)[ \t]+[^\s=:]", re.MULTILINE)
 TOKEN = re.compile(r""""[^"]*"|'[^']*'|[#!].*|[{}]|[^\s{}#]+""")
 MANUAL = Source("keepalived.conf(5)", default_of="keepalived")
+OWNER_PRIORITY = 255
 API_NAME = re.compile(r"api|kube|k8s|k3s|6443", re.IGNORECASE)
 BALANCER = re.compile(r"haproxy|nginx|envoy", re.IGNORECASE)
 HEALTH = re.compile(r"/(readyz|healthz|livez)(?![\w/])")
@@ -129,8 +130,9 @@ def _read_instance(facts: Facts, root: _Block, instance: _Block) -> Provider:
     addresses = _list_addresses(instance, "virtual_ipaddress")
     versions = [instance.get("version"), *[block.get("vrrp_version") for block in root.find_all("global_defs")]]
     is_version_3 = any(version and version.text == "3" for version in versions) or ":" in "".join(addresses)
-    # A backup waits for three advertisements and a skew: less than a second (RFC 3768), or than an interval (RFC 5798).
-    seconds = 3 * interval.content + (interval.content if is_version_3 else 1)
+    missed = instance.read_number(facts, "down_timer_adverts", 3, least=1)
+    # A backup waits for these advertisements and a skew: less than a second (RFC 3768), or than an interval (RFC 5798).
+    seconds = missed.content * interval.content + (interval.content if is_version_3 else 1)
     keys = {
         "kind": Value("vip", instance.source),
         "check": {
@@ -155,14 +157,26 @@ def _list_tracked(root: _Block, instance: _Block) -> Iterator[_Block]:
                 yield _Block(script.words, script.source, [*script.children, entry])
 
 
+def _starts_as_master(instance: _Block) -> bool:
+    state = instance.get("state")
+    return state is not None and state.text == "MASTER"
+
+
+def _read_priority(instance: _Block) -> str:
+    """Return the priority as written, or the default of vrrp_complete_instance in vrrp/vrrp.c."""
+    if priority := instance.get("priority"):
+        return priority.text
+    return str(OWNER_PRIORITY if _starts_as_master(instance) else 100)
+
+
 def _can_move_address(facts: Facts, script: _Block, instance: _Block, peers: Sequence[_Block]) -> bool:
     weight = script.read_number(facts, "weight", 0, least=-255)
     if not weight.content:
         return True  # The instance enters the state FAULT.
-    priorities = [peer.get("priority") or Setting("100", MANUAL) for peer in peers]
-    numbers = sorted(int(priority.text) for priority in priorities if re.fullmatch(r"\d{1,3}", priority.text))
-    state = instance.get("state")
-    if instance.get("nopreempt") and not (state and state.text == "MASTER"):
+    numbers = sorted(int(priority) for priority in map(_read_priority, peers) if re.fullmatch(r"\d{1,3}", priority))
+    if OWNER_PRIORITY in numbers:
+        reason = f"its owner, with the priority {OWNER_PRIORITY}, ignores scripts with weights"
+    elif instance.get("nopreempt") and not _starts_as_master(instance):
         reason = "nopreempt is set"
     elif len(numbers) < 2:
         advice = "give the files of all machines"
@@ -179,6 +193,8 @@ def _can_move_address(facts: Facts, script: _Block, instance: _Block, peers: Seq
 def _read_script(facts: Facts, script: _Block, instance: _Block, router: Provider, scripts: Mapping[str, Text]) -> None:
     every = script.read_number(facts, "interval", 1, least=0.1)
     timeout = script.read_number(facts, "timeout", every.content)
+    if not timeout.content:
+        timeout = every
     failures = script.read_number(facts, "fall", 1, least=1)
     delay_s = instance.read_number(facts, "preempt_delay", 0).content + script.read_number(facts, "delay", 0).content
     seconds = failures.content * every.content + delay_s + router.keys["vrrp"]["machine"].content
@@ -202,6 +218,8 @@ def _read_script(facts: Facts, script: _Block, instance: _Block, router: Provide
         "failures": failures,
         "successes": script.read_number(facts, "rise", 1, least=1),
     }
+    if timeout.content > every.content:  # A run is skipped while the last one hangs.
+        router.keys["check"]["sequential"] = Value(True, Source("vrrp/vrrp_scheduler.c", default_of="keepalived"))
 
 
 def _serves_api(server: _Block) -> bool:
@@ -217,16 +235,31 @@ def _read_virtual_server(facts: Facts, server: _Block, has_loop: bool) -> Provid
     if not checks or not all(checks):
         provider.keys["check"] = {"path": Value("none", server.source)}
         return provider
-    check = checks[0][0]
-    if check.words[0] == "MISC_CHECK" or len({tuple(line.argument for line in own[0].children) for own in checks}) > 1:
+    # A check inherits from its real server, and that from the virtual one (check/check_data.c).
+    inherited = [
+        _Block(check.words, check.source, [*server.children, *real.children, *check.children])
+        for real, own in zip(reals, checks, strict=True)
+        for check in own
+    ]
+    first, *others = (_read_check(facts, check) for check in inherited)
+    has_script = any(real.find_all("MISC_CHECK") for real in reals)
+    if has_script or any(strip_sources(other) != strip_sources(first) for other in others):
         facts.add_gap("keepalived", f"the checks of {server.source}, which are scripts or differ")
+    provider.keys["check"] = first
+    return provider
+
+
+def _read_check(facts: Facts, check: _Block) -> Tree:
     health = HEALTH.search(" ".join(line.argument for line in check.list_entries("url")))
     retries = facts.read_number("retry", check.get("retry", "nb_get_retry"), Value(1, MANUAL))
-    pauses = server.read_number(facts, "delay_loop", 60, least=0.1), check.read_number(facts, "delay_before_retry", 1)
-    provider.keys["check"] = {
+    pauses = (
+        check.read_number(facts, "delay_loop", 60, least=0.1),
+        check.read_number(facts, "delay_before_retry", 3 if check.words[0] in ("HTTP_GET", "SSL_GET") else 1),
+    )
+    return {
         "path": Value(health[0] if health else "tcp", check.source),
         "every": max(pauses, key=lambda pause: pause.content),
         "timeout": check.read_number(facts, "connect_timeout", 5),
         "failures": Value(retries.content + 1, retries.source),
+        "sequential": Value(True, Source("check/check_tcp.c and check_http.c", default_of="keepalived")),
     }
-    return provider

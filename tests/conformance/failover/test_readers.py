@@ -205,6 +205,39 @@ def test_a_weight_must_outweigh_the_priorities(priority, moves):
     assert read_plane(ZONES, first, first.replace("100", priority)).endpoint.balancing.checks_port == moves
 
 
+@pytest.mark.parametrize("owner", ["priority 255", "state MASTER"])
+@pytest.mark.parametrize(("weight", "moves"), [("weight -2", False), ("weight 0", True)])
+def test_the_owner_of_an_address_ignores_a_script_with_a_weight(owner, weight, moves):
+    text = KEEPALIVED.replace("fall 2", weight).replace("priority 100", owner)
+    assert read_plane(ZONES, text).endpoint.balancing.checks_port == moves
+
+
+def test_a_backup_waits_for_the_given_number_of_advertisements():
+    assert read_plane(ZONES, KEEPALIVED.replace("priority 100", "down_timer_adverts 5")).endpoint.vrrp.machine_s == 11
+
+
+@pytest.mark.parametrize(("timeout", "expected"), [(0, (3, False)), (10, (10, True))])
+def test_the_runs_of_a_script_do_not_overlap(timeout, expected):
+    balancing = read_plane(ZONES, KEEPALIVED.replace("fall 2", f"timeout {timeout}")).endpoint.balancing
+    assert (balancing.check_timeout_s, balancing.is_sequential) == expected
+
+
+@pytest.mark.parametrize(
+    ("common", "own", "expected"),
+    [
+        ("", "TCP_CHECK { }", (60, 5, 2, False)),
+        ("delay_loop 2", "SSL_GET { url { path /readyz } }", (3, 5, 2, True)),
+        ("connect_timeout 9\nretry 7", "retry 3\nTCP_CHECK { delay_loop 4 }", (4, 9, 4, False)),
+    ],
+)
+def test_the_checks_of_a_virtual_server_inherit_and_override(common, own, expected):
+    reals = "".join(f"real_server 192.0.2.{number} 6443 {{\n{own}\n}}\n" for number in (1, 2))
+    endpoint = read_plane(ZONES, f"virtual_server 192.0.2.10 6443 {{\n{common}\n{reals}}}").endpoint
+    balancing = endpoint.balancing
+    assert (endpoint.backends, balancing.is_sequential) == (("cp-1", "cp-2"), True)
+    assert (balancing.check_every_s, balancing.check_timeout_s, balancing.check_failures, balancing.checks_readiness) == expected
+
+
 def test_an_unknown_script_matters_only_if_a_process_fails():
     text = KEEPALIVED.replace("curl", "/etc/keepalived/c")
     assert read(ZONES, text).unmodelled
