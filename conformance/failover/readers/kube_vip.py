@@ -81,6 +81,9 @@ def read(facts: Facts, document: Field) -> bool:
 
 def _read_settings(facts: Facts, container: Field, settings: Mapping[str, Setting], image: str, node: str) -> None:
     enabled = {name for name, setting in settings.items() if setting.text.lower() not in OFF}
+    for name, setting in settings.items():
+        if name != name.lower() and name.lower() in VARIABLES.values():
+            facts.assumptions.append(f"{name} at {setting.source} has no effect, since kube-vip reads only {name.lower()}")
     if not enabled & {"cp_enable", "config_file"}:
         facts.assumptions.append(f"kube-vip at {container.source} serves only Services, since cp_enable is not set")
         return

@@ -188,6 +188,13 @@ def test_haproxy_inherits_and_overrides(old, new, expected):
     assert {name: values[name] for name in expected} == expected
 
 
+@pytest.mark.parametrize(("name", "seconds"), [("vip_leaseduration", 30), ("vip_leaseDuration", 5)])
+def test_the_chart_values_of_kube_vip_count_only_in_lower_case(name, seconds):
+    spec = read(ZONES, f"image: {{tag: v0.8.0}}\nconfig: {{address: 192.0.2.10}}\nenv: {{cp_enable: 'true', {name}: '30'}}")
+    assert (spec.unmodelled, spec.plane.get("cp-1", ENDPOINT).timers.election.lease_duration) == ((), seconds)
+    assert any(f"{name} at b:3 has no effect" in text for text in spec.assumptions) == (not name.islower())
+
+
 def test_the_servers_of_haproxy_are_resolved_to_nodes():
     assert read_plane(dump(), HAPROXY.replace(".1:6443", ".1:6443 disabled")).endpoint.backends == ("m2", "m3")
 
