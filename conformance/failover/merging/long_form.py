@@ -113,6 +113,8 @@ def _describe_machine(machine: Machine) -> Tree:
     }
     tree: Tree = {"runs": Value([component for component in PROCESSES if component in machine.runs], machine.source)}
     tree |= {key: Value(content, machine.source) for key, content in keys.items() if content}
+    if keys["addresses"] and machine.address_source:
+        tree["addresses"] = Value(keys["addresses"], machine.address_source)
     if down := {component: symptom for component, symptom in machine.down.items() if component in (*machine.runs, ENDPOINT)}:
         tree["down"] = down
     return tree

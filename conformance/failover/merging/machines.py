@@ -84,13 +84,15 @@ class Inventory:
         resolved = []
         for other in others:
             machine = self.identify(other)
+            source = other.address_source or other.source
             if machine is None and free:
                 machine = free.pop(0)
                 if is_name(label := "".join(other.addresses[:1]) or other.name):
-                    self._facts.assumptions.append(f"{label} at {other.source} is {machine.name}")
+                    self._facts.assumptions.append(f"{label} at {source} is {machine.name}")
             if machine and machine in self._anonymous:
                 if other.addresses:
                     self._anonymous.remove(machine)
+                machine.address_source = source
                 machine.addresses += [*other.addresses, other.name.lower()]
             resolved.append(machine)
         return resolved
@@ -100,6 +102,7 @@ class Inventory:
         names = [name for name in (other.name, *other.addresses) if is_name(name) and name not in self.machines]
         numbered = (f"{prefix}-{number}" for number in count(1) if f"{prefix}-{number}" not in self.machines)
         machine = Machine(names[0] if names else next(numbered), other.source, {*runs}, [*other.addresses])
+        machine.address_source = other.address_source
         self.machines[machine.name] = machine
         if not machine.addresses:
             self._anonymous.append(machine)

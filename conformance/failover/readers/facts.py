@@ -59,6 +59,8 @@ class Machine:
     down: dict[str, Value] = field(default_factory=dict)
     """The symptom of each process that does not work."""
     is_unreachable: bool = False
+    address_source: Source | None = None
+    """Where its first address is written, if not at `source`."""
 
 
 class Extent(Enum):

@@ -49,6 +49,8 @@ def read(facts: Facts, document: Field) -> bool:
         facts.keys.setdefault("distribution", Value("k3s", document.source))
         facts.assumptions.append(f"{document.source.file} suits k3s and RKE2; `distribution` or `release` tells them apart")
     machine = Machine(document.get("node-name").text, document.source, {KUBELET}, parse_hosts(document.get("node-ip").text))
+    if machine.addresses:
+        machine.address_source = document.get("node-ip").source
     facts.configured.append(machine)
     if is_server:
         machine.runs |= {ETCD, *SERVING}

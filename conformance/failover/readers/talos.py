@@ -19,6 +19,7 @@ KUBE_PRISM = add_source(
     {"kind": "local", "check": {"path": "tcp", "every": 20, "timeout": 15, "failures": 1}, "used-by": [*ELECTED]},
     Source("KubePrism in pkg/machinery/constants", default_of="Talos"),
 )
+"""The components use it too: it is the LocalEndpoint of controllers/secrets/root.go, which their kubeconfigs have."""
 TELLING_KEY = re.compile(
     r"type|certSANs|controlPlane|kubelet|pods|network|disks|install|files|time|sysctls|registries|features|kernel|node[A-Z]\w+"
     r"|apiServer|controllerManager|scheduler|etcd|proxy|discovery|coreDNS|\w+Manifests|allowScheduling\w+|externalCloudProvider"
@@ -98,7 +99,10 @@ def _read_scheduling(facts: Facts, cluster: Field) -> None:
 
 def _read_interfaces(facts: Facts, interfaces: Field, machine: Machine) -> None:
     for link in interfaces.walk():
-        machine.addresses += [parse_host(address.text) for address in link.get("addresses").list_items()]
+        for address in link.get("addresses").list_items():
+            if not machine.addresses:
+                machine.address_source = address.source
+            machine.addresses.append(parse_host(address.text))
         if link.get("vip"):
             _read_vip(facts, link.get("vip", "ip"))
 

@@ -86,6 +86,20 @@ cluster:
 ---
 {{apiVersion: v1alpha1, kind: WireguardConfig, privateKey: {SECRET}}}
 """
+TALHELPER = """\
+clusterName: home
+kubernetesVersion: v1.35.2
+endpoint: https://192.0.2.10:6443
+nodes:
+- {hostname: m1, ipAddress: 192.0.2.1, controlPlane: true}
+- {hostname: m2, ipAddress: 192.0.2.2, controlPlane: true}
+- {hostname: w1, ipAddress: 192.0.2.3}
+controlPlane:
+  networkInterfaces: [{interface: eth0, vip: {ip: 192.0.2.10}}]
+  patches:
+  - |
+    cluster: {etcd: {extraArgs: {election-timeout: "3000"}}}
+"""
 HAPROXY = f"""\
 defaults
   timeout connect 1s

@@ -135,6 +135,22 @@ def test_k3s_without_a_datastore_has_one_server():
     assert read("disable: [servicelb]").plane.list_hosts(API_SERVER) == ["cp-1"]
 
 
+@pytest.mark.parametrize(
+    ("text", "line"),
+    [(f"{files.K3S}node-ip: 192.0.2.1", 7), (files.TALOS.replace("eth0", "eth0\n      addresses: [192.0.2.1/24]"), 8)],
+    ids=["k3s", "talos"],
+)
+def test_an_address_has_its_own_line(text, line):
+    assert f"    addresses: [192.0.2.1]  # b:{line}" in format_description(read(ZONES, text))
+
+
+def test_talconfig_has_machines_an_address_and_patches():
+    plane = read_plane(files.TALHELPER)
+    assert (plane.list_hosts(ETCD), {*plane.workers}, plane.version.label) == (["m1", "m2"], {"w1"}, "1.35")
+    assert (plane.endpoint.kind, plane.get("m2", ETCD).timers.etcd_election) == ("etcd-session", 3)
+    assert plane.get("m1", MANAGER).endpoint.kind == "local"
+
+
 def test_an_entry_of_a_list_has_its_own_line():
     assert "    node-monitor-grace-period: 20s  # b:4" in format_description(read(ZONES, files.K3S))
 
