@@ -27,7 +27,7 @@ IRRELEVANT = {
     r"|apiserver-count",
     "credentials and permissions": r"(?!.*webhook)(.*(cert|key|-ca-|cafile|tls|cipher|token|kubeconfig|service-account).*)"
     r"|(requestheader|oidc|cluster-signing)-.*|anonymous-auth|api-audiences|allow-privileged|authentication-config"
-    r"|encryption-provider.*|admission-control-config-file",
+    r"|encryption-provider.*|admission-control-config-file|cloud-config",
     "logs and metrics": r"(audit-log|audit-policy|log|tracing).*|v|vmodule|.*(profiling|pprof|metric).*",
     "what is stored, and for how long": r"snapshot-count|max-(snapshots|wals|request-bytes)|quota-backend-bytes|.*compaction.*"
     r"|event-ttl|terminated-pod-gc-threshold|.*watch-progress-notify-interval|.*initial-corrupt-check|storage-backend",
@@ -51,7 +51,7 @@ HARMLESS = {
     "runtime-config": r"([\w./]+=true,?)*",
     "request-timeout": "60s|1m|1m0s",
     "goaway-chance": "0",
-    "cloud-provider": "external|",  # It may delete a dead Node sooner, as `fencing` does.
+    "cloud-provider": "external|aws|azure|gce|openstack|vsphere|",  # It may delete a dead Node sooner, as `fencing` does.
     "egress-selector-config-file": "/var/lib/rancher/.*",  # That of RKE2 tunnels only to nodes and pods.
     "config": "",
     "pre-vote": "true",

@@ -6,7 +6,16 @@ from collections.abc import Sequence
 
 from kubeproof.conformance.failover.merging.machines import ASSUMED, Inventory
 from kubeproof.conformance.failover.readers.addresses import LOCALHOST, is_ip, is_name
-from kubeproof.conformance.failover.readers.facts import ENDPOINT_TIMERS, Facts, Machine, Provider, Tree, Value, strip_sources
+from kubeproof.conformance.failover.readers.facts import (
+    ENDPOINT_TIMERS,
+    PROVIDED,
+    Facts,
+    Machine,
+    Provider,
+    Tree,
+    Value,
+    strip_sources,
+)
 from kubeproof.conformance.failover.records import ENDPOINT
 from kubeproof.impl.control_plane.cluster import API_SERVER
 
@@ -31,6 +40,8 @@ def choose_endpoint(inventory: Inventory, facts: Facts, stated: Tree | None) -> 
     for host, source in facts.api_addresses[:1]:
         label = f"the endpoint {host}" if is_name(host) else "the endpoint"
         advice = "add the file of HAProxy, keepalived or kube-vip, or write `endpoint`"
+        if host == PROVIDED:
+            advice = "write `endpoint`, with the health check of the provider's balancer"
         facts.add_gap(ENDPOINT, f"{label} at {source}, which no file resolves to API servers ({advice})")
     # A description has defaults, but a real cluster has some endpoint that its files do not show.
     if not facts.api_addresses and (facts.running or facts.counts):

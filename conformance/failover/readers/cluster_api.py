@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 
 from kubeproof.conformance.failover.readers import kubeadm
-from kubeproof.conformance.failover.readers.facts import Facts, Value
+from kubeproof.conformance.failover.readers.facts import PROVIDED, Facts, Value
 from kubeproof.conformance.failover.readers.texts import Field, has_variable
 from kubeproof.conformance.failover.records import Source
 
@@ -33,7 +33,7 @@ def read(facts: Facts, document: Field) -> bool:
         case "Cluster" if group == "cluster.x-k8s.io":
             _read_cluster(facts, spec)
         case kind if kind.endswith("Cluster") and group == "infrastructure.cluster.x-k8s.io":
-            facts.add_api_address(spec.get("controlPlaneEndpoint", "host") or document.rewrite("$provider"))
+            facts.add_api_address(spec.get("controlPlaneEndpoint", "host") or document.rewrite(PROVIDED))
         case _:
             return False
     return True

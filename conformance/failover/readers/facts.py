@@ -16,6 +16,8 @@ from kubeproof.conformance.systems.kubernetes.objects.references import Json
 
 KUBELET_FLAGS = ("nodeLeaseDurationSeconds", "feature-gates", "config")
 """Only these can change a kubelet's heartbeats. What the others do to its Node is in a dump."""
+PROVIDED = "$provider"
+"""Stands for the address of the API that an infrastructure provider of Cluster API will choose."""
 ENDPOINT_TIMERS = "endpoint-timers"
 """The name of the gaps that matter only for a limit on API writes."""
 TRACK_SCRIPT = "track-script"

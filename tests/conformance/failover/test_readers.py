@@ -131,6 +131,13 @@ def test_k3s_and_rke2_have_a_slow_etcd_and_a_proxy_that_closes_connections(text,
     assert (plane.node_endpoint.kind, plane.node_endpoint.balancing.closes_connections) == ("local", True)
 
 
+def test_in_a_cloud_only_the_balancer_of_the_provider_is_unknown():
+    text = files.CLUSTER_API.partition("    files:")[0].replace("external", "azure, cloud-config: /etc/azure.json")
+    spec = read(text, "apiVersion: infrastructure.cluster.x-k8s.io/v1beta1\nkind: AzureCluster")
+    [gap] = spec.unmodelled + spec.unresolved
+    assert "the provider's balancer" in gap
+
+
 def test_k3s_without_a_datastore_has_one_server():
     assert read("disable: [servicelb]").plane.list_hosts(API_SERVER) == ["cp-1"]
 
