@@ -14,6 +14,7 @@ from dataclasses import replace
 
 from kubeproof.conformance.failover.readers import (
     cluster_api,
+    cluster_class,
     dumps,
     haproxy,
     installers,
@@ -132,6 +133,7 @@ class _Discovery:
         self._drop_companions()
         dumps.read_all(facts, self._nodes, self._pods)
         cluster_api.check_references(facts, self._of_cluster_api)
+        cluster_class.check_all(facts, self._of_cluster_api, self._limits)
         keepalived.read_all(facts, self._of_keepalived, {os.path.basename(text.file): text for text in self._unknown.values()})
         for source, text in self._unknown.items():
             if text not in facts.scripts:

@@ -32,6 +32,9 @@ def read(facts: Facts, document: Field) -> bool:
             _count_workers(facts, spec.get("replicas"))
         case "Cluster" if group == "cluster.x-k8s.io":
             _read_cluster(facts, spec)
+        case "ClusterClass" if group == "cluster.x-k8s.io":
+            if infrastructure := spec.get("infrastructure"):
+                facts.add_api_address(infrastructure.rewrite(PROVIDED))
         case kind if kind.endswith("Cluster") and group == "infrastructure.cluster.x-k8s.io":
             facts.add_api_address(spec.get("controlPlaneEndpoint", "host") or document.rewrite(PROVIDED))
         case _:
@@ -54,9 +57,9 @@ def _read_cluster(facts: Facts, spec: Field) -> None:
     if topology := spec.get("topology"):
         facts.add_version(topology.get("version"))
         _count_control_plane(facts, topology.get("controlPlane", "replicas"))
-        for deployment in topology.get("workers", "machineDeployments").list_items():
-            _count_workers(facts, deployment.get("replicas"))
-        facts.add_gap("ClusterClass", f"the ClusterClass of {topology.source} (give the KubeadmControlPlane that it generates)")
+        for key in ("machineDeployments", "machinePools"):
+            for group in topology.get("workers", key).list_items():
+                _count_workers(facts, group.get("replicas"))
 
 
 def _read_control_plane(facts: Facts, spec: Field) -> None:

@@ -46,7 +46,7 @@ INSTALLERS = (
     Installer("EKS Anywhere", ALL_KEYS, r"anywhere\.eks\.amazonaws\.com/Cluster"),
     Installer("eksctl", MANAGED, r"eksctl\.io/"),
     Installer("Gardener", MANAGED, r"core\.gardener\.cloud/Shoot"),
-    Installer("Cluster API", ALL_KEYS, r"controlplane\.cluster\.x-k8s\.io/|cluster\.x-k8s\.io/ClusterClass"),
+    Installer("Cluster API", ALL_KEYS, r"controlplane\.cluster\.x-k8s\.io/"),
     Installer("kubeadm", ALL_KEYS, r"kubeadm\.k8s\.io/(?!Reset|ClusterStatus)"),
     Installer("kubectl", "`endpoint` for its server", r"v1/Config$"),
     Installer("nginx", "`endpoint`, with `check: {path: tcp}` and `idle-timeout`", line=r"\s*upstream +\S+ *\{"),

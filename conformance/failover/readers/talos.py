@@ -7,7 +7,7 @@ import re
 from kubeproof.conformance.failover.readers import kubeadm
 from kubeproof.conformance.failover.readers.addresses import parse_host
 from kubeproof.conformance.failover.readers.facts import Extent, Facts, Machine, Provider, Value, add_source, convert_variables
-from kubeproof.conformance.failover.readers.texts import Field
+from kubeproof.conformance.failover.readers.texts import Field, nest
 from kubeproof.conformance.failover.records import ELECTED, ETCD, KUBELET, SERVING, Source
 from kubeproof.impl.control_plane.cluster import API_SERVER
 from kubeproof.impl.control_plane.names import CONTROLLER_MANAGER, SCHEDULER
@@ -116,9 +116,7 @@ def _read_operation(facts: Facts, operation: Field) -> None:
     """Read an operation of a JSON patch as the document that it adds."""
     path = operation.get("path").text
     if operation.get("op").text in ("add", "replace") and PATCH_PATH.fullmatch(path):
-        value = operation.get("value").value
-        for key in reversed(path.split("/")[1:]):
-            value = [value] if key == "-" or key.isdecimal() else {key: value}
+        value = nest(path.split("/")[1:], operation.get("value").value)
         _read_configuration(facts, operation.rewrite(value))
     elif "admissionControl" not in path:
         facts.add_gap("patches", f"the operation at {operation.source} (give the patched configuration)")

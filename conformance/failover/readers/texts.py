@@ -7,7 +7,7 @@ addresses, which decide no time. So a template is read, and only a variable in a
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property
 from typing import Any
@@ -154,6 +154,13 @@ class Field:
     def rewrite(self, value: Any) -> Field:
         """Return a document that counts as written on the line of this field."""
         return Field(value, Origin(self.origin.file, self.origin.find_line(*self.keys), is_rendered=True), self.within)
+
+
+def nest(keys: Sequence[str], value: Any) -> Any:
+    """Return a document that has only this value, at the path of a JSON patch."""
+    for key in reversed(keys):
+        value = [value] if key == "-" or key.isdecimal() else {key: value}
+    return value
 
 
 def format_flag(value: object) -> str:

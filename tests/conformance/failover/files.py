@@ -53,6 +53,27 @@ kind: Secret
 metadata: {{name: "${{CLUSTER_NAME}}"}}
 stringData: {{password: {SECRET}}}
 """
+CLUSTER_CLASS = """\
+apiVersion: cluster.x-k8s.io/v1beta1
+kind: Cluster
+spec:
+  topology: {class: usual, controlPlane: {replicas: 3}, workers: {machinePools: [{replicas: 2}]}}
+---
+apiVersion: controlplane.cluster.x-k8s.io/v1beta1
+kind: KubeadmControlPlaneTemplate
+metadata: {name: plane}
+spec: {template: {spec: {kubeadmConfigSpec: {clusterConfiguration: {scheduler: {extraArgs: {kube-api-qps: "7"}}}}}}}
+---
+apiVersion: cluster.x-k8s.io/v1beta1
+kind: ClusterClass
+metadata: {name: usual}
+spec:
+  controlPlane: {ref: {name: plane, kind: KubeadmControlPlaneTemplate}}
+  patches:
+  - definitions:
+    - selector: {kind: KubeadmControlPlaneTemplate}
+      jsonPatches:
+"""
 K3S = f"""\
 cluster-init: true
 kube-controller-manager-arg:

@@ -138,6 +138,33 @@ def test_in_a_cloud_only_the_balancer_of_the_provider_is_unknown():
     assert "the provider's balancer" in gap
 
 
+@pytest.mark.parametrize(
+    ("path", "value", "is_gap"),
+    [
+        ("imageRepository", "valueFrom: {variable: x}", False),
+        ("etcd", "valueFrom: {template: 'local: {imageTag: {{ .x }} }'}", False),
+        ("apiServer/extraArgs", "value: {v: '2'}", False),
+        ("scheduler/extraArgs", "value: {v: '2'}", True),
+        ("etcd", "valueFrom: {variable: x}", True),
+        ("etcd", "valueFrom: {template: 'local: ['}", True),
+        ("etcd/local/extraArgs/election-timeout", "value: '5000'", True),
+    ],
+)
+def test_a_patch_of_a_class_is_a_gap_if_it_adds_or_overwrites_something_decisive(path, value, is_gap):
+    operation = f"op: add, path: /spec/template/spec/kubeadmConfigSpec/clusterConfiguration/{path}, {value}"
+    spec = read(f"{files.CLUSTER_CLASS}      - {{{operation} }}")
+    assert (len(spec.plane.workers), spec.plane.get("cp-3", "kube-scheduler").timers.scheduler_qps) == (2, 7)
+    assert bool(spec.unmodelled) == is_gap
+
+
+@pytest.mark.parametrize(
+    ("old", "new"),
+    [("class: usual", "class: other"), ("{name: plane}", "{name: other}"), ("definitions", "external")],
+)
+def test_a_part_of_a_class_that_is_elsewhere_is_a_gap(old, new):
+    assert len(read(files.CLUSTER_CLASS.replace(old, new)).unmodelled) == 1
+
+
 def test_k3s_without_a_datastore_has_one_server():
     assert read("disable: [servicelb]").plane.list_hosts(API_SERVER) == ["cp-1"]
 
