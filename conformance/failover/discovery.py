@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import os
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import replace
 
@@ -92,6 +92,33 @@ def discover(texts: Sequence[Text], limits: Limits) -> Facts:
     while discovery.facts.embedded:
         discovery.read(discovery.facts.embedded.pop(0), is_embedded=True)
     return discovery.finish()
+
+
+def list_misplaced(workloads: Iterable[Manifest], facts: Facts) -> Iterator[str]:
+    """Yield the objects that describe the control plane, but were given only as workloads. Raises InvalidInput."""
+    known = {os.path.realpath(source.file) for source in facts.recognised}
+    for manifest in workloads:
+        document = Field(*manifest, Text(manifest.origin.file, ""))
+        if _describes_plane(document) and os.path.realpath(manifest.origin.file) not in known:
+            yield f"the {manifest.value['kind']} at {document.source}, which describes the control plane (name it in `from`)"
+
+
+def _describes_plane(document: Field) -> bool:
+    facts = Facts()
+    if kube_vip.read(facts, document):
+        return bool(facts.elected or facts.gaps)  # It may serve only Services.
+    if dumps.find_component(document) or _list_embedded(document):
+        return True
+    if any(read(facts, document) for read in (kubeadm.read, talos.read, cluster_api.read)):
+        return True
+    return installers.read_object(facts, document, is_custom=False)
+
+
+def _list_embedded(document: Field) -> list[Text]:
+    """Return the configurations in the data of a ConfigMap."""
+    data = document.get("data")
+    known = EMBEDDED.get(document.get("metadata", "name").text)
+    return [data.get(key).open() for key in data.list_keys() if key == known or TELLING_DATA.search(data.get(key).text)]
 
 
 class _Discovery:
@@ -220,12 +247,9 @@ class _Discovery:
             self._pods.append(document)
             return kube_vip.read(facts, document) or dumps.find_component(document) is not None
         if kind == "ConfigMap":
-            data = document.get("data")
-            keys = [
-                key for key in data.list_keys() if key == EMBEDDED.get(manifest.name) or TELLING_DATA.search(data.get(key).text)
-            ]
-            facts.embedded += [data.get(key).open() for key in keys]
-            return bool(keys)
+            texts = _list_embedded(document)
+            facts.embedded += texts
+            return bool(texts)
         if cluster_api.read(facts, document):
             self._of_cluster_api.append(document)
             return True

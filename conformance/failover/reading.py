@@ -13,7 +13,7 @@ from math import inf
 from msgspec import structs
 
 from kubeproof.conformance.failover.description import Description
-from kubeproof.conformance.failover.discovery import discover, open_text, open_texts, parse_documents
+from kubeproof.conformance.failover.discovery import discover, list_misplaced, open_text, open_texts, parse_documents
 from kubeproof.conformance.failover.failures import KINDS, Kind, read_kind, read_scripted
 from kubeproof.conformance.failover.flags import EVICTION_TIMEOUT
 from kubeproof.conformance.failover.layout import build_plane, list_unmodelled
@@ -29,7 +29,7 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.applications import find_applications
 from kubeproof.conformance.systems.kubernetes.inputs.documents import Location, Origin, Printed
-from kubeproof.conformance.systems.kubernetes.inputs.files import Manifest
+from kubeproof.conformance.systems.kubernetes.inputs.files import Loaded, Manifest, read_manifests
 from kubeproof.conformance.systems.kubernetes.inputs.nodes import Nodes
 from kubeproof.conformance.systems.kubernetes.invariants import ALWAYS, EVENTUALLY, Invariant, read_invariants
 from kubeproof.conformance.systems.kubernetes.manifests.left_out import describe, find_unaccepted
@@ -163,6 +163,8 @@ def _read(tree: Tree, origin: Origin, facts: Facts, limits: Limits) -> ClusterSp
     plane = build_plane(given, tree)
     gaps = [(name, text) for name, texts in facts.gaps.items() for text in texts]
     gaps += list_unmodelled(plane)
+    files = _load_workloads([*map(locate, given.workloads)], limits)
+    gaps += [("workloads", text) for file in files for text in list_misplaced(file.manifests, facts)]
     harmless = [*_list_harmless(given, plane)]
     gaps = [(name, text) for name, text in gaps if name not in given.ignore]
     unresolved = [text for name, text in gaps if name == ENDPOINT and not _has_balanced_candidates(plane)]
@@ -176,7 +178,7 @@ def _read(tree: Tree, origin: Origin, facts: Facts, limits: Limits) -> ClusterSp
     if any(EVICTION_TIMEOUT in process.flags for process in plane.processes):
         assumptions.append("pod-eviction-timeout has no effect, since tolerations decide; current releases reject the flag")
     try:
-        inputs = _read_workloads(given, facts, [*map(locate, given.workloads)], invariants, plane.release, limits)
+        inputs = _read_workloads(given, facts, files, invariants, plane.release, limits)
     except OnlyLeftOut as error:
         omitted.append(error.args[2])
     except NoWorkload:
@@ -237,12 +239,16 @@ def _read_invariants(given: Description, origin: Origin) -> Iterator[Invariant]:
             yield replace(invariant, is_eventual=when == EVENTUALLY).resolve(READABLE)
 
 
-def _read_workloads(
-    given: Description, facts: Facts, paths: Sequence[str], invariants: Sequence[Invariant], release: Release, limits: Limits
-) -> Inputs:
-    """Read the workloads and the objects of a dump. Without Nodes, they get one that suits them. Raises NoWorkload."""
+def _load_workloads(paths: Sequence[str], limits: Limits) -> list[Loaded]:
     applications = find_applications(paths, limits) if paths else []
     files = [file for application in applications for file in application.render(limits, None, None)]
+    return [Loaded(str(file), tuple(read_manifests([file], limits))) for file in files]
+
+
+def _read_workloads(
+    given: Description, facts: Facts, files: Sequence[Loaded], invariants: Sequence[Invariant], release: Release, limits: Limits
+) -> Inputs:
+    """Read the workloads and the objects of a dump. Without Nodes, they get one that suits them. Raises NoWorkload."""
     for key, value in (("node-size", given.node_size), ("schedulable-control-plane", given.schedulable_control_plane)):
         if facts.nodes and value is not None:
             raise reject_key((key,), "expected either this key or the Nodes of a dump, got both")

@@ -379,6 +379,21 @@ def test_init_names_these_files():
     assert CliRunner().invoke(cli, ["init"]).output.count("name it under `from`") == 2
 
 
+@pytest.mark.parametrize(
+    ("keys", "text", "is_gap"),
+    [
+        ("", KUBE_VIP, True),
+        ("", json.dumps(make_static_pod(MANAGER, "--v=2", node="m1")), True),
+        ("from: [b]", KUBE_VIP, False),
+        ("", KUBE_VIP.replace("cp_enable", "svc_enable"), False),
+    ],
+    ids=["kube-vip", "static-pod", "also-read", "only-services"],
+)
+def test_a_part_of_the_control_plane_among_the_workloads_is_a_gap(keys, text, is_gap):
+    write(f"{ZONES}workloads: [b, c]\n{keys}", text, json.dumps(make_workload()))
+    assert any("name it in `from`" in gap for gap in read_spec(["a"], Limits()).unmodelled) == is_gap
+
+
 def test_an_unrelated_object_is_only_named():
     spec = read(ZONES, "apiVersion: cert-manager.io/v1\nkind: Issuer\nmetadata: {name: a}")
     assert spec.unmodelled == ()
