@@ -11,6 +11,7 @@ import re
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import replace
+from glob import glob
 
 from kubeproof.conformance.failover.readers import (
     cluster_api,
@@ -94,13 +95,30 @@ def discover(texts: Sequence[Text], limits: Limits) -> Facts:
     return discovery.finish()
 
 
-def list_misplaced(workloads: Iterable[Manifest], facts: Facts) -> Iterator[str]:
-    """Yield the objects that describe the control plane, but were given only as workloads. Raises InvalidInput."""
+def list_misplaced(paths: Sequence[str], workloads: Iterable[Manifest], facts: Facts, limits: Limits) -> Iterator[str]:
+    """Yield the objects and files that describe the control plane, but were given only as workloads. Raises InvalidInput."""
     known = {os.path.realpath(source.file) for source in facts.recognised}
     for manifest in workloads:
         document = Field(*manifest, Text(manifest.origin.file, ""))
         if _describes_plane(document) and os.path.realpath(manifest.origin.file) not in known:
             yield f"the {manifest.value['kind']} at {document.source}, which describes the control plane (name it in `from`)"
+    # The reader of workloads rejects a file without objects, but skips it in a folder.
+    for folder in filter(os.path.isdir, paths):
+        for name in sorted(glob("**", root_dir=folder, recursive=True)):
+            file = os.path.join(folder, name)
+            if os.path.realpath(file) not in known and _configures_plane(file, limits):
+                yield f"{file}, which describes the control plane (name it in `from`)"
+
+
+def _configures_plane(file: str, limits: Limits) -> bool:
+    """Whether a file without objects is surely about a control plane. An application may have a HAProxy of its own."""
+    if os.path.isfile(file) and file.endswith((".cfg", ".conf", ".txt", *SUFFIXES)):
+        with suppress(InvalidInput):
+            text = open_text(file, limits)
+            if not OBJECT.search(text.content):
+                facts = discover([text], limits)
+                return bool(facts.has_local_etcd or facts.elected or facts.members or TELLING_DATA.search(text.content))
+    return False
 
 
 def _describes_plane(document: Field) -> bool:

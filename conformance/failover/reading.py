@@ -158,13 +158,14 @@ def _detach(tree: Tree, facts: Facts, workloads: Sequence[str], *, needs_objects
 
 
 def _read(tree: Tree, origin: Origin, facts: Facts, limits: Limits) -> ClusterSpec:
-    locate = partial(os.path.join, os.path.dirname(origin.file))
     given = convert(strip_sources(tree), Description)
+    paths = [os.path.join(os.path.dirname(origin.file), path) for path in given.workloads]
     plane = build_plane(given, tree)
     gaps = [(name, text) for name, texts in facts.gaps.items() for text in texts]
     gaps += list_unmodelled(plane)
-    files = _load_workloads([*map(locate, given.workloads)], limits)
-    gaps += [("workloads", text) for file in files for text in list_misplaced(file.manifests, facts)]
+    files = _load_workloads(paths, limits)
+    manifests = [manifest for file in files for manifest in file.manifests]
+    gaps += [("workloads", text) for text in list_misplaced(paths, manifests, facts, limits)]
     harmless = [*_list_harmless(given, plane)]
     gaps = [(name, text) for name, text in gaps if name not in given.ignore]
     unresolved = [text for name, text in gaps if name == ENDPOINT and not _has_balanced_candidates(plane)]
@@ -210,7 +211,7 @@ def _read(tree: Tree, origin: Origin, facts: Facts, limits: Limits) -> ClusterSp
         tuple(assumptions),
         unresolved=tuple(unresolved),
         are_members_known=bool(facts.members) or "zones" not in dict(gaps),
-        long_form=_detach(tree, facts, [*map(locate, given.workloads)], needs_objects=bool(profiles or omitted or invariants)),
+        long_form=_detach(tree, facts, paths, needs_objects=bool(profiles or omitted or invariants)),
     )
     return replace(spec, accepted=read_accepted(given, spec))
 

@@ -394,6 +394,18 @@ def test_a_part_of_the_control_plane_among_the_workloads_is_a_gap(keys, text, is
     assert any("name it in `from`" in gap for gap in read_spec(["a"], Limits()).unmodelled) == is_gap
 
 
+@pytest.mark.parametrize(
+    ("name", "text", "gaps"),
+    [("haproxy.cfg", HAPROXY, 1), ("config.yaml", files.K3S, 1), ("haproxy.cfg", HAPROXY.replace("6443", "80"), 0)],
+    ids=["haproxy", "k3s", "of-an-application"],
+)
+def test_a_folder_of_workloads_hides_no_file_of_the_control_plane(name, text, gaps):
+    Path("apps").mkdir()
+    Path("apps", name).write_text(text)
+    Path("apps/web.yaml").write_text(json.dumps(make_workload()))
+    assert len(read_spec(write(f"{ZONES}workloads: [apps]"), Limits()).unmodelled) == gaps
+
+
 def test_an_unrelated_object_is_only_named():
     spec = read(ZONES, "apiVersion: cert-manager.io/v1\nkind: Issuer\nmetadata: {name: a}")
     assert spec.unmodelled == ()
