@@ -88,7 +88,8 @@ def list_assumptions(spec: ClusterSpec) -> Iterator[str]:
     if members == [DATASTORE]:
         yield "the datastore never fails by itself, and each zone reaches it"
     else:
-        yield f"etcd has {format_count(len(members), 'member')}, and can lose {spare}; {_describe_members(plane)}"
+        condition = " once all are up" if len(plane.list_running(ETCD)) < len(members) else ""
+        yield f"etcd has {format_count(len(members), 'member')}, and can lose {spare}{condition}; {_describe_members(plane)}"
     for endpoint, clients in _group_clients(plane).items():
         yield f"{join_with_and(clients)} use {_describe_endpoint(plane, endpoint)}"
     for name in plane.operators:

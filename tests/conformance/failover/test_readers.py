@@ -317,7 +317,9 @@ def test_a_lost_majority_is_certain_only_if_the_members_are_known(text, verdict)
     ids=["table", "v2"],
 )
 def test_the_status_of_a_member_decides_its_health(text):
-    assert [member.health for member in read(text).plane.list_processes(ETCD)] == [Health.UP, Health.DOWN]
+    spec = read(text)
+    assert any("once all are up" in line for line in format_description(spec))
+    assert [member.health for member in spec.plane.list_processes(ETCD)] == [Health.UP, Health.DOWN]
 
 
 def test_an_unstarted_member_votes_and_a_learner_does_not():
