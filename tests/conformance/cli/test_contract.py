@@ -167,8 +167,9 @@ def test_an_object_that_is_invalid_on_both_sides_is_not_checked():
     assert check() == (0, "", 0)
 
 
-def test_other_changed_objects_do_not_make_up_for_a_workload_that_is_not_checked():
-    propose([web(replicas=-1), claim()], [web("2", replicas=-1), SETTINGS])
+@pytest.mark.parametrize("image", ["1", "2"])
+def test_other_changed_objects_do_not_make_up_for_a_workload_that_is_not_checked(image):
+    propose([web(replicas=-1), claim()], [web(image, replicas=-1), SETTINGS])
     code, [comparison] = invoke("verify --base HEAD")
     assert (code, comparison["applications_checked"], len(comparison["warnings"])) == (0, 0, 1)
 

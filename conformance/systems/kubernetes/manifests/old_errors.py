@@ -22,6 +22,7 @@ from kubeproof.conformance.systems.kubernetes.inputs.custom import LeftOut, expa
 from kubeproof.conformance.systems.kubernetes.inputs.decoding import DECISIVE, WEBHOOKS, Decoder
 from kubeproof.conformance.systems.kubernetes.inputs.fields import find_unknown_fields
 from kubeproof.conformance.systems.kubernetes.inputs.gitops.builds import refer_to
+from kubeproof.conformance.systems.kubernetes.inputs.ownership import has_pods
 from kubeproof.conformance.systems.kubernetes.inputs.updates import NotReplaced
 from kubeproof.conformance.systems.kubernetes.inputs.versions import resolve_kind
 from kubeproof.conformance.systems.kubernetes.manifests.base import render_application
@@ -52,6 +53,7 @@ def read_change(read: Reader, settings: Settings, limits: Limits, new: Applicati
         former = _find_rejected(old, settings, limits)
         rejected = {ref: owner for ref, owner in _find_rejected(new, settings, limits).items() if ref in former}
         changed = {ref for ref in rejected if _list_versions(new, ref) != _list_versions(old, ref)}
+        workloads = {ref for ref in rejected if any(map(has_pods, _list_versions(new, ref)))}
         old = _omit(old, former)
         new = _omit(new, rejected)
         if not settings.ignore_unknown_fields:
@@ -60,6 +62,8 @@ def read_change(read: Reader, settings: Settings, limits: Limits, new: Applicati
     inputs = _read_either(read, settings, new, old)
     if not rejected:
         return inputs
+    if not inputs.has_workloads:  # The change may break the pods that are set aside, and no others are explored.
+        changed |= workloads
     return replace(
         inputs,
         left_out=(*inputs.left_out, *[owner for ref, owner in rejected.items() if ref in changed]),
