@@ -231,3 +231,11 @@ def test_a_drain_that_unready_pods_block_excuses_no_budget_that_forbids_all_evic
     crowded = web(replicas=3, pod=b.apart("web"))
     propose([crowded, b.budget("web", minAvailable=before)], [crowded, b.budget("web", minAvailable=after)])
     assert check() == (code, "drain_ends" if code else "", 1)
+
+
+@pytest.mark.parametrize(("user", "code"), [(1000, 1), (0, 0)])
+def test_a_pending_pod_excuses_no_container_that_newly_cannot_start(user, code):
+    old = web("1", 3, b.apart("web"), securityContext={"runAsNonRoot": True, "runAsUser": user})
+    new = web("2", 3, b.apart("web"), securityContext={"runAsNonRoot": True, "runAsUser": 0})
+    propose([old], [new])
+    assert check() == (code, "pods_placed" if code else "", 1)

@@ -113,15 +113,15 @@ class _Comparison:
         if counterexample.violation.property == "drain_ends" and self._forbids_evictions(counterexample.subject):
             return True
         missing = [entry for entry in self._problem.change.missing if entry not in self._deployed.change.missing]
-        if not missing:
-            return False
         for workload in inventory.workloads:
             if workload.ref not in counterexample.workloads:
                 continue
             claims = [make_ref(inventory.storage.claims[number].object) for number in list_claims(inventory, workload)]
             if any(removed.reference.target in claims and removed.user in (None, workload.ref) for removed in missing):
                 return True
-            if any(find_obstacles(missing, workload.ref, dict(inventory.samples[workload][-1].spec))):
+            pods = inventory.samples[workload]
+            obstacles = find_obstacles(missing, workload.ref, dict(pods[-1].spec))
+            if any(obstacles) and obstacles != find_obstacles((), workload.ref, dict(pods[0].spec)):
                 return True
         return False
 
