@@ -152,6 +152,13 @@ def has_named_ports(service: Object | None) -> bool:
     return any(isinstance(port.get("targetPort"), str) for port in items(service, "spec", "ports"))
 
 
+def infer_claim(key: Key, owner: Object) -> Object:
+    """Return a claim that follows the retention policy of its StatefulSet, so that a sync need not correct it."""
+    if at(owner, "spec", "persistentVolumeClaimRetentionPolicy", "whenDeleted") == "Delete":
+        return make_object(key, ownerReferences=[reference_to(owner)])
+    return make_object(key)
+
+
 def infer_ordinals(owner: Object) -> Iterator[Object]:
     """Yield the pods that a StatefulSet has if it is healthy."""
     pod = pod_of(owner["spec"]["template"], owner)

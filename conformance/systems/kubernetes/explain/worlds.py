@@ -18,12 +18,12 @@ from kubeproof.conformance.systems.kubernetes.explain.subject import Subject
 from kubeproof.conformance.systems.kubernetes.explain.unknown_objects import (
     POD_STATES,
     TWIN,
+    infer_claim,
     infer_node,
     infer_ordinals,
     infer_pods,
     infer_revisions,
     infer_service,
-    make_object,
     make_retired,
     make_revision,
     make_twins,
@@ -157,8 +157,8 @@ class World(Cache):
         """Return a stand-in for an object that the cache lacks, unless it is known to be absent."""
         if not key.name or not self._is_unmentioned(resource, key):
             return None
-        if self._needs_only_existence(resource):
-            return make_object(key)
+        if self._owner and self._needs_only_existence(resource):
+            return infer_claim(key, self._owner)
         value = None
         if resource == NODES and self._call.resource == ENDPOINT_SLICES:
             value = infer_node(key.name, self._call, None)

@@ -59,6 +59,7 @@ def test_all_writes_of_a_controller_are_explained(release, controller):
     [
         pytest.param("ordinals-moved", id="a pod outside the ordinals implies none within them"),
         pytest.param("owned-claims", id="an assumed pod is compared with the owners of its claim"),
+        pytest.param("negative-count", id="an unseen claim has the owner that the policy demands"),
     ],
 )
 def test_a_rotated_log_of_a_stateful_set_holds(name):
