@@ -239,3 +239,12 @@ def test_a_pending_pod_excuses_no_container_that_newly_cannot_start(user, code):
     new = web("2", 3, b.apart("web"), securityContext={"runAsNonRoot": True, "runAsUser": 0})
     propose([old], [new])
     assert check() == (code, "pods_placed" if code else "", 1)
+
+
+@pytest.mark.parametrize(("options", "code"), [("ServerSideApply=true", 1), ("ServerSideApply=true Replace=true", 0), ("", 0)])
+def test_only_a_server_side_apply_of_argo_cd_rejects_a_change_to_recreate(options, code):
+    [owner] = filter(None, yaml.safe_load_all(make_application("web")))
+    owner = change(owner, syncPolicy={"syncOptions": options.split()})
+    commit({"argo/web.yaml": yaml.safe_dump(owner), "web/web.yaml": yaml.safe_dump(web())})
+    write({"web/web.yaml": yaml.safe_dump(change(web(), strategy={"type": "Recreate"}))})
+    assert check() == (code, "objects_accepted" if code else "", 1)

@@ -194,6 +194,8 @@ def _add_sources(build: Build, sources: Sequence[_Source], named: Mapping[str, _
 def _spread_sync_options(build: Build, policy: _SyncPolicy) -> None:
     """Give each object the options that the Application has for all. By default, no sync prunes."""
     options = {"Force=true", "Prune=false"}.intersection(policy.sync_options)
+    if "ServerSideApply=true" in policy.sync_options and "Replace=true" not in policy.sync_options:
+        options.add("ServerSideApply=true")
     if not policy.automated.get("prune") or policy.automated.get("enabled") is False:
         options.add("Prune=confirm")
         build.assumptions.append("Argo CD prunes only on request, since the Application lacks automated.prune")

@@ -16,13 +16,14 @@ from kubeproof.conformance.systems.kubernetes.inputs.deployers import Deployer
 from kubeproof.conformance.systems.kubernetes.inputs.documents import Location
 from kubeproof.conformance.systems.kubernetes.inputs.fields import walk
 from kubeproof.conformance.systems.kubernetes.inputs.files import BY_RESOURCE, Manifest, get_mapping
+from kubeproof.conformance.systems.kubernetes.inputs.gitops.argo import SYNC_OPTIONS
 from kubeproof.conformance.systems.kubernetes.inputs.hooks import is_applied, is_hook
 from kubeproof.conformance.systems.kubernetes.inputs.updates import has_annotation
 from kubeproof.conformance.systems.kubernetes.manifests.app_version import AppVersion, read_template
 from kubeproof.conformance.systems.kubernetes.manifests.changing import find_strategy_conflicts
 from kubeproof.conformance.systems.kubernetes.manifests.releases import require_valid
 from kubeproof.conformance.systems.kubernetes.manifests.risks import OBJECTS_ACCEPTED, START, Effect, Risk, locate, make_fact
-from kubeproof.conformance.systems.kubernetes.objects.references import Ref
+from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref
 from kubeproof.impl.apiserver.alone import Alone
 from kubeproof.impl.apiserver.schema import repeated_keys
 from kubeproof.impl.release import MIXED, Release
@@ -40,9 +41,9 @@ def find_rejections(old: AppVersion | None, new: AppVersion, deployer: Deployer,
     server = admission.start_server(decoder.release)
     decoder = Decoder(is_strict=decoder.is_strict, release=decoder.release)
     late_kinds = [*_list_late_kinds(old, new)] if deployer.tool == "helm" else []
-    if old and deployer.tool == "flux":
+    if old:
         for found, text in find_strategy_conflicts(old, new):
-            if not has_annotation(found.value, {"kustomize.toolkit.fluxcd.io/force": "enabled"}):
+            if _is_merged_by_server(found.value, deployer):
                 yield make_fact(OBJECTS_ACCEPTED, found.ref, locate(found.origin, "spec", "strategy"), f"it {text}", "strategy")
     for ref, manifest in new.given:
         if "uid" in manifest.metadata or not is_applied(manifest.value, deployer) or _may_be_fallback(manifest):
@@ -74,6 +75,16 @@ def _suits_oldest_release(decoder: Decoder, ref: Ref, manifest: Manifest) -> boo
     except InvalidInput:
         return False
     return True
+
+
+def _is_merged_by_server(value: Json, deployer: Deployer) -> bool:
+    """Whether an object is certainly updated by server-side apply, and not replaced if that fails."""
+    if deployer.tool == "flux":
+        return not has_annotation(value, {"kustomize.toolkit.fluxcd.io/force": "enabled"})
+    if deployer.tool != "argocd" or not has_annotation(value, {SYNC_OPTIONS: "serversideapply=true"}):
+        return False
+    overrides = "serversideapply=false", "replace=true", "force=true"
+    return not any(has_annotation(value, {SYNC_OPTIONS: option}) for option in overrides)
 
 
 def _find_doubts(version: AppVersion, deployer: Deployer, ref: Ref, manifest: Manifest) -> Iterator[Risk]:
