@@ -273,7 +273,7 @@ def _print(manifests: Sequence[Manifest]) -> Printed:
     """Return some objects as one file, in which each keeps its location."""
     locations = {(found.value["kind"], found.name): Location(found.origin.file, found.origin.line) for found in manifests}
     text = json.dumps([manifest.value for manifest in manifests])
-    return Printed("from", text.encode(), lambda kind, name, _: locations[kind, name])
+    return Printed("from", text.encode(), lambda kind, name, *_: locations[kind, name])
 
 
 def _replace_nodes(inputs: Inputs, given: Description, plane: Plane) -> tuple[Json, ...]:

@@ -248,3 +248,15 @@ def test_only_a_server_side_apply_of_argo_cd_rejects_a_change_to_recreate(option
     commit({"argo/web.yaml": yaml.safe_dump(owner), "web/web.yaml": yaml.safe_dump(web())})
     write({"web/web.yaml": yaml.safe_dump(change(web(), strategy={"type": "Recreate"}))})
     assert check() == (code, "objects_accepted" if code else "", 1)
+
+
+@needs_kustomize
+def test_an_error_names_the_file_of_its_own_namespace():
+    files = {"kustomization.yaml": "resources: [a, b]"}
+    for name in "ab":
+        files[f"{name}/kustomization.yaml"] = f"{{namespace: {name}, resources: [web.yaml]}}"
+        files[f"{name}/web.yaml"] = yaml.safe_dump(rename(web(), "web"))
+    commit(files)
+    write({"b/web.yaml": yaml.safe_dump(rename(web(replicas=-1), "web"))})
+    code, results = invoke("verify --base HEAD")
+    assert (code, results[0]["message"].partition(":")[0]) == (3, "b/web.yaml")

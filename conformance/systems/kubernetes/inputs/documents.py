@@ -135,8 +135,8 @@ class Printed(NamedTuple):
 
     command: str
     text: bytes
-    locate: Callable[[str, str, str | None], Location] | None = None
-    """Finds where an object is written, by its kind, its name and its source."""
+    locate: Callable[[str, str, str | None, str | None], Location] | None = None
+    """Finds where an object is written, by its kind, its name, its namespace and its source."""
 
     def __str__(self) -> str:
         return self.command

@@ -129,7 +129,7 @@ def _relocate(manifest: Manifest, path: str | Printed) -> Manifest:
     """Give a rendered object the place in the repository from which it comes."""
     if not isinstance(path, Printed) or path.locate is None:
         return manifest
-    file, line = path.locate(manifest.value["kind"], manifest.name, manifest.origin.source)
+    file, line = path.locate(manifest.value["kind"], manifest.name, manifest.metadata.get("namespace"), manifest.origin.source)
     return manifest._replace(origin=replace(manifest.origin, file=file, first_line=line, is_rendered=True))
 
 

@@ -16,7 +16,7 @@ from pathlib import Path
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.documents import Location
-from kubeproof.conformance.systems.kubernetes.inputs.files import CHART, read_manifests
+from kubeproof.conformance.systems.kubernetes.inputs.files import CHART, Manifest, read_manifests
 
 VALUES = "values.yaml"
 
@@ -36,15 +36,23 @@ class SourceIndex:
     """An index of the objects in a kustomization's resource files."""
 
     def __init__(self, files: Iterable[Path]) -> None:
-        self._places: list[tuple[str, str, Location]] = []
+        self._manifests: list[Manifest] = []
         for file in files:
             with suppress(InvalidInput):
-                for manifest in read_manifests([os.path.relpath(file)], Limits()):
-                    self._places.append(
-                        (manifest.value["kind"], manifest.name, Location(manifest.origin.file, manifest.origin.line))
-                    )
+                self._manifests += read_manifests([os.path.relpath(file)], Limits())
 
-    def locate(self, kind: str, name: str) -> Location | None:
-        """Return where an object is written. An overlay may add a prefix and a suffix to its name, so the longest match wins."""
-        fitting = [(own, location) for own_kind, own, location in self._places if own_kind == kind and own and own in name]
-        return max(fitting, key=lambda candidate: len(candidate[0]))[1] if fitting else None
+    def locate(self, kind: str, name: str, namespace: str | None = None) -> Location | None:
+        """Return where an object is written. An overlay may add a prefix and a suffix to its name, so the longest match wins.
+
+        It may also set the namespace. So that only decides between equal names, and so does a folder that is named after it.
+        """
+
+        def rank(manifest: Manifest) -> tuple[int, bool, bool, bool]:
+            written = manifest.metadata.get("namespace")
+            return len(manifest.name), written == namespace, namespace in Path(manifest.origin.file).parts, not written
+
+        fitting = [own for own in self._manifests if own.value["kind"] == kind and own.name and own.name in name]
+        if not fitting:
+            return None
+        origin = max(fitting, key=rank).origin
+        return Location(origin.file, origin.line)

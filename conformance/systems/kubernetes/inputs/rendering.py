@@ -115,7 +115,9 @@ def render_chart(
             store.renderings[key] = _run_helm(chart, whole, Path(scratch), limits)
     command = shlex.join(["helm", "template", _format_path_argument(chart.folder)])
     return Printed(
-        command, store.renderings[key], lambda kind, _, source: chart.location or locate_in_chart(folder, kind, source)
+        command,
+        store.renderings[key],
+        lambda kind, _name, _namespace, source: chart.location or locate_in_chart(folder, kind, source),
     )
 
 
@@ -217,7 +219,7 @@ def _run_kustomize(
 
 def _locate_objects(printed: Printed, parts: Parts, default: Location) -> Printed:
     written = SourceIndex(parts.resources)
-    return printed._replace(locate=lambda kind, name, _: written.locate(kind, name) or default)
+    return printed._replace(locate=lambda kind, name, namespace, _: written.locate(kind, name, namespace) or default)
 
 
 def _explain_failure(problem: str, command: str) -> str:
