@@ -269,10 +269,11 @@ def _selects_peer(term: Object, pod: Object, other: Object) -> bool:
     theirs = labels(other)
     if not selects(selector, theirs):
         return False
+    if "maxSkew" not in term:
+        return True  # Only the API server reads the keys of an affinity, so a label that the pod gets later does not count.
     # The API server may have merged these keys into the selector, with the values that the pod had at its creation.
     keys = ours.keys() - {requirement["key"] for requirement in items(selector, "matchExpressions")}
-    are_same = all(ours[key] == theirs.get(key) for key in keys.intersection(items(term, "matchLabelKeys")))
-    return are_same and all(ours[key] != theirs.get(key) for key in keys.intersection(items(term, "mismatchLabelKeys")))
+    return all(ours[key] == theirs.get(key) for key in keys.intersection(items(term, "matchLabelKeys")))
 
 
 def _matches(term: Object, pod: Object, other: Object, objects: Objects) -> bool:

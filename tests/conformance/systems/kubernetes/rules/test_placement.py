@@ -123,7 +123,16 @@ def test_host_ports_collide_on_a_common_address(cluster, port, collides):
         ({}, "other", False),
         ({"namespaceSelector": {}}, "other", True),
         ({"namespaces": ["other"]}, "other", True),
-        ({"matchLabelKeys": ["hash"]}, "shop", False),
+        (
+            {
+                "matchLabelKeys": ["hash"],
+                "labelSelector": {"matchExpressions": [{"key": "hash", "operator": "In", "values": ["1"]}]},
+            },
+            "shop",
+            False,
+        ),
+        # The API server has not merged this key into the selector, so the pod has got the label later.
+        ({"matchLabelKeys": ["hash"]}, "shop", True),
         ({"mismatchLabelKeys": ["hash"]}, "shop", True),
     ],
 )
