@@ -35,9 +35,12 @@ def hash_program(folders: tuple[str, ...] = PARTS) -> str:
     """Return a digest of kubeproof's files, since another version may have other results."""
     digest = sha256()
     for folder in folders:
-        for path in sorted(path for path in (PACKAGE / folder).rglob("*") if path.is_file() and "__pycache__" not in path.parts):
-            digest.update(str(path.relative_to(PACKAGE)).encode())
-            digest.update(path.read_bytes())
+        for parent, inner, names in os.walk(PACKAGE / folder):
+            inner[:] = sorted({*inner} - {"__pycache__"})
+            digest.update(os.fsencode(os.path.relpath(parent, PACKAGE)))
+            for name in sorted(names):
+                with suppress(FileNotFoundError), open(os.path.join(parent, name), "rb", buffering=0) as file:
+                    digest.update(os.fsencode(name) + file.read())
     return digest.hexdigest()
 
 

@@ -17,6 +17,7 @@ from typing import NamedTuple
 
 import msgspec
 
+from kubeproof.conformance.run.collector import throttle_collector
 from kubeproof.conformance.run.decision import Account, decide
 from kubeproof.conformance.run.details.manifests import BaseDetails, Place
 from kubeproof.conformance.run.gaps import Gap, GapKind
@@ -98,6 +99,7 @@ class Base:
         self.reassessed: set[str] = set()
         """Those of them that need nothing more: only an invariant that needs no search has changed."""
 
+    @throttle_collector()
     def find_changed(self, settings: Settings, limits: Limits, invariants: Sequence[Invariant]) -> Versions:
         """Return the applications of an entry that differ from the base. Raises InvalidInput and LimitReached."""
         applications = discover(settings, limits, self._store, self._checkout)
