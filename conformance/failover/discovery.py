@@ -85,6 +85,13 @@ def parse_documents(text: Text, limits: Limits) -> list[Document]:
         raise InvalidInput(text.file, error.line and text.locate(error.line).line, error.args[2]) from None
 
 
+def is_balancer_file(text: Text) -> bool:
+    """Whether a text is a file of HAProxy or keepalived."""
+    if OBJECT.search(text.content):
+        return False
+    return bool(haproxy.PROXY.search(text.content) or keepalived.SIGN.search(text.content))
+
+
 def discover(texts: Sequence[Text], limits: Limits) -> Facts:
     """Read the files of one cluster. Raises InvalidInput."""
     discovery = _Discovery(limits)

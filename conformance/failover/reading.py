@@ -13,7 +13,14 @@ from math import inf
 from msgspec import structs
 
 from kubeproof.conformance.failover.description import Description
-from kubeproof.conformance.failover.discovery import discover, list_misplaced, open_text, open_texts, parse_documents
+from kubeproof.conformance.failover.discovery import (
+    discover,
+    is_balancer_file,
+    list_misplaced,
+    open_text,
+    open_texts,
+    parse_documents,
+)
 from kubeproof.conformance.failover.failures import KINDS, Kind, read_kind, read_scripted
 from kubeproof.conformance.failover.flags import EVICTION_TIMEOUT
 from kubeproof.conformance.failover.layout import build_plane, list_unmodelled
@@ -241,6 +248,10 @@ def _read_invariants(given: Description, origin: Origin) -> Iterator[Invariant]:
 
 
 def _load_workloads(paths: Sequence[str], limits: Limits) -> list[Loaded]:
+    for path in filter(os.path.isfile, paths):
+        # The usual error would quote the start of the file, which may have a password.
+        if not path.endswith(".tgz") and is_balancer_file(open_text(path, limits)):
+            raise InvalidInput(path, None, "expected workloads, got the file of a balancer: name it in `from`")
     applications = find_applications(paths, limits) if paths else []
     files = [file for application in applications for file in application.render(limits, None, None)]
     return [Loaded(str(file), tuple(read_manifests([file], limits))) for file in files]

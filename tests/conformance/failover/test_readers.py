@@ -408,6 +408,12 @@ def test_a_folder_of_workloads_hides_no_file_of_the_control_plane(name, text, ga
     assert len(read_spec(write(f"{ZONES}workloads: [apps]"), Limits()).unmodelled) == gaps
 
 
+def test_a_balancer_among_the_workloads_is_refused_without_a_quote():
+    write(f"{ZONES}workloads: [b]", "vrrp_instance a {\n authentication { auth_pass hidden }\n}")
+    with pytest.raises(InvalidInput, match=r"balancer: name it in `from`$"):
+        read_spec(["a"], Limits())
+
+
 def test_an_unrelated_object_is_only_named():
     spec = read(ZONES, "apiVersion: cert-manager.io/v1\nkind: Issuer\nmetadata: {name: a}")
     assert spec.unmodelled == ()
