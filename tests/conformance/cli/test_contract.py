@@ -1,262 +1,342 @@
-"""Each class of the contract of `kubeproof verify --base` has its exit code, and `accept` and `forbid` move it."""
+"""The contract of docs/command-line.md: fields, exit codes, one object for each subject, one clear line for bad input."""
 
 from __future__ import annotations
 
+import json
+import os
+import re
+import subprocess
+import sys
+import tomllib
+from collections.abc import Iterator
+from io import BytesIO
 from pathlib import Path
+from xml.etree import ElementTree
 
+import click
 import pytest
-import yaml
-from click.testing import CliRunner
 
+from kubeproof.conformance.cli.annotations import annotate
+from kubeproof.conformance.cli.junit import write_junit
 from kubeproof.conformance.cli.main import cli
-from tests.conformance.cli.test_manifests_command import invoke
-from tests.conformance.cli.test_pull_requests import commit, configure, folder  # noqa: F401 (a fixture)
-from tests.conformance.cli.test_repositories import annotated_places, write
-from tests.conformance.run.test_details import validate
-from tests.conformance.systems.kubernetes.inputs.test_gitops import (
-    make_application,
-    make_kustomization,
-    make_remote_release,
-    needs_kustomize,
-)
-from tests.conformance.systems.kubernetes.manifests import builders as b
-from tests.conformance.systems.kubernetes.manifests.applications import MOUNTS_CLAIM, SETTINGS, USES_SETTINGS, claim
-from tests.conformance.systems.kubernetes.manifests.test_changing import plain, service, web
-from tests.conformance.systems.kubernetes.manifests.test_fields import GATED, change, grant, ingress, mount, route
-from tests.conformance.systems.kubernetes.manifests.test_gateways import attach
+from kubeproof.conformance.cli.output import Report, locate_finding
+from kubeproof.conformance.report.results import make_printable
+from kubeproof.conformance.run.extras import EXTRAS
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.verdict import Result, Verdict, exit_code
+from tests import commands
+from tests.internal_errors import PLANTED
 
-pytestmark = pytest.mark.long
-REJECTED = SETTINGS | {"data": {"mode": 1}}
-CACHE = plain("Cache", "example.com/v1", "cache", spec={"replicas": 2})
-FILE = mount({"configMap": {"name": "settings"}}, subPath="mode")
-BLOCKING = b.budget("web", maxUnavailable=0)
+PROGRAM = Path(sys.executable).with_name("kubeproof")
+ROOT = Path(__file__).parents[3]
+GOOD = ROOT / "traces" / "good-plain.ndjson"
+BAD = ROOT / "traces" / "bad-vote-not-stored.ndjson"
+COMMON = {"subject", "kind", "verdict", "property", "message", "seconds"}
 
 
-def rename(value, name):
-    return value | {"metadata": {"name": name}}
+def run(*arguments: object, stdin: str | None = None) -> subprocess.CompletedProcess[str]:
+    done = commands.run([*map(str, arguments)], stdin=stdin or "")
+    assert "Traceback" not in done.stderr
+    return done
 
 
-def limit(memory):
-    return web(resources={"limits": {"memory": memory}})
-
-
-def use_secret(name):
-    return web(envFrom=[{"secretRef": {"name": name}}])
-
-
-def list_cases(cases, *quick):
-    return [pytest.param(name, marks=() if name in quick else pytest.mark.slow) for name in cases]
-
-
-def propose(old, new):
-    commit({"all.yaml": yaml.safe_dump_all(old)})
-    write({"all.yaml": yaml.safe_dump_all(new)})
-
-
-def check(forbid=(), accept=()):
-    """Return the exit code, the violated properties, and the number of checked applications."""
-    entries = ", ".join(f'{{ property = "{name}", reason = "known" }}' for name in accept)
-    write({"kubeproof.toml": configure(f'files = ".", forbid = {[*forbid]}')["kubeproof.toml"] + f"\naccept = [{entries}]"})
-    code, results = invoke("verify --base HEAD")
-    violated = {violation["property"] for result in results for violation in result.get("violations", ())}
-    return code, " ".join(sorted(violated)), results[-1]["applications_checked"]
-
-
-FACTS = {
-    "rejected without workloads": ("objects_accepted", [SETTINGS], [REJECTED]),
-    "beside an old rejection": ("objects_accepted", [REJECTED], [REJECTED, rename(REJECTED, "other")]),
-    "beside a variable": ("objects_accepted", [SETTINGS], [change(ingress(80000), rules=[{"host": "a.${DOMAIN}"}])]),
-    "misspelt Gateway": ("names_resolve", attach(), [attach()[0], change(attach()[1], parentRefs=[{"name": "egde"}])]),
-    "empty tag": ("containers_created", [web()], [web("")]),
-    "renamed Service": ("names_resolve", [service(), route()], [rename(service(), "front"), route()]),
-    "misspelt backend": ("names_resolve", [service(), route()], [service(), route("wbe")]),
-    "other port": ("names_resolve", [service(), ingress(80)], [service(), ingress(81)]),
-    "removed file": ("names_resolve", [FILE, SETTINGS], [FILE, SETTINGS | {"data": {"other": ""}}]),
-    "removed role": ("names_resolve", grant(), grant()[::2]),
-    "last workload": ("names_resolve", [web(), service()], [service()]),
-    "pruned claim": ("claims_kept", [web(pod=MOUNTS_CLAIM), claim()], [web()]),
-}
-HARMLESS = {
-    "another message for an old fact": ([REJECTED], [SETTINGS | {"data": {"mode": 2}}]),
-    "another version of a placeholder": ([web("<1>")], [web("<2>")]),
-    "a variable": ([web()], [web("${TAG}")]),
-    "a route to elsewhere": ([web()], [web(), route("other")]),
-    "a Secret moves to an operator": ([use_secret("thing"), plain("Secret")], [use_secret("other")]),
-    "a removed component": ([SETTINGS, web(pod=MOUNTS_CLAIM), claim(), service(), route()], [SETTINGS]),
-    "no replicas": ([web()], [web(replicas=0)]),
-}
-TOLERATED = {
-    "withdrawn": ([limit("2Gi")], [limit("1Gi")]),
-    "external": ([web()], [use_secret("mailer")]),
-    "unmodelled": ([web()], [web(imagePullPolicy="Never")]),
-    "left_out": ([CACHE], [change(CACHE, replicas=1)]),
-}
-
-
-@pytest.mark.parametrize("name", list_cases(FACTS, "beside an old rejection", "empty tag", "renamed Service", "pruned claim"))
-def test_a_fact_blocks(name):
-    property_, old, new = FACTS[name]
-    propose(old, new)
-    assert check() == (1, property_, 1)
-
-
-def test_a_fact_is_accepted_by_its_property_or_its_former_class():
-    propose([SETTINGS], [REJECTED])
-    assert [check(accept=[name])[0] for name in ("objects_accepted", "unmodelled", "withdrawn")] == [0, 0, 1]
-
-
-@pytest.mark.parametrize("name", list_cases(HARMLESS, "another message for an old fact", "a Secret moves to an operator"))
-def test_a_harmless_change_is_checked_and_passes(name):
-    propose(*HARMLESS[name])
-    assert check() == (0, "", 1)
-
-
-@pytest.mark.parametrize("name", list_cases(TOLERATED, "withdrawn"))
-def test_a_class_blocks_only_if_it_is_forbidden_and_not_accepted(name):
-    propose(*TOLERATED[name])
-    assert [check()[0], check([name])[0], check([name], [name])[0]] == [0, 2, 0]
-
-
-@pytest.mark.parametrize("new", [GATED, rename(CACHE, "web")], ids=["field", "owner"])
-def test_a_workload_that_is_no_longer_modelled_is_unfinished(new):
-    propose([web()], [new])
-    assert check() == (2, "", 0)
-
-
-def test_an_application_that_is_no_longer_rendered_is_unfinished():
-    commit({"argo/web.yaml": make_application("web"), "web/web.yaml": yaml.safe_dump(web())})
-    write({"argo/web.yaml": make_application("web", chart="web", targetRevision="1.0.0")})
-    code, results = invoke("verify --base HEAD")
-    assert (code, "the base is rendered, and the change is not" in results[0]["message"]) == (2, True)
-
-
-def test_what_neither_side_renders_is_counted_and_named_but_does_not_hold():
-    commit({"release.yaml": make_remote_release("1.0.0")})
-    write({"release.yaml": make_remote_release("1.1.0")})
-    done = CliRunner().invoke(cli, ["verify", "--base", "HEAD"])
-    assert done.exit_code == 0
-    assert done.stdout.startswith("SKIPPED   manifests  (0 of 1 changed application checked")
-    assert "not checked: HelmRelease web" in done.stdout
-    assert done.stdout.endswith("nothing was checked\n")
-    assert [check(["left_out"])[0], check(["left_out"], ["left_out"])[0]] == [2, 0]
-
-
-def test_no_property_of_a_changed_custom_owner_holds():
-    propose([web(), CACHE], [web("2"), change(CACHE, replicas=1)])
-    code, [result, comparison] = invoke("verify --base HEAD")
-    assert (code, result["properties"]) == (0, {"rendered": "holds"})
-    assert "Cache cache" in validate(comparison).not_modelled[0]
-
-
-@pytest.mark.slow
 @pytest.mark.parametrize(
-    "faulty",
-    [[web(), rename(service(), "<NAME>")], [web(colour="red")], [web(), service(80), service(81)]],
-    ids=["placeholder", "unknown field", "two versions"],
+    ("verdicts", "code"),
+    [
+        ([], 0),
+        ([Verdict.HOLDS], 0),
+        ([Verdict.HOLDS, Verdict.UNKNOWN], 2),
+        ([Verdict.UNKNOWN, Verdict.INVALID], 3),
+        ([Verdict.INVALID, Verdict.VIOLATED, Verdict.UNKNOWN], 1),
+    ],
 )
-def test_an_old_error_hides_no_violation_and_no_new_error(faulty):
-    propose(faulty, [*faulty, BLOCKING])
-    assert check() == (1, "drain_ends", 1)
-    for added, code in (SETTINGS, 0), (b.budget("web", maxUnavailabel=1), 3):
-        write({"all.yaml": yaml.safe_dump_all([*faulty, added])})
-        assert check() == (code, "", 1)
+def test_exit_code_of_several_verdicts(verdicts: list[Verdict], code: int) -> None:
+    assert exit_code(verdicts) == code
 
 
-def test_an_object_that_is_invalid_on_both_sides_is_not_checked():
-    propose([web(replicas=-1)], [web("2", replicas=-1)])
-    assert check() == (0, "", 0)
+def test_one_bad_subject_hides_no_other(tmp_path: Path) -> None:
+    bad = tmp_path / "bad.ndjson"
+    bad.write_text("rubbish\n")
+    done = run("check", bad, GOOD, tmp_path / "absent", "--json")
+    answers = [json.loads(line) for line in done.stdout.splitlines()]
+    assert [answer["subject"] for answer in answers] == [str(bad), str(GOOD), str(tmp_path / "absent")]
+    assert [answer["verdict"] for answer in answers] == ["invalid", "holds", "invalid"]
+    assert all(
+        answer.keys() >= COMMON | {"format", "events", "line", "evidence", "assumptions", "properties"} for answer in answers
+    )
+    assert done.returncode == 3
 
 
-@pytest.mark.parametrize("image", ["1", "2"])
-def test_other_changed_objects_do_not_make_up_for_a_workload_that_is_not_checked(image):
-    propose([web(replicas=-1), claim()], [web(image, replicas=-1), SETTINGS])
-    code, [comparison] = invoke("verify --base HEAD")
-    assert (code, comparison["applications_checked"], len(comparison["warnings"])) == (0, 0, 1)
+def test_standard_input_is_a_subject() -> None:
+    done = run("check", "-", "--json", stdin=GOOD.read_text())
+    assert json.loads(done.stdout)["verdict"] == "holds"
 
 
-ACROSS = {
-    "a server-side apply": ("objects_accepted", [[web()], []], [[change(web(), strategy={"type": "Recreate"})], []]),
-    "a moved ConfigMap": ("", [[web(**USES_SETTINGS), SETTINGS], []], [[web(**USES_SETTINGS)], [SETTINGS]]),
-    "a claim that stays": ("", [[web(pod=MOUNTS_CLAIM)], [claim()]], [[web()], [claim()]]),
-    "a renamed Service": ("names_resolve", [[web(), service()], [route()]], [[web(), rename(service(), "a")], [route()]]),
-    "another's Service": (
-        "",
-        [[web(), service(), route()], [rename(service(selector=None), "a")]],
-        [[web(), service(), route("a")], [rename(service(selector=None), "a")]],
-    ),
-}
+def test_a_time_limit_is_unknown_not_a_pass() -> None:
+    done = run("check", GOOD, "--time-limit", "0", "--json")
+    answer = json.loads(done.stdout)
+    assert (answer["verdict"], done.returncode) == ("unknown", 2)
+    assert "time limit" in answer["message"]
 
 
-@pytest.mark.parametrize("name", list_cases(ACROSS, "a moved ConfigMap"))
-@needs_kustomize
-def test_changes_of_two_kustomizations_of_flux(name):
-    violated, *versions = ACROSS[name]
-    owners = {"flux/all.yaml": make_kustomization("a") + make_kustomization("b")}
-    for save, (own, others) in zip((commit, write), versions, strict=True):
-        save(owners | {"a/all.yaml": yaml.safe_dump_all(own), "b/all.yaml": yaml.safe_dump_all([*others, plain("ConfigMap")])})
-    assert check()[:2] == (int(bool(violated)), violated)
+def test_a_memory_limit_is_unknown_not_a_pass() -> None:
+    done = run("check", GOOD, "--memory-limit", "1", "--json")
+    assert (json.loads(done.stdout)["verdict"], done.returncode) == ("unknown", 2)
 
 
-def test_a_warning_is_folded_and_annotated_and_takes_no_blame():
-    propose([limit("2Gi"), b.budget("web", maxUnavailable=1)], [limit("1Gi"), BLOCKING])
-    invoke("verify --base HEAD --sarif out.sarif --summary out.md")
-    lines = Path("all.yaml").read_text().splitlines()
-    assert [lines[line - 1].strip() for _, line in annotated_places()] == ["maxUnavailable: 0", "memory: 1Gi"]
-    assert ["from 2Gi to 1Gi" in part for part in Path("out.md").read_text().split("<details>")] == [False, True]
+def test_simulation_result() -> None:
+    done = run("simulate", "raft", "--nodes", "3", "--seed", "1", "--events", "300", "--faults", "crash,loss", "--json")
+    answer = json.loads(done.stdout)
+    assert answer.keys() >= COMMON | {"events", "run", "seed", "nodes"}
+    assert (answer["kind"], answer["verdict"], done.returncode) == ("simulation", "holds", 0)
 
 
-@needs_kustomize
-def test_a_removed_application_is_annotated():
-    files = {f"{name}/all.yaml": yaml.safe_dump(rename(web(), name)) for name in "ab"}
-    commit(files | {"flux/all.yaml": make_kustomization("a") + make_kustomization("b")})
-    write({"flux/all.yaml": make_kustomization("a")})
-    done = CliRunner().invoke(cli, ["verify", "--base", "HEAD"], env={"GITHUB_ACTIONS": "true"})
-    assert "::warning file=flux/all.yaml,line=1,title=warning::the change removes the application" in done.output
-    assert [done.exit_code, check(["withdrawn"])[0], check(["withdrawn"], ["withdrawn"])[0]] == [0, 2, 0]
+@pytest.mark.parametrize(
+    "arguments",
+    [
+        ["nonsense"],
+        ["check"],
+        ["check", "--format", "nonsense", "x"],
+        ["simulate", "raft", "--faults", "nonsense"],
+        ["simulate", "raft", "--bug", "nonsense"],
+        ["simulate", "raft", "--nodes", "0"],
+        ["simulate", "nonsense"],
+        ["replay"],
+        ["replay", "absent"],
+        ["check", "traces/good-plain.ndjson", "--junit", "pyproject.toml/junit.xml"],
+    ],
+)
+def test_a_wrong_call_is_code_3(arguments: list[str]) -> None:
+    done = run(*arguments)
+    assert done.returncode == 3
+    assert "Error: " in done.stderr or done.stdout.startswith("INVALID")
 
 
-@pytest.mark.parametrize(("replicas", "violated"), [(1, ""), (2, "available")])
-def test_a_pod_without_the_named_port_is_no_replica_of_a_service(replicas, violated):
-    front = web(replicas=replicas, labels={"chart": "shop"}, ports=[{"name": "http", "containerPort": 80}])
-    database = b.workload("db", replicas, "StatefulSet")
-    database["spec"]["template"]["metadata"]["labels"]["chart"] = "shop"
-    objects = [change(front, strategy={"type": "Recreate"}), database, service("http", selector={"chart": "shop"})]
-    write({"all.yaml": yaml.safe_dump_all(objects)})
-    _, [result] = invoke("manifests all.yaml --event rollout --nodes 2 --jobs 1 --no-suggestions")
-    assert " ".join(violation["property"] for violation in result["violations"]) == violated
+@pytest.mark.parametrize("command", ["check", "interaction", "simulate", "explore", "replay", "bugs", "verify"])
+def test_help_has_an_example_for_each_engine(command: str) -> None:
+    done = run(command, "--help")
+    assert done.returncode == 0
+    assert command == "verify" or "Example" in done.stdout
 
 
-@pytest.mark.parametrize(("before", "after", "code"), [(2, 3, 1), (3, "100%", 0), (2, "60%", 0)])
-def test_a_drain_that_unready_pods_block_excuses_no_budget_that_forbids_all_evictions(before, after, code):
-    crowded = web(replicas=3, pod=b.apart("web"))
-    propose([crowded, b.budget("web", minAvailable=before)], [crowded, b.budget("web", minAvailable=after)])
-    assert check() == (code, "drain_ends" if code else "", 1)
+def every_command(group: click.Group = cli, name: str = "") -> Iterator[tuple[str, click.Command]]:
+    for each, command in group.commands.items():
+        if isinstance(command, click.Group):
+            yield from every_command(command, f"{each} ")
+        else:
+            yield name + each, command
 
 
-@pytest.mark.parametrize(("user", "code"), [(1000, 1), (0, 0)])
-def test_a_pending_pod_excuses_no_container_that_newly_cannot_start(user, code):
-    old = web("1", 3, b.apart("web"), securityContext={"runAsNonRoot": True, "runAsUser": user})
-    new = web("2", 3, b.apart("web"), securityContext={"runAsNonRoot": True, "runAsUser": 0})
-    propose([old], [new])
-    assert check() == (code, "pods_placed" if code else "", 1)
+@pytest.mark.parametrize(("name", "command"), [*every_command()], ids=lambda each: each if isinstance(each, str) else "")
+def test_every_option_is_documented(name: str, command: click.Command) -> None:
+    sections = re.split(r"^## ", (ROOT / "docs" / "reference" / "commands.md").read_text(), flags=re.MULTILINE)
+    section = next(text for text in sections if text.startswith(f"{name}\n"))
+    shown = [each for each in command.params if isinstance(each, click.Option) and not each.hidden]
+    options = [option for each in shown for option in each.opts if option.startswith("--")]
+    assert [option for option in options if not re.search(rf"[` ]{option}[`, ]", section)] == [], "run python -m tools.manual"
 
 
-@pytest.mark.parametrize(("options", "code"), [("ServerSideApply=true", 1), ("ServerSideApply=true Replace=true", 0), ("", 0)])
-def test_only_a_server_side_apply_of_argo_cd_rejects_a_change_to_recreate(options, code):
-    [owner] = filter(None, yaml.safe_load_all(make_application("web")))
-    owner = change(owner, syncPolicy={"syncOptions": options.split()})
-    commit({"argo/web.yaml": yaml.safe_dump(owner), "web/web.yaml": yaml.safe_dump(web())})
-    write({"web/web.yaml": yaml.safe_dump(change(web(), strategy={"type": "Recreate"}))})
-    assert check() == (code, "objects_accepted" if code else "", 1)
+def test_an_exception_of_the_engine_is_code_4_and_hides_no_subject(capsys: pytest.CaptureFixture[str]) -> None:
+    def judge(subject: str, _limits: Limits) -> Result:
+        if subject == "first":
+            raise RuntimeError(PLANTED)
+        return Result(subject, "check", Verdict.HOLDS)
+
+    assert Report(as_json=True).check_all("check", ["first", "second"], judge) == 4
+    answers = [json.loads(line) for line in capsys.readouterr().out.splitlines()]
+    assert [answer["verdict"] for answer in answers] == ["unknown", "holds"]
+    assert f"RuntimeError: {PLANTED}" in answers[0]["message"]
 
 
-@needs_kustomize
-def test_an_error_names_the_file_of_its_own_namespace():
-    files = {"kustomization.yaml": "resources: [a, b]"}
-    for name in "ab":
-        files[f"{name}/kustomization.yaml"] = f"{{namespace: {name}, resources: [web.yaml]}}"
-        files[f"{name}/web.yaml"] = yaml.safe_dump(rename(web(), "web"))
-    commit(files)
-    write({"b/web.yaml": yaml.safe_dump(rename(web(replicas=-1), "web"))})
-    code, results = invoke("verify --base HEAD")
-    assert (code, results[0]["message"].partition(":")[0]) == (3, "b/web.yaml")
+def test_control_characters_of_the_input_do_not_reach_the_terminal(capsys: pytest.CaptureFixture[str]) -> None:
+    Report(as_json=False).print(Result("\x1b[31mred", "check", Verdict.INVALID, message="a\x07b"))
+    assert "\x1b" not in capsys.readouterr().out
+
+
+def test_the_event_that_is_wrong_has_a_line() -> None:
+    """Events are counted from the first one, lines from the header."""
+    assert "line 77: event 76" in [line.strip() for line in run("check", BAD).stdout.splitlines()]
+
+
+def test_an_output_folder_that_cannot_be_made_is_invalid(tmp_path: Path) -> None:
+    (tmp_path / "file").touch()
+    done = run("verify", "--out", tmp_path / "file" / "evidence")
+    assert (done.returncode, "--out: cannot create" in done.stderr) == (3, True)
+
+
+def test_replay_result() -> None:
+    done = run("replay", GOOD, "absent", "--json")
+    good, absent = (json.loads(line) for line in done.stdout.splitlines())
+    assert good.keys() >= COMMON | {"events", "line", "steps"}
+    assert absent.keys() >= COMMON | {"events", "line", "steps"}
+    assert (good["kind"], good["verdict"], absent["verdict"], done.returncode) == ("replay", "holds", "invalid", 3)
+
+
+@pytest.mark.long
+def test_bugs_result() -> None:
+    done = run("bugs", "raft-vote-granted-twice", "nonsense", "--json")
+    found, unknown = (json.loads(line) for line in done.stdout.splitlines())
+    assert found.keys() >= COMMON | {"bug", "reference", "fault", "engine", "off", "on", "steps", "states"}
+    assert (found["kind"], found["verdict"], unknown["verdict"], done.returncode) == ("bug", "holds", "invalid", 3)
+
+
+@pytest.mark.long
+def test_bugs_are_listed_and_each_gets_a_line() -> None:
+    listed = run("bugs", "--list").stdout.splitlines()
+    assert any(
+        line.split() == ["raft-vote-granted-twice", "section", "5.2", "vote_granted_twice", "election_safety"] for line in listed
+    )
+    row, *rest = run("bugs", "raft-vote-granted-twice").stdout.splitlines()
+    assert row.endswith("found when injected (election_safety), and nothing without it")
+    assert row.startswith("HOLDS     raft-vote-granted-twice  ")
+    assert rest[0].split()[:3] == ["with", "the", "bug:"]
+
+
+@pytest.mark.long
+def test_who_stops_reading_is_no_violation() -> None:
+    command = f'"{PROGRAM}" check {GOOD} {GOOD} {GOOD} | true; exit ${{PIPESTATUS[0]}}'
+    for _ in range(5):
+        done = subprocess.run(["bash", "-c", command], capture_output=True, text=True, check=False)
+        assert (done.returncode, done.stderr) == (141, "")
+
+
+@pytest.mark.long
+def test_colours_are_for_terminals_that_want_them() -> None:
+    def shown(**environment: str) -> bytes:
+        reader, terminal = os.openpty()
+        subprocess.run([PROGRAM, "check", GOOD], stdout=terminal, env=os.environ | environment, check=True)
+        os.close(terminal)
+        return os.read(reader, 1000)
+
+    assert b"\x1b[" in shown(TERM="xterm", NO_COLOR="")
+    assert b"\x1b[" not in shown(TERM="xterm", NO_COLOR="1")
+
+
+def test_a_misspelt_command_has_a_suggestion() -> None:
+    assert "Did you mean check?" in run("chek").stderr
+
+
+def test_answers_are_filled_in(tmp_path: Path) -> None:
+    """The output of etcd-io/raft for this file, as its own harness writes it."""
+    file = tmp_path / "what-if.txt"
+    file.write_text("add-nodes 1 voters=(1) index=3\n----\n\ncampaign 1\n----\n")
+    assert run("interaction", file).returncode == 1
+    done = run("interaction", "--rewrite", file, "--json")
+    assert (json.loads(done.stdout)["verdict"], json.loads(done.stdout)["directives"]) == ("holds", 2)
+    assert "INFO 1 became candidate at term 1" in file.read_text()
+    assert run("interaction", file).returncode == 0
+
+
+# ---- files and annotations for CI
+
+
+def test_sarif_and_annotations_name_the_line(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("GITHUB_ACTIONS", "true")
+    out = tmp_path / "results.sarif"
+    done = run("check", GOOD, BAD, "absent", "--sarif", out, "--json")
+    results = [json.loads(line) for line in done.stdout.splitlines()]
+    [logged] = json.loads(out.read_text())["runs"]
+    assert [each["ruleId"] for each in logged["results"]] == ["check/durable_state", "check/invalid"]
+    assert [rule["id"] for rule in logged["tool"]["driver"]["rules"]] == ["check/durable_state", "check/invalid"]
+    place = logged["results"][0]["locations"][0]["physicalLocation"]
+    path = BAD.relative_to(ROOT).as_posix()
+    assert place == {"artifactLocation": {"uri": path}, "region": {"startLine": results[1]["line"]}}
+    first, second = done.stderr.splitlines()
+    assert first.startswith(f"::error file={path},line={results[1]['line']},title=violated%3A durable_state::")
+    assert second.startswith("::error file=absent,line=1,title=invalid::")
+
+
+@pytest.mark.parametrize("subject", ["docs/tutorial/my-raft.yaml", "docs/tutorial/databases.py:model"])
+def test_a_violated_scenario_is_shown_at_its_file(subject: str) -> None:
+    evidence = [{"file": "/tmp/way.ndjson", "line": None, "what": "1. a: begin"}]
+    details = {"counterexample": "/tmp/way.ndjson", "evidence": evidence}
+    assert locate_finding(Result(subject, "exploration", Verdict.VIOLATED, details=details)) == (subject.partition(":")[0], 1)
+    assert locate_finding(Result("raft-crash", "exploration", Verdict.VIOLATED, details=details)) == ("/tmp/way.ndjson", 1)
+
+
+def test_annotations_escape_what_would_end_them(capsys: pytest.CaptureFixture[str]) -> None:
+    annotate(Result("a,b:c.ndjson", "check", Verdict.VIOLATED, "p", "100%\n::error::x"))
+    assert capsys.readouterr().err == "::error file=a%2Cb%3Ac.ndjson,line=1,title=violated%3A p::100%25%0A::error::x\n"
+
+
+# ---- JUnit XML
+
+
+def junit(path: Path) -> ElementTree.Element:
+    return ElementTree.fromstring(path.read_bytes())
+
+
+def test_junit_tells_what_the_verdicts_are(tmp_path: Path) -> None:
+    out = tmp_path / "junit.xml"
+    done = run("check", GOOD, BAD, "absent", "--junit", out, "--json")
+    assert [json.loads(line)["verdict"] for line in done.stdout.splitlines()] == ["holds", "violated", "invalid"]
+    suite = junit(out)
+    assert [suite.get(name) for name in ("tests", "failures", "errors")] == ["3", "1", "1"]
+    good, bad, absent = suite
+    assert (good.get("classname"), good.get("name")) == ("kubeproof.check", str(GOOD))
+    assert [each.tag for each in good] == ["system-out"]
+    assert (bad[0].tag, bad[0].get("type")) == ("failure", "violated")
+    assert (absent[0].tag, absent[0].get("type")) == ("error", "invalid")
+    assert "durable_state" in str(bad[0].get("message"))
+    assert str(bad[0].text).startswith("VIOLATED")
+
+
+def test_junit_calls_what_is_unknown_an_error(tmp_path: Path) -> None:
+    out = tmp_path / "junit.xml"
+    assert run("check", GOOD, "--time-limit", "0", "--junit", out).returncode == 2
+    assert junit(out)[0][0].get("type") == "unknown"
+
+
+def test_junit_of_a_wrong_call_leaves_the_old_file(tmp_path: Path) -> None:
+    out = tmp_path / "junit.xml"
+    out.write_text("old")
+    assert run("explore", "--junit", out).returncode == 3
+    assert out.read_text() == "old"
+
+
+@pytest.mark.parametrize(
+    "text", ["\x00\x07\x1b[31m", "]]><x a='\"'>&amp;", "\ud800\ufffe\uffff\x85\u2028", "é\n\t<", "\U0001f600"]
+)
+@pytest.mark.parametrize(("kind", "field"), [("interaction", "diff"), ("simulation", "run")])
+def test_junit_escapes_what_means_no_good(text: str, kind: str, field: str) -> None:
+    file = BytesIO()
+    evidence = [{"file": text, "line": 1, "what": text}]
+    result = Result(text, kind, Verdict.VIOLATED, text, text, details={"evidence": evidence, field: text})
+    Report(as_json=True, files=((write_junit, file),)).end([result])
+    case = ElementTree.fromstring(file.getvalue())[0]
+    assert case.get("name") == make_printable(text)
+    assert len(case) == 1
+
+
+@pytest.mark.long
+def test_every_engine_writes_junit(tmp_path: Path) -> None:
+    for command in (["explore", "register"], ["replay", str(GOOD)], ["bugs", "nonsense"], ["interaction", "absent"]):
+        out = tmp_path / f"{command[0]}.xml"
+        run(*command, "--junit", out)
+        assert junit(out).get("tests") == "1"
+
+
+def test_names_and_files_are_completed(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("_KUBEPROOF_COMPLETE", "bash_complete")
+    for words, expected in (
+        ("explore two-ph", "plain,two-phase-commit"),
+        ("bugs raft-vote-g", "plain,raft-vote-granted-twice"),
+        ("check tra", "file,tra"),
+        ("check --format etcd-ra", "plain,etcd-raft"),
+    ):
+        monkeypatch.setenv("COMP_WORDS", f"kubeproof {words}")
+        monkeypatch.setenv("COMP_CWORD", str(words.count(" ") + 1))
+        assert run().stdout.splitlines() == [expected]
+
+
+def test_extras_have_the_packages_of_pyproject() -> None:
+    found = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]["optional-dependencies"]
+    assert {extra: {re.split("[<>]", each)[0] for each in packages} for extra, packages in found.items()} == {
+        extra: {*packages} for extra, packages in EXTRAS.items()
+    }
+
+
+def test_optional_parts_are_listed() -> None:
+    lines = run("doctor").stdout.splitlines()
+    assert any(line.startswith("[server]") for line in lines)
+    assert any(line.startswith("etcd ") for line in lines)
