@@ -16,6 +16,8 @@ from kubeproof.models.logic.specification import Script
 from kubeproof.models.logic.teeth import Breaker, Change
 from tests.models.jobs import Job, Worker, build
 
+pytestmark = pytest.mark.long
+
 ONE = {"job": 1, "worker": 1}
 
 
@@ -66,7 +68,6 @@ def test_a_theorem_falls_with_its_lemma(results):
     assert results(jobs.spec, "all_done")["all_done"].message.startswith("not proven: lowers start: is_up; ")
 
 
-@pytest.mark.long
 def test_leads_to_needs_every_step_to_keep_waiting(results):
     jobs = build()
     it = jobs.live.every("it", Job)
@@ -161,7 +162,6 @@ def test_a_clock_may_grow_only_if_no_later_round_differs(deadline, is_lasso):
     assert (find_lasso(spec, theorem, Script([], {}, cycle=["tick"]), 10) is not None) is is_lasso
 
 
-@pytest.mark.long
 def test_an_infinite_set_has_no_size_and_is_no_rank(results):
     jobs = build()
     jobs.live.settles("idle", "", TRUE, rank=[those(Job, lambda j: ~jobs.waits(j))], helpful={})

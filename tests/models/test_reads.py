@@ -23,6 +23,8 @@ from kubeproof.models.logic.unbounded import Status, prove
 from kubeproof.models.raft import Index, Node, Quorum, Term, raft
 from kubeproof.models.reads import reads
 
+pytestmark = pytest.mark.long
+
 SPECS = {spec.name: spec for spec in (reads, lease_reads)}
 LIMIT_S = 60
 
@@ -34,7 +36,6 @@ def of_both(names: str) -> list[tuple[Specification, str]]:
     return [(spec, name) for spec in SPECS.values() for name in getattr(spec, names)]
 
 
-@pytest.mark.long
 @each_spec
 def test_every_obligation_is_proven(spec: Specification) -> None:
     names = axiom_names(spec) + [name for each in spec.properties.values() for name in names_for(spec, each)]
@@ -44,7 +45,6 @@ def test_every_obligation_is_proven(spec: Specification) -> None:
     assert [each.task.obligation for each in outcomes if each.cycle] == []
 
 
-@pytest.mark.long
 @each_spec
 def test_every_action_can_happen(spec: Specification) -> None:
     assert list(empty_parts(spec, LIMIT_S)) == []
@@ -56,7 +56,6 @@ def test_it_does_happen(spec: Specification, name: str) -> None:
     assert run(spec, witness.script, witness.reaches, LIMIT_S) is not None
 
 
-@pytest.mark.long
 @each_spec
 def test_mutants_break_what_they_must_and_guards_something(spec: Specification) -> None:
     breaker = Breaker(SPECS)
@@ -119,7 +118,6 @@ def test_the_members_that_elect_a_leader_have_reached_its_term() -> None:
     assert judged(below) is Status.PROVED
 
 
-@pytest.mark.long
 def test_a_term_is_started_once() -> None:
     """Guard become_leader.no_other_leader."""
     action = raft.actions["become_leader"]

@@ -13,6 +13,8 @@ from kubeproof.conformance.operators.harness.record import OPERATOR, USER, Key, 
 from kubeproof.conformance.systems.kubernetes.objects.fields import at, is_deleted, labels, name, node_of, uid
 from tests.conformance.conform.reference_runs import patch, pod, run, workload
 
+pytestmark = pytest.mark.long
+
 NEW_TEMPLATE = {"spec": {"containers": [{"name": "c", "image": "app:2"}]}}
 STORAGE = {"accessModes": ["ReadWriteOnce"], "storageClassName": ""}
 VOLUME = {"capacity": {"storage": "1Gi"}, "hostPath": {"path": "/data"}, **STORAGE}
@@ -226,7 +228,6 @@ PLANTED = [
 ]
 
 
-@pytest.mark.long
 def test_the_reference_refines_all_specifications_in_one_plan():
     refinement = Edited().check()
     assert refinement == ({oracle.name for oracle in ORACLES}, [], {})
@@ -301,7 +302,6 @@ def test_a_rejection_of_what_the_specification_lacks_is_no_violation():
     assert "suspension" in unchecked["job"]
 
 
-@pytest.mark.long
 def test_a_lagging_watch_raises_no_false_alarm():
     steps = [patch("ReplicaSet", "web", replicas=1), {"lose-pod": {"selector": {"app": "web"}}}]
     plan = {"replaces": ["replicaset-controller"], "setup": [workload("ReplicaSet", "web", replicas=2)], "steps": steps}

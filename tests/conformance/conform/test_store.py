@@ -38,6 +38,8 @@ from tests.conformance.conform.store_faults import (
 from tests.conformance.serve.server import PROGRAM
 from tests.conformance.serve.test_etcd_tls import client_certificate
 
+pytestmark = pytest.mark.long
+
 EVERYTHING = etcd.RangeRequest(b"\x00", b"\x00")
 
 
@@ -81,7 +83,6 @@ def check(url, monkeypatch):
     return check
 
 
-@pytest.mark.long
 def test_the_reference_holds_among_other_writers_and_keeps_their_keys(check, client):
     class Shared(Proxy):
         def txn(self, request):
@@ -101,7 +102,6 @@ def test_each_need_has_a_planted_fault():
 
 
 @pytest.mark.parametrize("fault", FAULTS, ids=lambda fault: fault.__name__)
-@pytest.mark.long
 def test_a_planted_fault_is_found(check, fault):
     checked = check(fault, fault.row)
     assert (checked.verdict, checked.property) == ("violated", fault.row), checked.message
@@ -119,7 +119,6 @@ def test_progress_that_comes_too_late_for_the_cache_is_found(check, monkeypatch)
     assert "but Kubernetes waits only 0.01 s" in check(Slow, "progress_requested").message
 
 
-@pytest.mark.long
 def test_differences_that_kubernetes_ignores_do_not_fail(check):
     checked = check(Minimal, "|".join(["linearizable", "compaction_key", *(need.id for need in EXTRAS)]))
     assert checked.verdict == "holds", checked.message
@@ -127,7 +126,6 @@ def test_differences_that_kubernetes_ignores_do_not_fail(check):
     assert [each["id"] for each in checked.details["differences"]] == [need.id for need in EXTRAS]
 
 
-@pytest.mark.long
 def test_a_violation_or_a_timeout_hides_no_other_row(check):
     class Broken(CountOfPage):
         def txn(self, request):
@@ -153,7 +151,6 @@ def test_nothing_is_compacted_without_a_request(check, client, compact, verdict)
     client.call(EVERYTHING._replace(revision=before))
 
 
-@pytest.mark.long
 def test_a_store_that_never_compacts_is_unknown(check):
     class Keeping(Proxy):
         def other(self, request):
@@ -189,7 +186,6 @@ def test_an_older_release_excuses_only_a_store_that_gets_no_requests(check, monk
     assert check(Proxy, "progress_requested", release=release).verdict == "violated"
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(("rejected", "sort"), [(etcd.PutRequest, "creation"), (etcd.DeleteRangeRequest, "deletion")])
 def test_a_history_without_successful_writes_does_not_hold(check, client, monkeypatch, rejected, sort):
     class Rejecting(Proxy):
@@ -205,7 +201,6 @@ def test_a_history_without_successful_writes_does_not_hold(check, client, monkey
     assert sort in checked.message
 
 
-@pytest.mark.long
 def test_a_backlog_may_take_longer_than_the_timeout(check, monkeypatch):
     clock = SimpleNamespace(now=0)
 
@@ -218,7 +213,6 @@ def test_a_backlog_may_take_longer_than_the_timeout(check, monkeypatch):
     assert check(Trickling, "watch_slow_reader").verdict == "holds"
 
 
-@pytest.mark.long
 def test_a_slow_reader_may_be_told_that_its_watch_has_ended(check):
     class Canceling(SlowReaderSkipped):
         def watch_response(self, response):
@@ -227,7 +221,6 @@ def test_a_slow_reader_may_be_told_that_its_watch_has_ended(check):
     assert check(Canceling, "watch_slow_reader").verdict == "holds"
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(
     ("row", "in_a_round"), [("one_winner", 6), ("linearizable", 160), ("progress_in_order", 21), ("watch_under_load", 4)]
 )
@@ -260,7 +253,6 @@ def test_a_user_who_may_not_write_is_invalid(check):
     assert "may read and write the prefix /kubeproof/" in checked.message
 
 
-@pytest.mark.long
 def test_a_wrong_endpoint_is_invalid():
     with socket.socket() as closed:
         closed.bind(("127.0.0.1", 0))
@@ -276,7 +268,6 @@ def test_a_wrong_endpoint_is_invalid():
             assert "secret" not in json.dumps(checked.as_json())
 
 
-@pytest.mark.long
 def test_the_command_with_a_client_certificate(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     for name, made in (("server", generate_certificate("127.0.0.1", datetime.now(UTC))), ("client", client_certificate())):

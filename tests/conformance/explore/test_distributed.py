@@ -22,6 +22,8 @@ from kubeproof.conformance.workers.team import InThisProcess
 from tests.conformance.explore.random_systems import models, naive, orbits, symmetric_models
 from tests.sampling import sample
 
+pytestmark = pytest.mark.long
+
 
 def distributed(name: str, size: int, limits: Limits | None = None) -> DistributedExploration:
     return DistributedExploration(load(name).model(), limits or Limits(), partial(InThisProcess, size), size)
@@ -40,7 +42,6 @@ def found(exploration: Exploration) -> tuple[Any, ...]:
 SCENARIOS = ["two-phase-commit", "register-two-servers", "election-fencing", "raft-elections", "raft-crash", "store-leases"]
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("name", sample(SCENARIOS, SCENARIOS[:2]))
 def test_any_number_of_workers_finds_the_same(name: str, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(partition, "SENT_MAX", 100)  # forget often what was sent
@@ -49,7 +50,6 @@ def test_any_number_of_workers_finds_the_same(name: str, monkeypatch: pytest.Mon
         assert found(distributed(name, size)) == alone
 
 
-@pytest.mark.long
 @settings(max_examples=60, derandomize=True, deadline=None)
 @given(models() | symmetric_models(), st.sampled_from((2, 3)))
 def test_random_systems_have_the_states_of_a_plain_search(model: Model, size: int) -> None:
@@ -82,7 +82,6 @@ def test_each_state_has_one_owner() -> None:
     assert all(len(words) > 50 for words in owned)
 
 
-@pytest.mark.long
 def test_large_batches_are_kept_as_a_whole() -> None:
     model = load("two-phase-commit").model()
     world = LocalSteps(model).make_parameters(numbered=False, exact=False)

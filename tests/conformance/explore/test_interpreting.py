@@ -28,6 +28,8 @@ from kubeproof.conformance.scenarios.explore import How, explore
 from kubeproof.conformance.workers.team import InThisProcess
 from tests.conformance.explore.random_systems import STATES, among, models, symmetric_models, value_of, with_single_steps
 
+pytestmark = pytest.mark.long
+
 ANY_MODEL = models() | symmetric_models() | (models() | symmetric_models()).map(with_single_steps)
 
 
@@ -60,7 +62,6 @@ def search(make: Callable[[], Exploration]) -> Any:
     return found
 
 
-@pytest.mark.long
 @settings(max_examples=120, derandomize=True)
 @given(ANY_MODEL, st.sampled_from(({}, {"threads": 3}, {"numbered": True}, {"exact": True})), st.integers(1, 40))
 def test_random_systems_have_the_same_states(model: Model, how: dict[str, Any], calls: int) -> None:
@@ -70,7 +71,6 @@ def test_random_systems_have_the_same_states(model: Model, how: dict[str, Any], 
     assert repr(interpret(work)) == repr(switch_after(calls, work)) == repr(work())  # numpy's numbers are equal to Python's
 
 
-@pytest.mark.long
 @settings(max_examples=60, derandomize=True)
 @given(models(), st.integers(0, STATES - 1), st.sampled_from(("always", "recoverable", "eventually")))
 def test_random_systems_have_the_same_violations(model: Model, number: int, kind: str) -> None:
@@ -86,7 +86,6 @@ def test_random_systems_have_the_same_violations(model: Model, number: int, kind
     assert interpret(work) == work()
 
 
-@pytest.mark.long
 @settings(max_examples=20, derandomize=True)
 @given(ANY_MODEL, st.integers(1, 80))
 def test_distributed_searches_have_the_same_states(model: Model, calls: int) -> None:
@@ -106,7 +105,6 @@ def test_scenarios_have_the_same_results(name: str) -> None:
     assert interpret(partial(summarize, name)) == summarize(name)
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("is_saved_by_interpreter", [True, False])
 def test_a_saved_search_is_resumed_the_other_way(tmp_path: Path, is_saved_by_interpreter: bool) -> None:
     def stop(exploration: Exploration) -> None:
@@ -125,7 +123,6 @@ def test_a_saved_search_is_resumed_the_other_way(tmp_path: Path, is_saved_by_int
     assert resume() == summarize("two-phase-commit")
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("is_short", [False, True])
 def test_tables_of_fingerprints_have_the_same_bytes(is_short: bool, monkeypatch: pytest.MonkeyPatch) -> None:
     if is_short:

@@ -27,6 +27,8 @@ from kubeproof.conformance.explore.system import Event, Eventually, Model, Recov
 from kubeproof.conformance.run.limits import Limits
 from tests.conformance.explore.random_systems import STATES, among, models, naive, orbits, symmetric_models, value_of
 
+pytestmark = pytest.mark.long
+
 Edge = tuple[GlobalState, Hashable, GlobalState]
 
 
@@ -61,7 +63,6 @@ def backwards(edges: list[Edge], goal: set[GlobalState]) -> set[GlobalState]:
     return reached
 
 
-@pytest.mark.long
 @settings(max_examples=80, derandomize=True, deadline=None)
 @given(models(), st.integers(0, STATES - 1), st.integers(0, STATES - 1), st.booleans())
 def test_what_is_possible_from_everywhere(model: Model, goal: int, start: int, without: bool) -> None:
@@ -87,7 +88,6 @@ def test_what_is_possible_from_everywhere(model: Model, goal: int, start: int, w
         assert (way[-1][1] if way else make_initial_state(model)) in stuck
 
 
-@pytest.mark.long
 @settings(max_examples=100, derandomize=True, deadline=None)
 @given(symmetric_models(), st.integers(0, 2))
 def test_what_is_possible_from_everywhere_is_so_of_orbits(model: Model, number: int) -> None:
@@ -120,7 +120,6 @@ def fair_forever(inside: set[GlobalState], edges: list[Edge]) -> set[GlobalState
         staying = left
 
 
-@pytest.mark.long
 @settings(max_examples=120, derandomize=True, deadline=None)
 @given(models(), st.integers(0, STATES - 1), st.integers(0, STATES - 1), st.booleans())
 def test_what_happens_in_every_fair_run(model: Model, goal: int, start: int, moves_are_fair: bool) -> None:
@@ -183,7 +182,6 @@ def lit(*states: Hashable) -> bool:
     return states[0] == "on"
 
 
-@pytest.mark.long
 def test_fairness_makes_the_difference() -> None:
     model = Model(Lamp(), ("switch", "lamp"))
     assert liveness.find_lasso(explored(model), Eventually("lit", "", lit)) is None
@@ -193,7 +191,6 @@ def test_fairness_makes_the_difference() -> None:
     assert not is_fair(model, [state for _, state in lasso.loop], frozenset())
 
 
-@pytest.mark.long
 def test_a_run_judges_what_must_be_possible_and_what_must_happen() -> None:
     dark = Recoverable("dark", "", lambda *states: states == ("off", "dark"))
     unfair = Eventually("lit", "", lit, unfair=frozenset({"switch"}))

@@ -23,6 +23,8 @@ from kubeproof.conformance.scenarios.explore import How, explore
 from kubeproof.conformance.systems.examples.two_phase_commit import ABORT, PREPARE, TwoPhaseCommit
 from tests.timing import expire_after, wait_until
 
+pytestmark = pytest.mark.long
+
 BIG = ("managers=7",)
 STATES = 296_448
 
@@ -31,7 +33,6 @@ def stopped(folder: Path) -> Result:
     return explore("two-phase-commit", BIG, expire_after(checks=12), How(checkpoint=folder, checkpoint_every_s=0))
 
 
-@pytest.mark.long
 def test_a_search_that_a_limit_ended_goes_on(tmp_path: Path) -> None:
     first = stopped(tmp_path)
     assert first.verdict is Verdict.UNKNOWN
@@ -52,7 +53,6 @@ explore("two-phase-commit", ("managers=9",), Limits(), How(threads=2, checkpoint
 """
 
 
-@pytest.mark.long
 def test_a_search_that_was_killed_goes_on(tmp_path: Path) -> None:
     child = subprocess.Popen([sys.executable, "-c", KILLED, str(tmp_path)])
     try:
@@ -74,7 +74,6 @@ def test_a_search_that_was_killed_goes_on(tmp_path: Path) -> None:
     assert result.details["levels"][:2] == [1, 19]
 
 
-@pytest.mark.long
 def test_what_a_kill_leaves_while_saving_is_removed(tmp_path: Path) -> None:
     """Between the two renames of a save, no state is in its place. Before them, the new one is half written."""
     stopped(tmp_path)
@@ -85,7 +84,6 @@ def test_what_a_kill_leaves_while_saving_is_removed(tmp_path: Path) -> None:
     assert [path.name for path in tmp_path.iterdir()] == ["exploration"]
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("name", ["register", "register-two-servers"])
 def test_numbered_searches_go_on_too(tmp_path: Path, name: str) -> None:
     """From each level in turn."""
@@ -112,14 +110,12 @@ def test_numbered_searches_go_on_too(tmp_path: Path, name: str) -> None:
         assert result.details[figure] == whole.details[figure], figure
 
 
-@pytest.mark.long
 def test_the_state_of_another_search_is_refused(tmp_path: Path) -> None:
     stopped(tmp_path)
     with pytest.raises(InvalidInput, match="not that of another one"):
         explore("two-phase-commit", (), Limits(), How(checkpoint=tmp_path))
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("version", [None, "another"])
 def test_the_state_of_another_version_is_refused_before_it_is_read(tmp_path: Path, version: str | None) -> None:
     folder = tmp_path / "exploration"
@@ -160,7 +156,6 @@ def test_nothing_in_a_file_is_executed(tmp_path: Path, monkeypatch: pytest.Monke
     assert not (tmp_path / "harmed").exists()
 
 
-@pytest.mark.long
 def test_a_second_exploration_asks_nothing(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path))
     first, second = (explore("two-phase-commit", BIG, Limits(), How(keeps_steps=True)) for _ in range(2))
@@ -171,7 +166,6 @@ def test_a_second_exploration_asks_nothing(tmp_path: Path, monkeypatch: pytest.M
     assert int(str(other.details["local_steps"])) > 0
 
 
-@pytest.mark.long
 def test_kept_steps_do_not_change_the_counterexample(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path))
     monkeypatch.setattr(known_steps, "WORTH_KEEPING", 1)
@@ -180,7 +174,6 @@ def test_kept_steps_do_not_change_the_counterexample(tmp_path: Path, monkeypatch
     assert second.details["local_steps"] == 0
 
 
-@pytest.mark.long
 def test_a_violation_is_kept_though_a_second_search_finds_none(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """As with a model whose steps are not pure."""
     monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path))
@@ -207,7 +200,6 @@ def test_damaged_steps_are_computed_again(tmp_path: Path, monkeypatch: pytest.Mo
         assert (name, again.details["local_steps"], again.details["distinct"]) == (name, computed, STATES)
 
 
-@pytest.mark.long
 def test_where_nothing_can_be_written_nothing_is_kept(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     (tmp_path / "file").write_text("")
     monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path / "file"))

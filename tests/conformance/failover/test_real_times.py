@@ -17,6 +17,8 @@ from kubeproof.conformance.run.limits import Limits
 from tests.conformance.failover.clusters import make_workload, read
 from tests.sampling import sample
 
+pytestmark = pytest.mark.long
+
 FOLDER = Path(__file__).parents[3] / "benchmarks/real_failover"
 STORIES = yaml.safe_load((FOLDER / "stories.yaml").read_text())
 RUNS = [json.loads(line) for line in (FOLDER / "times.ndjson").read_text().splitlines()]
@@ -85,7 +87,6 @@ def test_each_real_time_is_within_the_bound(tmp_path, name):
                 assert set(list_real(runs, measure, times)) == {inf}, measure
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("name", sample(STORIES, {*STORIES} - {"everything-restarts", "leader-dies-meanwhile"}))
 def test_the_typical_time_is_within_a_fifth_of_the_real_one(tmp_path, name):
     own = [run for run in RUNS if run["story"] == name]

@@ -22,6 +22,8 @@ from tests.conformance.failover.clusters import (
 )
 from tests.timing import expire_after
 
+pytestmark = pytest.mark.long
+
 WEB = "Deployment web"
 APART = {"topologyKey": "kubernetes.io/hostname", "labelSelector": {"matchLabels": {"app": "web"}}}
 ANTI_AFFINITY = {"podAntiAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": [APART]}}
@@ -83,7 +85,6 @@ def test_an_outage_has_a_cause_and_a_fix_that_works(tmp_path, keys, cause, fix, 
     assert {result.verdict for result in check(tmp_path, **keys | fixed)} == {"holds"}
 
 
-@pytest.mark.long
 def test_a_bound_over_the_limit_is_a_violation_only_with_a_witness(tmp_path):
     keys = {"endpoint": KEEPING | {"used-by": [MANAGER]}, "failures": ["silent-machine"], "require": {"leader": "40s"}}
     assert check(tmp_path, **keys)[0].verdict == "unknown"
@@ -93,7 +94,6 @@ def test_a_bound_over_the_limit_is_a_violation_only_with_a_witness(tmp_path):
     assert "close its connections" in result.details.excesses[0].fix
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(
     ("workload", "keys", "cause", "fix"),
     [
@@ -116,7 +116,6 @@ def test_pods_that_are_never_replaced(tmp_path, workload, keys, cause, fix):
     assert fix in result.details.excesses[0].fix
 
 
-@pytest.mark.long
 def test_only_the_zone_whose_loss_leaves_too_few_nodes_is_a_violation(tmp_path):
     zones = make_zones(1, 1, 1, workers=1) | {"a": {"control-plane": 1, "workers": 2}}
     results = check(tmp_path, [make_workload(replicas=3, affinity=ANTI_AFFINITY)], zones=zones, failures=["zone"])
@@ -129,7 +128,6 @@ def test_the_machines_of_a_fix_do_not_escape_a_story(tmp_path, target, fix):
     assert result.details.excesses[0].fix == fix
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("is_apart", [False, True])
 def test_counting_spare_nodes_agrees_with_the_search(tmp_path, monkeypatch, is_apart):
     def list_all():
@@ -232,7 +230,6 @@ def test_a_limit_adds_to_the_demand_that_everything_recovers(tmp_path, limits):
     assert (result.verdict, result.property) == ("violated", "api-writes")
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(("most", "verdict"), [(2, "violated"), (4, "holds")])
 def test_an_invariant_counts_the_pod_on_the_dead_node(tmp_path, most, verdict):
     results = check(
@@ -268,7 +265,6 @@ def test_a_time_limit_is_unknown(tmp_path):
     assert check_failover([write(tmp_path)], expire_after(checks=12), seeds=0)[-1].verdict == "unknown"
 
 
-@pytest.mark.long
 def test_the_command_writes_a_table_json_and_a_page_in_which_names_stay_text(tmp_path):
     path = write(tmp_path, failures=[], stories={"<b>two": [{"lose": ["cp-1", "cp-2"]}]})
     files = ["--report", "page.html", "--junit", "junit.xml", "--sarif", "sarif.json"]

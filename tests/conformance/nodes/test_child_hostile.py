@@ -16,6 +16,8 @@ from kubeproof.conformance.run.verdict import InvalidInput
 from tests.conformance.nodes.programs import cluster, edited, written
 from tests.timing import TIMEOUT_S
 
+pytestmark = pytest.mark.long
+
 HELLO = 'return {"version": 1, "name": "my raft", "restores": True}'
 STEP = "return raft.step(**arguments)"
 OBSERVE = "return raft.observe()"
@@ -65,7 +67,6 @@ def test_what_is_no_command_line(command: str) -> None:
         Child(command, 2).initial(1)
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(
     "command",
     [
@@ -81,13 +82,11 @@ def test_who_does_not_answer_is_not_waited_for(command: str) -> None:
     assert complaint(command, answer_s=0.5).startswith("the node did not respond within 0.5 s")
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("command", ["sh -c 'read x; cat /dev/zero'", "sh -c 'read x; yes | tr -d \"\\n\"'"])
 def test_a_line_without_an_end_is_not_read_for_ever(command: str) -> None:
     assert complaint(command) == "the node sent a line of more than 1,048,576 bytes"
 
 
-@pytest.mark.long
 def test_lines_without_an_end_are_not_read_for_ever() -> None:
     assert "the node sent" in complaint("yes")
 
@@ -172,7 +171,6 @@ def test_lines_without_an_end_are_not_read_for_ever() -> None:
         (OBSERVE, 'return raft.observe() | {"observed": 1}', "response to `observe`: object contains unknown field `observed`"),
     ],
 )
-@pytest.mark.long
 def test_wrong_answers(tmp_path: Path, text: str, instead: str, problem: str) -> None:
     assert problem in complaint(edited(tmp_path, {text: instead}))
 
@@ -187,7 +185,6 @@ def test_deep_answers(tmp_path: Path, depth: int, field: str) -> None:
     assert "expected at most 100 objects and arrays inside each other" in complaint(edited(tmp_path, nested))
 
 
-@pytest.mark.long
 def test_broken_text(tmp_path: Path) -> None:
     for number, broken in enumerate(
         (
@@ -251,7 +248,6 @@ LOSES_VOTES = {
 """So nobody is elected in the end, and all properties hold."""
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("edits", [LOSES_VOTES, ODD | {'"restores": True': '"restores": False'}])
 def test_what_is_not_told_is_seen_on_random_ways(tmp_path: Path, edits: dict[str, str]) -> None:
     with Child(edited(tmp_path, edits), 2) as child:
@@ -261,7 +257,6 @@ def test_what_is_not_told_is_seen_on_random_ways(tmp_path: Path, edits: dict[str
             retake_random_ways(child, explored, 20)
 
 
-@pytest.mark.long
 def test_who_keeps_his_word_does_the_same_on_random_ways(tmp_path: Path) -> None:
     with Child(edited(tmp_path, {}), 3) as child:
         retake_random_ways(child, cluster(child, 3, messages=4, proposals=1, restarts=1), 3)

@@ -38,6 +38,8 @@ from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.workers.executor import InProcess
 from kubeproof.conformance.workers.processes import Processes
 
+pytestmark = pytest.mark.long
+
 runner = pytest.importorskip("kubeproof.conformance.operators.harness.runner")
 PLAN = "# mine\nsteps:\n- create: {apiVersion: v1, kind: Namespace, metadata: {name: a}}\n"
 KILL = "kill-after 1 create configmaps default/a #1"
@@ -150,7 +152,6 @@ def test_holds_says_what_was_covered(scripted: Any) -> None:
     assert [*found.not_judged] == ["no_denied_request"]
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("is_parallel", [False, True])
 def test_a_group_is_reported_with_its_simplest_fault(scripted: Any, monkeypatch: pytest.MonkeyPatch, is_parallel: bool) -> None:
     runs = scripted(loses_b)
@@ -163,7 +164,6 @@ def test_a_group_is_reported_with_its_simplest_fault(scripted: Any, monkeypatch:
     assert is_parallel or [name for name in group.faults if runs[name] > 1] == [KILL]
 
 
-@pytest.mark.long
 def test_effects_of_one_cause_are_one_group_and_are_accepted_one_by_one(scripted: Any) -> None:
     wrong = {KILL: Run("a"), "kill-before 1 create configmaps default/c #1": Run("ab"), "down 1": Run("abc", "y")}
     scripted(lambda name, *_: wrong.get(name, Run("abc")))
@@ -375,7 +375,6 @@ def test_accepting_a_group_hides_no_other_effect(scripted: Any) -> None:
     assert (code, f" {group.id}: after step 1, ConfigMap b is missing (6 tests)" in text) == (0, True)
 
 
-@pytest.mark.long
 def test_pairs_come_closest_first_and_can_be_replayed(scripted: Any) -> None:
     pair = f"{KILL} + reject 1 create configmaps default/b #1"
     runs = scripted(lambda name, *_: Run("a" if name.startswith(pair) else "abc"))
@@ -418,7 +417,6 @@ def test_results_for_other_tools(scripted: Any) -> None:
     assert "\x1b" not in command("operator", "plan.yaml", "--", "manager")[1]
 
 
-@pytest.mark.long
 def test_the_configuration_names_the_command(scripted: Any) -> None:
     scripted(loses_b)
     Path("kubeproof.toml").write_text("""operators = [{plan = "plan.yaml", command = "manager 'a b'", patience = 2}]""")

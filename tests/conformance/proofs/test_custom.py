@@ -15,6 +15,8 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.models.logic import fair_runs, reachable
 from tests import commands
 
+pytestmark = pytest.mark.long
+
 HEAD = """from kubeproof.spec import *
 class Node(Element): "A process."
 s = Specification("s", "A test.", (Node, Real))
@@ -134,7 +136,6 @@ def verdicts(results):
     return {result.verdict for result in results.values()}
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(
     ("text", "name", "steps"),
     [
@@ -156,7 +157,6 @@ def test_a_bug_comes_with_a_shortest_run(prove, text, name, steps):
         assert len(run.readlines()) == steps + 2
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("text", [HEAD + LOCK, EPOCHS, HEAD + LEASE], ids=["relations", "functions", "numbers"])
 def test_a_strengthening_can_be_pasted(prove, text):
     results = prove(text)
@@ -185,7 +185,6 @@ def follows():
 """
 
 
-@pytest.mark.long
 def test_a_proof_knows_that_no_integer_lies_between_two_others(prove):
     assert verdicts(prove(HEAD + SPLITTER)) == {"holds"}
     assert prove(HEAD + SPLITTER.replace("x() + 1 > middle", "x() > middle"))["arrives"].verdict == "violated"
@@ -198,7 +197,6 @@ def test_an_integer_cannot_become_a_fraction(prove, value):
     assert "advance: x is an integer" in result.message
 
 
-@pytest.mark.long
 def test_a_failed_induction_is_shown_once(prove, monkeypatch, tmp_path):
     monkeypatch.setattr(custom, "STRENGTHEN_S", -1)
     monkeypatch.setattr(custom, "LONG_SEARCH_S", 0.1)
@@ -209,7 +207,6 @@ def test_a_failed_induction_is_shown_once(prove, monkeypatch, tmp_path):
     assert single.details["picture"]
 
 
-@pytest.mark.long
 def test_a_false_invariant_neither_proves_nor_hides_another(prove):
     false = "@s.invariant\ndef idle(n: Node):\n    return ~a(n)\n"
     results = prove(HEAD + LOCK + false)
@@ -218,7 +215,6 @@ def test_a_false_invariant_neither_proves_nor_hides_another(prove):
     assert verdicts(prove(HEAD + LOCK.replace("forall(Node, lambda m: ~a(m))", "~a(n)") + false)) == {"violated"}
 
 
-@pytest.mark.long
 def test_a_bug_beyond_the_search_is_unknown_with_the_whole_state(prove, monkeypatch):
     monkeypatch.setattr(custom, "LONG_SEARCH_S", 0.1)
     result = prove(HEAD + COUNTER.replace("20", "1000000"))["small"]
@@ -227,7 +223,6 @@ def test_a_bug_beyond_the_search_is_unknown_with_the_whole_state(prove, monkeypa
     assert {"a", "b", "c", "count"} <= {line.split()[0] for line in result.details["picture"]}
 
 
-@pytest.mark.long
 def test_a_theorem_is_proven_and_a_lost_wake_up_gets_a_lasso(prove):
     assert prove(HEAD + QUEUE)["done"].verdict == "unknown"
     queue = QUEUE.replace("b(n) >> a(n)", "iff(a(n), b(n))")
@@ -272,7 +267,6 @@ def test_a_mistake_gets_its_line(prove, text, line, says):
     assert says in result.message
 
 
-@pytest.mark.long
 def test_the_commands_take_a_file(tmp_path):
     (tmp_path / "good.py").write_text(HEAD + LOCK + "print('noise')\n")
     (tmp_path / "bad.py").write_text(HEAD + FOUR)
@@ -289,7 +283,6 @@ def test_the_commands_take_a_file(tmp_path):
     assert "without ask.free" in mutants.stdout
 
 
-@pytest.mark.long
 def test_python_takes_a_file(tmp_path):
     (tmp_path / "mine.py").write_text(HEAD + LOCK)
     [result] = kubeproof.prove(tmp_path / "mine.py", only="alone")
@@ -312,7 +305,6 @@ def test_a_slip_of_a_newcomer_is_explained(prove, text, says):
     assert says in result.message
 
 
-@pytest.mark.long
 def test_the_theorem_of_the_reference_page_holds(prove):
     page = (Path(__file__).parents[3] / "docs/reference/language.md").read_text()
     theorem = page.partition("```py\n")[2].partition("```")[0]
@@ -348,7 +340,6 @@ def alone(n: Node, m: Node, t: Term):
 """
 
 
-@pytest.mark.long
 def test_an_election_by_quorums_is_strengthened(prove):
     details = prove(VOTES)["alone"].details
     source = details["strengthening"]
@@ -360,7 +351,6 @@ def test_an_election_by_quorums_is_strengthened(prove):
     assert "strengthening" not in pasted["alone"].details
 
 
-@pytest.mark.long
 def test_a_second_vote_elects_a_second_leader(prove):
     result = prove(VOTES.replace("forall(Node, lambda k: ~vote(n, k, t))", "~vote(n, m, t)"))["alone"]
     assert result.verdict == "violated"
@@ -421,7 +411,6 @@ def unique(e: Epoch, n: Node, m: Node):
 """
 
 
-@pytest.mark.long
 def test_a_ring_gets_no_clause_that_the_prover_cannot_decide(prove):
     results = prove(RING)
     assert verdicts(results) == {"holds"}
@@ -433,7 +422,6 @@ def test_a_guess_that_rests_on_few_elements_is_repaired(prove):
     assert verdicts(prove(HANDOVER)) == {"holds"}
 
 
-@pytest.mark.long
 def test_the_strengthenings_of_two_properties_can_be_pasted_together(prove):
     more = """@s.action
 def work(do, n: Node):
@@ -466,7 +454,6 @@ def kept(k: Key):
 """
 
 
-@pytest.mark.long
 def test_a_strengthening_may_say_that_some_message_has_a_key(prove):
     source = prove(PARCELS)["kept"].details["strengthening"]
     assert re.search(r"exists\(Node, lambda (\w+): sent\(\1, k1\)\)", source)

@@ -19,6 +19,8 @@ from kubeproof.models.logic.unbounded import Answer, Status
 from tests.conformance.proofs.test_custom import COUNTER, HEAD, LOCK, QUEUE, verdicts
 from tests.timing import expire_after
 
+pytestmark = pytest.mark.long
+
 INDUCTIVE = LOCK + "@s.invariant\ndef asks(n: Node, m: Node):\n    return (b(n) >> a(n)) & ((a(n) & a(m)) >> (n == m))\n"
 LIVE = QUEUE.replace("b(n) >> a(n)", "iff(a(n), b(n))")
 
@@ -95,7 +97,6 @@ def list_verdicts(folder, names):
 VERDICTS = ["violated", "unknown", "holds", "holds", "violated", "holds", "unknown", "holds", "holds", "violated"]
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(("role", "name"), [("sort", "node"), *ONCE_FALSE])
 def test_a_name_of_the_prover_changes_no_verdict(tmp_path, role, name):
     assert list_verdicts(tmp_path, PLAIN | {role: name}) == VERDICTS
@@ -107,7 +108,6 @@ def test_every_declaration_may_have_each_name_of_the_prover(tmp_path, name):
     assert [role for role in PLAIN if list_verdicts(tmp_path, PLAIN | {role: name}) != VERDICTS] == []
 
 
-@pytest.mark.long
 def test_a_witness_does_not_replace_the_result_of_its_namesake(prove):
     witness = 's.sometimes("small", "", Script(("tick",), {}), TRUE)\n'
     assert prove(HEAD + COUNTER.replace("20", "1000000") + witness)["small"].verdict == "unknown"
@@ -133,13 +133,11 @@ def test_a_start_with_few_elements_is_a_mistake(prove, condition, says):
     assert says in result.message
 
 
-@pytest.mark.long
 def test_an_axiom_may_list_the_elements(prove):
     pair = 'x, y = s.constant("x", Node), s.constant("y", Node)\ns.axiom("two", forall(Node, lambda n: (n == x) | (n == y)), "")'
     assert verdicts(prove(HEAD + INDUCTIVE + pair)) == {"holds"}
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(
     ("formula", "says"),
     [
@@ -159,7 +157,6 @@ def test_a_property_holds_only_if_its_premise_can_be_true(prove, formula, says):
     assert says in results["p"].message
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(
     ("steps", "without", "expected"),
     [
@@ -175,7 +172,6 @@ def test_a_never_is_checked(prove, steps, without, expected):
     assert (results["bad"].verdict, results["alone"].verdict) == expected
 
 
-@pytest.mark.long
 def test_assumptions_need_a_run(prove):
     text = HEAD + LIVE.replace("live.fair", 'live.assume("up", ~exists(Node, c), "")\nlive.fair')
     assert prove(text)["done"].verdict == "holds"
@@ -223,7 +219,6 @@ outer = compose()
 """
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(
     ("old", "new", "says"),
     [
@@ -256,7 +251,6 @@ live.settles("expires", "", now() >= 15, rank=[rest], helpful={"tick": lambda: n
 """
 
 
-@pytest.mark.long
 def test_a_timer_expires_unless_time_may_stand_still(prove):
     assert verdicts(prove(HEAD + TIMER)) == {"holds"}
     assert prove(HEAD + TIMER.replace("now() + 1", "now()"))["expires"].verdict == "violated"
@@ -265,7 +259,6 @@ def test_a_timer_expires_unless_time_may_stand_still(prove):
 # ---- the prover itself
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("text", [COUNTER.replace("20", "1"), QUEUE.replace("    do.remove(a, n)\n", "")], ids=["run", "lasso"])
 def test_a_false_proof_is_an_internal_error(prove, monkeypatch, text):
     monkeypatch.setattr(custom, "GLANCE_S", 0)
@@ -287,7 +280,6 @@ def test_a_time_limit_ends_an_endless_import(prove):
     assert (result.verdict, result.message) == ("unknown", "time limit of 0.01 s reached")
 
 
-@pytest.mark.long
 def test_a_time_limit_ends_the_expansion_of_a_formula(prove):
     huge = 's.sometimes("huge", "", Script((), {"node": 1000}), forall(Node, lambda k, n, m: (k == n) | (k != n)))'
     assert "time limit" in prove(HEAD + INDUCTIVE + huge, expire_after(400))["huge"].message

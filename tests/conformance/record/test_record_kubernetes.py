@@ -22,6 +22,8 @@ from tests.conformance.record.api_server import kubeconfig
 from tests.conformance.serve.server import PROGRAM, Server, served
 from tests.timing import TIMEOUT_S, wait_until
 
+pytestmark = pytest.mark.long
+
 pytest.importorskip("uvicorn")
 pytest.importorskip("cryptography")
 
@@ -44,7 +46,6 @@ def story(path: Path, *lines: dict[str, Any]) -> str:
     return str(path)
 
 
-@pytest.mark.long
 def test_the_reference_answers_as_the_reference(server: Server, tmp_path: Path) -> None:
     before, out = namespaces(server), tmp_path / "out"
     record(str(server.kubeconfig), EVERYDAY, str(out))
@@ -60,7 +61,6 @@ def test_the_reference_answers_as_the_reference(server: Server, tmp_path: Path) 
     assert (result.verdict, result.details["field"]) == (Verdict.VIOLATED, "answer.data.x")
 
 
-@pytest.mark.long
 def test_an_interrupted_recording_deletes_what_it_has_created(server: Server, tmp_path: Path) -> None:
     before, out = namespaces(server), tmp_path / "out"
     endless = {"method": "GET", "path": "/api/v1/namespaces/story/configmaps?watch=1&timeoutSeconds=50"}
@@ -122,7 +122,6 @@ def test_addresses_of_a_small_service_range_are_numbered() -> None:
     assert [service["clusterIP"] for service in numbered] == ["10.0.0.0", "10.0.0.1", "<ip 1>", "10.0.0.170", "<ip 2>"]
 
 
-@pytest.mark.long
 def test_watches_are_recorded_and_judged(server: Server, tmp_path: Path) -> None:
     out = tmp_path / "recorded"
     with subprocess.Popen(
@@ -143,7 +142,6 @@ def test_watches_are_recorded_and_judged(server: Server, tmp_path: Path) -> None
     assert "watch_reliable" in result.details["not_judged"]  # nothing else shows what the only server should have shown
 
 
-@pytest.mark.long
 def test_a_server_that_does_not_answer(tmp_path: Path) -> None:
     with socket.socket() as silent:
         silent.bind(("127.0.0.1", 0))  # it does not listen

@@ -20,6 +20,8 @@ from kubeproof.conformance.run.verdict import InvalidInput
 from tests import commands
 from tests.conformance.record.api_server import Exchange, Step, api_server, event, kubeconfig, pod
 
+pytestmark = pytest.mark.long
+
 CONTAINER = {"name": "c", "image": "web:1", "env": [{"name": "PASSWORD", "value": "secret"}], "args": ["secret"]}
 WEB = pod("web", 5, containers=[CONTAINER])
 WEB["metadata"]["annotations"] = {"kubectl.kubernetes.io/last-applied-configuration": "secret"}
@@ -87,7 +89,6 @@ def test_a_server_that_has_restarted_may_deny_a_request(tmp_path: Path) -> None:
     assert followed(tmp_path, listing, sending(), lambda it: it.reject(403)) == ["list ", *["watch 10"] * 3]
 
 
-@pytest.mark.long
 def test_the_client_waits_as_long_as_the_server_asks(tmp_path: Path) -> None:
     begun = time.monotonic()
     assert followed(tmp_path, lambda it: it.reject(429, Retry_After="1")) == ["list ", "list "]
@@ -143,7 +144,6 @@ def test_missing_rights_name_the_resource(tmp_path: Path) -> None:
             record(kubeconfig(tmp_path, a={"server": server.url}), str(tmp_path / "out"), None)
 
 
-@pytest.mark.long
 def test_other_contexts_are_contacted_only_when_named_and_of_the_same_cluster(tmp_path: Path) -> None:
     with api_server() as one, api_server() as two:
         path, out = kubeconfig(tmp_path, **{"a/1": {"server": one.url}, "a:1": {"server": two.url}}), str(tmp_path / "out")

@@ -20,6 +20,8 @@ from kubeproof.conformance.scenarios.explore import How, explore, explore_scenar
 from kubeproof.conformance.scenarios.own_model import import_model
 from kubeproof.conformance.scenarios.walk import walk
 
+pytestmark = pytest.mark.long
+
 TEXT = """
 import itertools, os
 from kubeproof.conformance.explore.system import *
@@ -155,7 +157,6 @@ def test_only_without_dropped_steps_something_cannot_happen() -> None:
     assert by_itself.details["observable"][0]["sentence"] == "In no explored state is it true that it is five."
 
 
-@pytest.mark.long
 def test_a_resumed_search_counts_the_same(tmp_path: Path) -> None:
     def stop(exploration: Any) -> None:
         if exploration.statistics.depth == 5:
@@ -261,7 +262,6 @@ def by_library(keep_steps: bool) -> str:
     return kubeproof.explore("counter.py", keep_steps=keep_steps).verdict.value
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("run", [by_command, by_verify, by_library])
 def test_steps_are_kept_only_on_request(run: Any, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(known_steps, "WORTH_KEEPING", 1)

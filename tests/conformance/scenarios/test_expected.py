@@ -14,6 +14,8 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Result
 from kubeproof.conformance.scenarios.explore import explore
 
+pytestmark = pytest.mark.long
+
 SOUND, BROKEN = "system: register\nsize: {servers: 1}\n", "system: register\nsize: {servers: 2}\n"
 
 

@@ -21,6 +21,8 @@ from kubeproof.conformance.scenarios.replay import replay
 from kubeproof.conformance.scenarios.walk import walk
 from tests.timing import TIMEOUT_S
 
+pytestmark = pytest.mark.long
+
 ROOT = Path(__file__).parents[3]
 LOCK = ROOT / "docs" / "tutorial" / "lock.py"
 TEXT = LOCK.read_text()
@@ -73,13 +75,11 @@ def test_it_is_explored_like_one_that_ships(how: How) -> None:
     assert (broken.verdict, broken.property, broken.details["steps"]) == (Verdict.VIOLATED, "exclusive", 7)
 
 
-@pytest.mark.long
 def test_the_examples_that_ship_can_be_opened_as_files() -> None:
     result = explored(ROOT / "conformance/systems/examples/two_phase_commit.py", "managers=5")
     assert (result.verdict, result.details["distinct"]) == (Verdict.HOLDS, 8832)
 
 
-@pytest.mark.long
 def test_a_counterexample_happens_again_with_the_file_only(tmp_path: Path) -> None:
     run = str(explored(LOCK, "expires=true").details["counterexample"])
     assert replay(run, Limits(), model=str(LOCK)).verdict is Verdict.HOLDS
@@ -106,7 +106,6 @@ def _every_step_is_kept(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(known_steps, "WORTH_KEEPING", 1)
 
 
-@pytest.mark.long
 @pytest.mark.usefixtures("_every_step_is_kept")
 def test_kept_steps_are_those_of_the_file_as_it_is_now(tmp_path: Path) -> None:
     rules = tmp_path / "rules.py"
@@ -124,7 +123,6 @@ def test_kept_steps_are_those_of_the_file_as_it_is_now(tmp_path: Path) -> None:
     assert explored(path, how=keeping).verdict is Verdict.VIOLATED
 
 
-@pytest.mark.long
 def test_a_search_is_resumed_unless_the_file_has_changed(tmp_path: Path) -> None:
     class Stop(Exception): ...
 
@@ -199,7 +197,6 @@ NO_COMMA = 'always=(Property("exclusive", "No two clients hold the lock.", exclu
     ],
 )
 @pytest.mark.parametrize("threads", [1, 2])
-@pytest.mark.long
 def test_a_mistake_is_named_with_its_place(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, old: str, new: str, problem: str, threads: int
 ) -> None:
@@ -229,7 +226,6 @@ def test_what_is_no_python_file_is_rejected(name: str) -> None:
         explored(name)
 
 
-@pytest.mark.long
 def test_a_scenario_file_cannot_name_one(tmp_path: Path) -> None:
     witness = tmp_path / "imported"
     path = tmp_path / "evil.py"
@@ -248,7 +244,6 @@ def kubeproof(*arguments: str) -> subprocess.CompletedProcess[str]:
     return subprocess.run([program, *arguments], env=os.environ, capture_output=True, text=True, timeout=TIMEOUT_S, check=False)
 
 
-@pytest.mark.long
 def test_several_are_explored_and_none_hides_another(tmp_path: Path) -> None:
     noisy = written(tmp_path, ("SERVER = 0", "SERVER = 0\nprint('hello')"))
     models = [str(LOCK), f"{LOCK}:exclusive", str(noisy)]
@@ -259,7 +254,6 @@ def test_several_are_explored_and_none_hides_another(tmp_path: Path) -> None:
     assert (done.returncode, "hello" in done.stderr) == (3, True)
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(
     "arguments", [("--node", "reference"), ("--checkpoint", "x", "register"), ("--walks", "3", "--exact")], ids=" ".join
 )

@@ -31,6 +31,8 @@ from kubeproof.impl.cluster.environment import ENVIRONMENT_FAULTS
 from tests.recorded import TESTDATA, needs_recordings
 from tests.timing import expire_after
 
+pytestmark = pytest.mark.long
+
 ROOT = Path(__file__).parents[3]
 STORED = TESTDATA / "stored"
 GOOD = ROOT / "traces" / "good-plain.ndjson"
@@ -59,7 +61,6 @@ def test_what_ships_happens_again(path: Path) -> None:
     assert result.details == {"events": events, "line": None, "steps": None, "evidence": []} | verdicts
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("seed", range(1, 9))
 def test_varied_runs_happen_again(tmp_path: Path, seed: int) -> None:
     plan, out = draw_plan(seed, 700), str(tmp_path / "run.ndjson")
@@ -83,7 +84,6 @@ def counterexample(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Callabl
         yield cache(lambda name: Path(str(explore(name, (), Limits()).details["counterexample"])))
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("name", [*OF_EACH_SYSTEM, *(pytest.param(name, marks=pytest.mark.slow) for name in OTHERS)])
 def test_counterexamples_happen_again(counterexample: Callable[[str], Path], name: str) -> None:
     if why := find_skip_reason(load(name)):
@@ -100,7 +100,6 @@ def test_counterexamples_happen_again(counterexample: Callable[[str], Path], nam
     ]
 
 
-@pytest.mark.long
 def test_counterexamples_happen_again_in_another_process(counterexample: Callable[[str], Path]) -> None:
     program = Path(sys.executable).with_name("kubeproof")
     for hash_seed in ("0", "4242"):
@@ -162,7 +161,6 @@ def test_another_implementation_is_found(tmp_path: Path) -> None:
     assert written(tmp_path, [header(options=mended), *bad[1:]]).verdict is Verdict.VIOLATED
 
 
-@pytest.mark.long
 def test_another_way_is_found(tmp_path: Path, counterexample: Callable[[str], Path]) -> None:
     head, *events = counterexample("raft-vote-granted-twice").read_bytes().splitlines()
     options = json.loads(head)["options"]
@@ -191,12 +189,10 @@ NOT_SAFETY = ["election-no-recovery", "watch-progress-silenced", "watch-starved"
 
 
 @pytest.mark.parametrize("name", [*DESCRIBED, *NOT_SAFETY])
-@pytest.mark.long
 def test_wording_makes_no_difference(tmp_path: Path, counterexample: Callable[[str], Path], name: str) -> None:
     assert edited(tmp_path, counterexample(name), lambda *_: None).verdict is Verdict.HOLDS
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(
     "name", ["etcd-answered-before-sync", "lease-expired-renewed", "watch-event-duplicated", *NOT_SAFETY[1:]]
 )
@@ -271,7 +267,6 @@ def test_the_same_words_with_other_numbers_are_found(tmp_path: Path, counterexam
     assert (result.verdict, "revision 7" in result.message) == (Verdict.VIOLATED, True)
 
 
-@pytest.mark.long
 @needs_recordings
 def test_counterexamples_of_earlier_versions_happen_again(monkeypatch: pytest.MonkeyPatch) -> None:
     with (STORED / "EXPECTED.tsv").open() as file:
@@ -377,7 +372,6 @@ def test_files_that_are_not_there_are_invalid(tmp_path: Path) -> None:
     assert replay(str(tmp_path), Limits()).verdict is Verdict.INVALID
 
 
-@pytest.mark.long
 def test_a_limit_is_unknown(tmp_path: Path) -> None:
     assert replay(str(GOOD), Limits(time_limit_s=0)).verdict is Verdict.UNKNOWN
     out = str(tmp_path / "run.ndjson")
@@ -397,7 +391,6 @@ class Impatient(Limits):
             raise LimitReached("memory limit reached")
 
 
-@pytest.mark.long
 def test_a_simulation_that_a_limit_stops_does_not_differ(tmp_path: Path) -> None:
     out = str(tmp_path / "run.ndjson")
     simulate("raft", events=6000, out=out)
@@ -406,7 +399,6 @@ def test_a_simulation_that_a_limit_stops_does_not_differ(tmp_path: Path) -> None
     assert 0 < int(str(result.details["events"])) < 6000
 
 
-@pytest.mark.long
 def test_hostile_runs_get_a_verdict(tmp_path: Path, counterexample: Callable[[str], Path]) -> None:
     draw = random.Random(7)
     sources = [LINES[:60], (ROOT / "traces" / "bad-vote-not-stored.ndjson").read_bytes().splitlines()]

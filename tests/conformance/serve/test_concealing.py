@@ -39,6 +39,8 @@ from kubeproof.impl.store import Server
 from kubeproof.impl.store.requests import PutRequest, RangeRequest
 from tests.conformance.serve.server import Cluster
 
+pytestmark = pytest.mark.long
+
 NOW = "2026-01-01T00:00:00Z"
 PODS, SECRETS = "/api/v1/namespaces/default/pods", "/api/v1/namespaces/default/secrets"
 APPS, ADMISSION = "/apis/apps/v1/namespaces/default", "/apis/admissionregistration.k8s.io/v1"
@@ -179,7 +181,6 @@ def test_a_server_side_apply_still_reads_the_last_applied_configuration(server):
     assert server.check().verdict == "holds"
 
 
-@pytest.mark.long
 def test_workloads_keep_their_rules_and_their_names_tell_no_value(tmp_path):
     names = []
     for value in ("CANARY", "CANARY2"):
@@ -285,7 +286,6 @@ def test_the_size_of_a_secret_makes_the_verdict_unknown(server):
     assert server.check().verdict == "unknown"
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("keeps_values", [False, True])
 def test_the_verdict_on_a_command_does_not_depend_on_hidden_values(tmp_path, keeps_values):
     pytest.importorskip("uvicorn")
@@ -301,7 +301,6 @@ def test_the_verdict_on_a_command_does_not_depend_on_hidden_values(tmp_path, kee
     assert check_file(str(run), None, Limits()).verdict == ("holds" if keeps_values else "unknown")
 
 
-@pytest.mark.long
 def test_the_library_hides_values_too(tmp_path):
     pytest.importorskip("uvicorn")
     with kubeproof.serve(nodes=0, out=tmp_path / "run") as cluster:
@@ -315,7 +314,6 @@ def test_the_library_hides_values_too(tmp_path):
     assert not find_traces(cluster.run.read_bytes())
 
 
-@pytest.mark.long
 def test_the_run_of_several_masters_is_checked_and_replayed(tmp_path):
     file, codes = BytesIO(), []
     run = ConcealedRun(file)

@@ -11,6 +11,8 @@ import pytest
 from kubeproof.conformance.serve.http import BODY_MAX
 from tests.conformance.serve.server import Server, served
 
+pytestmark = pytest.mark.long
+
 pytest.importorskip("uvicorn")
 pytest.importorskip("cryptography")
 
@@ -59,7 +61,6 @@ def test_bad_bodies(server: Server, client: HTTPSConnection, body: bytes, media_
     assert server.send(client, "GET", MAPS) == before
 
 
-@pytest.mark.long
 def test_yaml(server: Server, client: HTTPSConnection) -> None:
     body = b"metadata:\n  name: yaml\ndata:\n  time: 12:30\n"
     code, answer = server.send(client, "POST", MAPS, body, "application/yaml")
@@ -70,7 +71,6 @@ def test_yaml(server: Server, client: HTTPSConnection) -> None:
     assert b"\ndata:\n  time: '12:30'\n" in response.read()
 
 
-@pytest.mark.long
 def test_a_response_and_its_watch_event_have_the_same_managed_fields(server: Server, client: HTTPSConnection) -> None:
     """Go compares managedFields as bytes."""
     client.request("POST", MAPS, b'{"metadata": {"name": "order"}, "data": {"b": "", "a": ""}}', server.headers)

@@ -22,6 +22,8 @@ from kubeproof.conformance.serve.manifests import read_manifests
 from tests.conformance.serve import server
 from tests.timing import TIMEOUT_S
 
+pytestmark = pytest.mark.long
+
 DEFINITION = """
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
@@ -62,7 +64,6 @@ spec: {policyName: no-rm, validationActions: [Deny]}
 CONFIG_MAP = "{apiVersion: v1, kind: ConfigMap, metadata: {name: a}, %s}"
 
 
-@pytest.mark.long
 def test_a_command_gets_a_cluster_with_its_manifests(tmp_path: Path) -> None:
     (tmp_path / "a.yaml").write_text(TOY)
     (tmp_path / "b.yml").write_text(DEFINITION)
@@ -85,7 +86,6 @@ sys.exit(42)
     assert done.stderr == "kubeproof serve: the command has failed with exit code 42\n"
 
 
-@pytest.mark.long
 def test_a_run_that_is_violated_fails_a_command_that_has_succeeded(tmp_path: Path) -> None:
     run = tmp_path / "run"
     falsify = f"f = open({str(run)!r}, 'r+b'); f.seek(f.read().index(b'\"code\":201')); f.write(b'\"code\":200'); f.close()"
@@ -99,7 +99,6 @@ def test_a_command_that_sends_no_request_keeps_its_exit_code() -> None:
     assert (result.return_value, "no Run to check" in result.output) == (0, True)
 
 
-@pytest.mark.long
 def test_large_libraries_are_not_loaded_for_the_start() -> None:
     command = [sys.executable, "-X", "importtime", server.PROGRAM, "serve", "--", "sh", "-c", "echo started >&2; kill -INT $$"]
     imports, started, _ = subprocess.run(command, capture_output=True, text=True, check=False).stderr.partition("started\n")
@@ -107,7 +106,6 @@ def test_large_libraries_are_not_loaded_for_the_start() -> None:
     assert not {"numpy", "re2", "grpc", "z3"} & {line.split()[-1] for line in imports.splitlines()}
 
 
-@pytest.mark.long
 def test_a_signal_stops_the_command_its_children_and_the_cluster() -> None:
     script = '(trap "" TERM; echo $KUBECONFIG; exec sleep 600) & wait'
     command = [server.PROGRAM, "serve", "--api-only", "--", "sh", "-c", script]
@@ -166,7 +164,6 @@ def test_objects_that_the_server_rejects(tmp_path: Path, text: str, message: str
         pass
 
 
-@pytest.mark.long
 def test_the_fixture(tmp_path: Path) -> None:
     (tmp_path / "a.yaml").write_text(CONFIG_MAP % "data: {b: c}")
     (tmp_path / "test_mine.py").write_text("""
@@ -198,7 +195,6 @@ def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
         yield running
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(
     ("path", "code", "text"),
     [
@@ -221,7 +217,6 @@ def test_logs_and_rejected_commands(cluster: Cluster, path: str, code: int, text
     assert (response.status, body if code == 200 else json.loads(body)["message"]) == (code, text)
 
 
-@pytest.mark.long
 @pytest.mark.skipif(not shutil.which("kubectl"), reason="needs kubectl")
 @pytest.mark.parametrize("websockets", ["true", "false"])
 @pytest.mark.parametrize(

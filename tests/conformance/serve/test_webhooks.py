@@ -21,6 +21,8 @@ from tests.conformance.serve.server import served
 from tests.impl.apiserver.admission.hooks import ALLOWED, REGISTRATION, add, convert, rule, timer, timers, webhook
 from tests.impl.apiserver.client import MAPS, in_default
 
+pytestmark = pytest.mark.long
+
 POD = {"metadata": {"labels": {"a": "b"}}, "spec": {"containers": [{"name": "a", "image": "a"}]}}
 REPLICAS = {"metadata": {"name": "a"}, "spec": {"selector": {"matchLabels": {"a": "b"}}, "template": POD}}
 
@@ -70,7 +72,6 @@ def story(tmp_path_factory):
     return seen, folder / "run.ndjson"
 
 
-@pytest.mark.long
 def test_the_pod_of_a_controller_passes_a_webhook_that_calls_the_server_back(story):
     assert story[0]["pod"]["metadata"]["labels"] == {"a": "b", "code": "200"}
 

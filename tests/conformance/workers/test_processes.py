@@ -14,6 +14,8 @@ from kubeproof.conformance.workers.executor import WorkerLost
 from kubeproof.conformance.workers.processes import BACKLOG_PER_PROCESS, Processes, make_local_executor, map_in_order
 from tests import commands
 
+pytestmark = pytest.mark.long
+
 
 def test_every_task_has_a_result() -> None:
     calls = []
@@ -93,7 +95,6 @@ def test_an_exception_in_a_worker_is_raised_here() -> None:
         list(make_local_executor(2).map_unordered(lambda task: 1 // task, [1, 0, 2], lambda: None))
 
 
-@pytest.mark.long
 def test_results_in_order_do_not_pile_up_behind_a_slow_task():
     taken = []
 

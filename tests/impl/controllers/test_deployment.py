@@ -13,6 +13,8 @@ from kubeproof.impl.controllers.replica_set import replica_set
 from kubeproof.impl.controllers.rollout import Rollout
 from tests.impl.controllers.bench import Bench, conditions, names, new_image, workload
 
+pytestmark = pytest.mark.long
+
 REVISION, HISTORY = "deployment.kubernetes.io/revision", "deployment.kubernetes.io/revision-history"
 
 
@@ -28,7 +30,6 @@ def sizes(bench: Bench) -> dict[str, int]:
     return {each["spec"]["template"]["spec"]["containers"][0]["image"]: each["spec"]["replicas"] for each in found}
 
 
-@pytest.mark.long
 def test_rolls_to_a_new_template() -> None:
     bench = deployed(replicas=3)
     bench.patch("Deployment", "web", new_image("app:2"))
@@ -60,7 +61,6 @@ def test_keeps_its_limits(replicas: int, surge: int | str, unavailable: int | st
     assert sizes(bench) == {"app:1": old, "unready:2": new}
 
 
-@pytest.mark.long
 def test_replaces_broken_pods_first() -> None:
     bench = deployed(replicas=4)
     bench.patch("Deployment", "web", new_image("unready:2"))
@@ -77,7 +77,6 @@ def test_recreates_when_the_last_old_pod_is_gone() -> None:
     assert sizes(bench) == {"stays:1": 0, "app:2": 2}
 
 
-@pytest.mark.long
 def test_scales_in_proportion_during_a_rollout() -> None:
     bench = deployed(replicas=10, strategy={"type": "RollingUpdate", "rollingUpdate": {"maxSurge": 3, "maxUnavailable": 2}})
     bench.patch("Deployment", "web", new_image("unready:2"))

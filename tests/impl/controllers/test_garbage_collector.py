@@ -17,6 +17,8 @@ from kubeproof.impl.controllers.resource_quota import resource_quota
 from tests.impl.apiserver.client import MAPS, names
 from tests.impl.controllers.world import World
 
+pytestmark = pytest.mark.long
+
 GHOST = {"apiVersion": "v1", "kind": "ConfigMap", "name": "ghost", "uid": "0"}
 
 
@@ -187,7 +189,6 @@ def release(world: World) -> None:
     world.do("PATCH", f"{WIDGETS}/part", {"metadata": {"finalizers": None}}, **{"content-type": "application/merge-patch+json"})
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(
     ("policy", "held", "left", "maps"),
     [("Background", ["part"], [], []), ("Foreground", ["owner", "part"], [], []), ("Orphan", ["part"], ["part"], ["child"])],

@@ -11,6 +11,8 @@ from kubeproof.impl.controllers.fixes import NO_FIXES, Fixes
 from kubeproof.impl.controllers.stateful_set import stateful_set
 from tests.impl.controllers.bench import Bench, names, new_image, workload
 
+pytestmark = pytest.mark.long
+
 CLAIM = {
     "metadata": {"name": "data"},
     "spec": {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}, "storageClassName": "manual"},
@@ -81,7 +83,6 @@ def test_replaces_ended_pods() -> None:
     assert bench.get("Pod", "db-1")["metadata"]["uid"] != uid
 
 
-@pytest.mark.long
 def test_updates_down_to_the_partition() -> None:
     bench = running(replicas=4, updateStrategy={"type": "RollingUpdate", "rollingUpdate": {"partition": 2}})
     bench.writes()

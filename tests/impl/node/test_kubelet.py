@@ -13,6 +13,8 @@ from kubeproof.impl.client.times import seconds, timestamp
 from kubeproof.impl.node.bugs import KNOWN_BUGS, Bugs
 from tests.impl.node.world import LEASES, NODES, PODS, World
 
+pytestmark = pytest.mark.long
+
 # ---- heartbeats
 
 

@@ -21,6 +21,8 @@ from tests.conformance.conform.excuses.cases_of_hazards import CASES, observe_al
 from tests.conformance.conform.excuses.hazard_runs import load_plan, replay
 from tests.conformance.conform.excuses.recording import Recording
 
+pytestmark = pytest.mark.long
+
 ALL = (*HAZARDS, *chain(*HAZARDS_BY_PLAN.values(), *HAZARDS_BY_SCRIPT.values()))
 MANAGER = COMPONENTS["controller-manager"]
 LONG = "budget", "job", "replicaset", "scripted-churn"
@@ -54,7 +56,6 @@ def decide_test(recording, forbidden=frozenset(), **expected):
     return campaign, entry
 
 
-@pytest.mark.long
 def test_each_hazard_has_a_case():
     assert {hazard for case in CASES for hazard in list_hazards(case)} == {*ALL}
 
@@ -96,7 +97,6 @@ def test_only_a_release_that_awaits_its_own_claims_may_back_off(minor, is_violat
     assert ("ordinals_are_complete" in collect_violated(recording.check(HAZARDS))) == is_violated
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("is_miscounted", [True, False])
 def test_only_a_miscounted_job_may_release_its_running_pod(is_miscounted):
     recording = Recording.load("job.count")
@@ -113,7 +113,6 @@ def test_the_invariants_of_a_custom_plan_have_no_known_hazards():
     assert [*select_hazards(plan._replace(file="replicaset.yaml"), MANAGER).values()] == [*HAZARDS]
 
 
-@pytest.mark.long
 def test_a_hazard_fails_a_test_only_if_it_is_forbidden():
     recording = Recording.load("replicaset.freeze")
     _, entry = decide_test(recording)
@@ -122,7 +121,6 @@ def test_a_hazard_fails_a_test_only_if_it_is_forbidden():
     assert collect_violated(entry.failure.findings) == {"replica_set"}
 
 
-@pytest.mark.long
 def test_the_hazard_of_a_user_needs_only_its_condition():
     recording = Recording.load("replicaset.freeze")
     observe_all(recording)
@@ -131,7 +129,6 @@ def test_the_hazard_of_a_user_needs_only_its_condition():
     assert collect_violated(entry.failure.findings) == {"replica_set"}
 
 
-@pytest.mark.long
 def test_a_wrong_write_in_a_starved_run_is_a_gap():
     recording = Recording.load("replicaset.freeze")
     recording.ending = Ending("exit", 2, "leaderelection lost")

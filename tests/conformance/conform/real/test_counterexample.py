@@ -9,12 +9,13 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
 from tests.conformance.conform.real.runs import find_lines, find_overcommitment, write_run
 
+pytestmark = pytest.mark.long
+
 
 def read(folder, lines):
     return read_counterexample(write_run(folder / "run.ndjson", lines), Limits())
 
 
-@pytest.mark.long
 def test_the_model_supplies_the_data_that_an_earlier_run_lacks(tmp_path):
     header, *events = find_overcommitment()
     old = [event | {"args": {"sends": [], "sentence": event["args"]["sentence"]}} for event in events]
@@ -25,14 +26,12 @@ def test_the_model_supplies_the_data_that_an_earlier_run_lacks(tmp_path):
         read(tmp_path, [header, *old[1:]])
 
 
-@pytest.mark.long
 def test_a_component_need_not_end_its_sync_with_a_status_that_conflicts(tmp_path):
     last = read(tmp_path, find_lines("repeated_work", "workload=job", "fault=none")).steps[-1]
     assert [request.code for request in last.data.requests] == [201, 409]
     assert [request.code for request in last.writes] == [201]
 
 
-@pytest.mark.long
 def test_etcd_has_several_members_only_if_some_are_lost(tmp_path):
     assert read(tmp_path, find_lines("outage", "fault=machine", "masters=2")).members == 2
     assert read(tmp_path, find_overcommitment()).members == 1

@@ -31,6 +31,8 @@ from tests.conformance.refinement.steps import explored
 from tests.conformance.refinement.weight import require_weight
 from tests.sampling import sample
 
+pytestmark = pytest.mark.long
+
 RELEASES_FIRST = ("election-timing-safe-release", "election-timing-release-no-lease-is-long-enough", "election-release-first")
 """Here a leader that has lost its lease releases it before it ends the guarded context, as client-go does."""
 
@@ -132,14 +134,12 @@ def test_every_local_step_is_one_of_the_specification(name: str) -> None:
     assert judged(name).judged == len(taken(name)[1]) > 300
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("name", RELEASES_FIRST)
 def test_a_release_before_the_end_of_the_context_is_all_that_is_refused(name: str) -> None:
     assert whys(refine(UNTIMED, *taken(name))) == {("elector_release", "context_has_ended")}
 
 
 @pytest.mark.parametrize("name", TIMING)
-@pytest.mark.long
 def test_of_a_lease_that_is_too_short_nothing_is_promised(name: str) -> None:
     with pytest.raises(InvalidInput, match="timing"):
         refine(ELECTION, *taken(name))
@@ -152,12 +152,10 @@ def test_what_the_map_does_not_speak_of_is_told(name: str, what: list[str]) -> N
     assert ELECTION.leaves_out(load(name, ()).model()) == what
 
 
-@pytest.mark.long
 def test_all_other_scenarios_are_spoken_of() -> None:
     assert not any(ELECTION.leaves_out(load(name, ()).model()) for name in named("quick") if name not in LEFT_OUT)
 
 
-@pytest.mark.long
 def test_every_action_is_used() -> None:
     used: Counter[str] = sum((judged(name).actions for name in ("election-recovery", "pauses and releases")), Counter())
     released_first = refine(UNTIMED, *taken(RELEASES_FIRST[0])).actions
@@ -177,7 +175,6 @@ def test_a_bug_is_a_step_that_no_action_allows(name: str, expected: tuple[str | 
     assert expected in whys(refine(UNTIMED, *taken(name)))
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("name", HARMLESS)
 def test_what_is_harmless_is_allowed(name: str) -> None:
     assert refine(UNTIMED, *taken(name)).refused == []
@@ -192,7 +189,6 @@ def test_only_the_time_of_answers_is_assumed_of_the_world() -> None:
     assert spec.ANSWERS in spec.election.properties["one_guarded_leader"].assumes
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("name", sample(REFINING, [*REFINING][::4]))
 def test_answers_come_in_time_unless_somebody_is_paused(name: str) -> None:
     """At once, or before the request times out: no time passes else while one is under way."""
@@ -224,7 +220,6 @@ ALONE = {spec.lease_version: ("lease_update", "lease_release"), spec.highest_tok
 """What there is only one of, and the actions of its owner."""
 
 
-@pytest.mark.long
 def test_actions_read_and_change_what_is_their_owners() -> None:
     breaches = set(Locality(OWN, SENT).find_breaches(BY_CANDIDATE))
     owners = {each for each in breaches for symbol, actions in ALONE.items() if symbol.name in each and each.startswith(actions)}
@@ -261,7 +256,6 @@ def a_state(random: Random) -> Structure:
     return Structure.known(SIZES_OF_TIME, relations, values)
 
 
-@pytest.mark.long
 def test_time_passes_for_all_just_as_it_does_for_each() -> None:
     whole, part = spec.election.actions["time_passes"], BY_CANDIDATE.actions["time_passes"]
     (p,), (n, p_of_part) = whole.parameters, part.parameters
@@ -372,7 +366,6 @@ NOTHING = Event("process_resume")
 
 
 @pytest.mark.parametrize(("scenario", "where", "change", "shows"), CHANGES.values(), ids=list(CHANGES))
-@pytest.mark.long
 def test_a_planted_change_is_shown_by_its_symbols_only(
     scenario: str, where: Callable[[Candidate], bool], change: Callable[[Candidate], Candidate], shows: Set[Symbol]
 ) -> None:
@@ -389,7 +382,6 @@ def step_of(
     return next(each for each in taken(FENCED)[1] if isinstance(each[1], component) and where(each))
 
 
-@pytest.mark.long
 def test_a_version_that_nobody_has_made_is_shown() -> None:
     component, before, cause, step = step_of(Lease, lambda each: each[1] == each[3].state and "lease read" in each[3].labels)
     assert isinstance(before, Lease)

@@ -25,6 +25,8 @@ from kubeproof.conformance.systems.election.failover_time import (
 from kubeproof.impl.election.options import Options
 from tests.conformance.systems.election import elector_times
 
+pytestmark = pytest.mark.long
+
 TICK = Fraction(1, 5)
 """With retry periods of whole seconds, the longest sleep of a candidate is a whole number of such ticks."""
 TIMINGS = [(15, 10, 2), (5, 3, 1), (3, 2, 1), (11, 10, 3), (8, 7, 3)]
@@ -92,7 +94,6 @@ def test_a_partition_permits_two_leaders_exactly_if_the_timing_is_not_safe(
         assert (found["partition"].together is None) is (lease > longest)
 
 
-@pytest.mark.long
 def test_default_timing() -> None:
     """With a slow API server a leader was seen to work 17 seconds after its last renewal, with a lease of 15."""
     command = [sys.executable, "-m", "kubeproof", "failover-time", "--json"]

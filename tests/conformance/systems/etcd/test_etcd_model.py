@@ -29,6 +29,8 @@ from kubeproof.impl.etcd.requests import ClusterMemberAttrSetRequest, InternalRa
 from kubeproof.impl.store import KeyValue
 from kubeproof.impl.store.requests import PutRequest, PutResponse, RangeRequest, RangeResponse, ResponseHeader
 
+pytestmark = pytest.mark.long
+
 PUT = InternalRaftRequest(1, PutRequest(b"a", b"v"))
 CLIENT = ClientComponent(2, (1,), (1,))
 
@@ -45,7 +47,6 @@ def component(model: Any, number: int = 0) -> MemberComponent:
     return model.system.members[number]
 
 
-@pytest.mark.long
 def test_states_are_whole_members() -> None:
     member = component(etcd.model(stepwise=1))
     states = {step.state for _, _, _, step in steps() if isinstance(step.state, Running)}
@@ -55,7 +56,6 @@ def test_states_are_whole_members() -> None:
         assert restored == state.member
 
 
-@pytest.mark.long
 def test_a_crash_loses_what_was_not_synced_and_nothing_else() -> None:
     crashes = [(before, step.state) for _, before, _, step in steps() if labels.CRASHED in step.labels]
     assert len(crashes) > 50

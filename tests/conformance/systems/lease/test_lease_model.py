@@ -21,6 +21,8 @@ from kubeproof.conformance.systems.lease.model.member import NOW_MS, Member, is_
 from kubeproof.impl.etcd.leases import EXPIRY, NO_TERM, Leases, Output
 from kubeproof.impl.store import KeyValue, Server
 
+pytestmark = pytest.mark.long
+
 SETTINGS: dict[str, Any] = {"keepalives": 1, "ticks": 2, "crashes": 1, "members": 1, "revocations": 1}
 
 
@@ -39,7 +41,6 @@ def reached(taken: tuple[Transition, ...]) -> set[Local]:
     return {step.state for _, _, _, step in taken}
 
 
-@pytest.mark.long
 def test_states_are_whole_members() -> None:
     members = [each for each in reached(steps()) if isinstance(each, Member)]
     assert len(members) > 300
@@ -59,7 +60,6 @@ def test_messages_of_different_kinds_are_different() -> None:
     assert len({Deposed(), Granted()}) == 2
 
 
-@pytest.mark.long
 def test_only_the_leader_of_the_newest_term_appends() -> None:
     """But for what is forwarded, which nothing is here."""
     proposed = [
@@ -128,7 +128,6 @@ class Stubborn(Leases):
         return []
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(
     ("wrong", "stuck"),
     [
@@ -192,7 +191,6 @@ def test_what_is_wrong_breaks_a_property(broken: str, by: Local, right: Local) -
     assert ALWAYS[broken].holds(right)
 
 
-@pytest.mark.long
 def test_a_wrong_member_breaks_a_property() -> None:
     assert not ALWAYS["leases_are_of_log"].holds(member(leases=()))
     assert ALWAYS["leases_are_of_log"].holds(member())

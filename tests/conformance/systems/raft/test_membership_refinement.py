@@ -30,6 +30,8 @@ from kubeproof.models import membership as spec
 from kubeproof.models.logic.formulas import Symbol
 from tests.conformance.refinement.weight import require_weight
 
+pytestmark = pytest.mark.long
+
 SIZES = {
     "raft-crash": ("raft-crash", ("proposals=0",)),
     "raft-membership": ("raft-membership", ("proposals=0",)),
@@ -146,13 +148,11 @@ def test_a_bug_that_breaks_nothing_here_is_allowed(name: str) -> None:
     assert judged(name).refused == []
 
 
-@pytest.mark.long
 def test_every_bug_is_refused_or_listed() -> None:
     judgeable = [name for name in named("bugs") if not MEMBERSHIP.leaves_out(scenario_of(name).model())]
     assert sorted([*BUGS, *HARMLESS]) == judgeable
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("name", ["raft-sent-before-written", "raft-vote-request-before-write"])
 def test_what_is_taken_up_behind_unwritten_promises_is_followed(name: str) -> None:
     """A member votes in a newer term, or hears of another leader of the term, before its own campaign is written."""
@@ -185,7 +185,6 @@ def test_only_the_existence_of_history_is_left_to_invariants() -> None:
     assert existence < set(spec.membership.properties)
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("name", ["raft-membership", "raft-crash", "raft-asynchronous-writes", "raft-asynchronous-writes-full"])
 def test_all_invariants_hold_along_random_runs(name: str) -> None:
     model = scenario_of(name).model()
@@ -198,7 +197,6 @@ SENT = {spec.vote_requested, spec.vote_granted, spec.acked, spec.append_sent}
 STATE = {symbol for symbol in spec.membership.symbols if not symbol.rigid and not symbol.ghost}
 
 
-@pytest.mark.long
 def test_actions_read_and_change_own_tuples_and_what_was_sent() -> None:
     assert list(Locality(STATE - SENT, SENT).find_breaches(spec.membership)) == []
 

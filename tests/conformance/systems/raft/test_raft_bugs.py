@@ -11,6 +11,8 @@ from kubeproof.conformance.systems.raft.model.setup import EXPLORED_APPLICATION_
 from kubeproof.impl.raft.bugs import KNOWN_BUGS
 from kubeproof.models.catalogue import load
 
+pytestmark = pytest.mark.long
+
 RAFT = {id_: scenario for id_, scenario in bugs.load_bugs().items() if scenario.system == "raft"}
 
 

@@ -17,6 +17,8 @@ from kubeproof.conformance.systems.raft.model.setup import Setup
 from kubeproof.conformance.systems.raft.model.symmetry import Ids, rename
 from tests.conformance.systems.raft.raft_walks import FEATURES, walk
 
+pytestmark = pytest.mark.long
+
 ALIKE = {
     "plain": Setup(3, terms=3, proposals=3, heartbeats=2, messages=6),
     "crash": Setup(3, terms=3, proposals=2, crashes=3, drops=3, messages=6),
@@ -61,7 +63,6 @@ def taken(system: Any, component: int, state: Any, cause: Event | Message) -> tu
     return step.state, sorted(map(repr, step.sends))
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("setup", ALIKE.values(), ids=list(ALIKE))
 def test_renaming_commutes_with_every_local_step(setup: Setup) -> None:
     built = build_raft_model(setup)
@@ -87,7 +88,6 @@ def local_steps(built: Model) -> Iterable[tuple[Any, Taken]]:
                 locals_[each.component] = each.step.state
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("feature", FEATURES)
 def test_renaming_is_a_group_action(feature: str) -> None:
     """The identity changes nothing, and one renaming after the other is the two in one."""

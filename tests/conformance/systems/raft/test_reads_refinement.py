@@ -36,6 +36,8 @@ from kubeproof.models.raft import Index, Node, Term, raft
 from tests.conformance.refinement.steps import explored
 from tests.conformance.refinement.weight import require_weight
 
+pytestmark = pytest.mark.long
+
 REFINING: dict[str, tuple[str, ...]] = {
     "as it is": (),
     "reads asked again": ("terms=1", "reads=2", "read_retries=1"),
@@ -90,26 +92,22 @@ def test_every_local_step_is_one_of_the_specification(variant: str) -> None:
     assert found.actions["serve_read"] > 0
 
 
-@pytest.mark.long
 def test_every_action_is_used() -> None:
     used: Counter[str] = sum((judged(variant).actions for variant in ("a learner", "a single voter", "a lease")), Counter())
     assert {name for name in spec.reads.actions if not used[name]} == set()
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(("name", "settings", "expected"), [(name, *each) for name, each in REFUSED.items()], ids=list(REFUSED))
 def test_a_bug_is_a_step_that_no_action_allows(name: str, settings: tuple[str, ...], expected: str) -> None:
     refused = refine(READS, *taken(name, settings)).refused
     assert expected in {each.why.reason for each in refused}
 
 
-@pytest.mark.long
 def test_every_bug_of_reads_is_pinned() -> None:
     of_raft = [path.stem for path in list_shipped(BUGS) if load(path.stem).system == "raft"]
     assert {name for name in of_raft if load(name).size.get("reads")} == set(REFUSED)
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("bug", HARMLESS)
 def test_a_bug_that_only_costs_answers_is_allowed(bug: str) -> None:
     scenario = load("raft-read-index", ("proposals=0", "check_quorum=true"))
@@ -287,7 +285,6 @@ ASKED_FOR_BY_GUARDS: dict[Symbol, tuple[StateType, RaftMessage, str]] = {
 """Whoever sends these must do so by an action: who sends what, and which guard does not hold."""
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(("role", "change", "shows"), CHANGES.values(), ids=list(CHANGES))
 def test_a_planted_change_is_shown_by_its_relations_only(
     role: StateType, change: Callable[[Running], Running], shows: Set[Symbol]
@@ -304,12 +301,10 @@ def telling(role: StateType, message: RaftMessage) -> Transition:
 
 
 @pytest.mark.parametrize(("message", "shows"), MESSAGES.values(), ids=list(MESSAGES))
-@pytest.mark.long
 def test_a_planted_message_is_shown_by_its_relation_only(message: RaftMessage, shows: Set[Symbol]) -> None:
     require_weight(READS, taken("raft-read-index")[0], telling(FOLLOWER, message), shows)
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(
     ("role", "message", "expected"), ASKED_FOR_BY_GUARDS.values(), ids=[symbol.name for symbol in ASKED_FOR_BY_GUARDS]
 )

@@ -29,6 +29,8 @@ from kubeproof.impl.client.requests import (
 from tests.commands import run
 from tests.recorded import TESTDATA, list_recorded, needs_recordings
 
+pytestmark = pytest.mark.long
+
 ID = "writes_are_explained"
 TRIALS = TESTDATA / "trials" / "audit"
 
@@ -110,7 +112,6 @@ def test_a_wrong_image_is_shown_with_its_line_and_diff(check, policy):
     assert '+ spec.containers[0].image: "app:1"' in "\n".join(format_check_result(result))
 
 
-@pytest.mark.long
 def test_random_mutations_are_flagged_at_their_lines():
     events = record()
     assert list_outcomes(check_log(events, is_eks=False, snapshot=None)) == {}
@@ -130,7 +131,6 @@ def test_a_diff_hides_confidential_values(check):
     assert "hunter2" not in repr(write)
 
 
-@pytest.mark.long
 def test_an_unknown_release_excuses_only_what_differs_between_known_ones(check):
     events = json.loads(record_text(1, 20).replace("/v1.36.", "/v1.99."))
     assert check(events).verdict is Verdict.HOLDS
@@ -150,7 +150,6 @@ def test_a_difference_without_consequences_is_unknown(check):
     assert "metadata.annotations.a" in result.message
 
 
-@pytest.mark.long
 def test_a_custom_controller_gets_only_the_rules(check):
     events = record()
     plant_image(events)
@@ -161,7 +160,6 @@ def test_a_custom_controller_gets_only_the_rules(check):
     assert check(events, custom_controllers=["replicaset-controler"]).verdict is Verdict.INVALID
 
 
-@pytest.mark.long
 def test_custom_controllers_are_an_option_and_a_key(tmp_path):
     events = record()
     plant_image(events)
@@ -234,7 +232,6 @@ def test_gaps_raise_no_alarm(check, step):
             assert list_statuses(check(damaged)) <= {"undecided"}, index
 
 
-@pytest.mark.long
 def test_each_wrong_count_is_found_within_the_budget(check, syncs, monkeypatch):
     monkeypatch.setattr(engine, "TASK_WRITES", 1)
     events = record()
@@ -247,7 +244,6 @@ def test_each_wrong_count_is_found_within_the_budget(check, syncs, monkeypatch):
     assert len(syncs) < 30 * len(events)
 
 
-@pytest.mark.long
 def test_the_work_is_linear_in_the_workloads(check, syncs):
     check(record(1, 0))
     one = sum(syncs)
@@ -256,7 +252,6 @@ def test_the_work_is_linear_in_the_workloads(check, syncs):
     assert 2 * one < sum(syncs) <= 4 * one
 
 
-@pytest.mark.long
 def test_segments_and_workers_change_no_result(check, monkeypatch):
     events = record(3, 600)
     plant_image(events)
@@ -280,7 +275,6 @@ def test_malformed_objects_cause_no_internal_error(check, seeds):
         assert "internal error" not in check(events).message
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("name", list_recorded(sorted(path.name for path in TRIALS.glob("no-rule/*"))))
 def test_bugs_without_a_rule_are_found_in_real_logs(name):
     result = check_file(str(TRIALS / "no-rule" / name), None, Limits())
@@ -302,13 +296,11 @@ def test_the_real_controllers_are_explained(name):
     assert sum(counts.explained for counts in result.details.writes.values()) > 20 * len(result.details.unexplained_writes)
 
 
-@pytest.mark.long
 def test_a_rollout_within_stricter_limits_is_unexplained(check):
     events = json.loads(record_text(1, 20).replace('"maxSurge": "25%"', '"maxSurge": "100%"'))
     assert list_statuses(check(events)) == {"unexplained"}
 
 
-@pytest.mark.long
 def test_an_absent_api_group_is_read_from_the_path(check):
     events = record()
     for event in events:

@@ -17,6 +17,8 @@ from kubeproof.conformance.systems.kubernetes.logs.facts.properties import PROPE
 from kubeproof.models import catalogue
 from tests.conformance.systems.kubernetes.logs.cluster_logs import LEASE, Logs, pod_spec, story, time
 
+pytestmark = pytest.mark.long
+
 
 def judged(folder: Path, logs: Logs) -> Result:
     return check_file(str(logs.save(folder)), None, Limits())
@@ -362,7 +364,6 @@ def test_a_patch_without_a_change_has_an_old_version(tmp_path: Path, leads_again
     assert judged(tmp_path, logs).property == (None if leads_again else "one_active_leader")
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(("pauses", "verdict"), [(4, Verdict.HOLDS), (0, Verdict.VIOLATED)])
 @pytest.mark.parametrize("lost", ["renewal", "takeover"])
 def test_the_clock_of_a_leader_is_ahead(tmp_path: Path, lost: str, pauses: int, verdict: Verdict) -> None:

@@ -20,6 +20,8 @@ from tests.conformance.systems.kubernetes.manifests.incidents.shops import resul
 from tests.conformance.systems.kubernetes.manifests.test_reductions import NONE, findings
 from tests.sampling import sample
 
+pytestmark = pytest.mark.long
+
 
 @pytest.fixture
 def change(tmp_path):
@@ -144,7 +146,6 @@ def test_a_rejected_update_names_the_fields_and_the_remedy(tmp_path, old, new, s
         kubeproof.manifests(saved(tmp_path, [web(), new], "new.yaml"), deployed=saved(tmp_path, [web(), old]))
 
 
-@pytest.mark.long
 @pytest.mark.skipif(not shutil.which("helm"), reason="helm is not on the PATH")
 def test_a_rejected_update_of_a_chart_is_not_blamed_on_its_values(tmp_path):
     for name, size in (("old", "1Gi"), ("new", "2Gi")):
@@ -203,7 +204,6 @@ def ports(*names):
     return [{"name": name, "containerPort": 8080 + number} for number, name in enumerate(names)]
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(
     ("replicas", "names", "target", "fails"),
     [
@@ -259,7 +259,6 @@ REQUIRED = {
 }
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("name", REQUIRED)
 def test_a_pruned_object_stops_new_pods_and_leaves_those_that_run(change, name):
     thing, use, effect = deepcopy(REQUIRED[name])
@@ -284,7 +283,6 @@ def test_a_reference_that_is_not_broken(change, old, new, use):
     assert not change([web(**use), old], [web("2", **use), *new])["violations"]
 
 
-@pytest.mark.long
 def test_a_key_that_is_renamed_on_one_side(change):
     use = variable("configMap")
     renamed, renamed_use = plain("ConfigMap", data={"other": "a"}), variable("configMap", key="other")
@@ -293,7 +291,6 @@ def test_a_key_that_is_renamed_on_one_side(change):
     assert ["rollout_ends" in each for each in found] == [True, True, False]
 
 
-@pytest.mark.long
 def test_a_key_of_string_data_is_missing_only_in_an_installation(change):
     old, new = [[web(key, **variable("secret")), plain("Secret", stringData={key: "a"})] for key in ("key", "other")]
     assert [change(old, new, event)["verdict"] for event in ("rollout", "install")] == ["holds", "violated"]
@@ -330,7 +327,6 @@ def test_an_operator_changes_the_claim_templates_of_its_custom_object(change):
 
 
 @pytest.mark.parametrize("seed", sample(range(40), range(4)))
-@pytest.mark.long
 def test_reductions_change_no_finding_of_a_change(tmp_path, seed):
     random = Random(seed)
     thing, use, _ = REQUIRED[random.choice([*REQUIRED])]
@@ -387,7 +383,6 @@ def test_the_fix_for_a_change_says_what_to_keep(tmp_path, said):
     assert all(said in fix for fix in list_fixes(tmp_path, *KEPT[said]))
 
 
-@pytest.mark.long
 def test_fewer_replicas_are_not_blamed_for_the_outage_of_a_strategy(tmp_path):
     new = web("2")
     new["spec"]["strategy"] = {"type": "Recreate"}

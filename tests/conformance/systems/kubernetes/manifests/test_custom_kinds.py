@@ -16,6 +16,8 @@ from kubeproof.conformance.systems.kubernetes.manifests.reading import read_inpu
 from tests.conformance.cli.test_manifests_command import invoke
 from tests.conformance.systems.kubernetes.manifests.test_reading import APART, BUDGET, WEB
 
+pytestmark = pytest.mark.long
+
 ROLLOUT = WEB.replace("apps/v1", "argoproj.io/v1alpha1").replace("Deployment", "Rollout")
 STUCK = ROLLOUT + APART % "kubernetes.io/hostname"
 
@@ -61,7 +63,6 @@ def test_owners_are_told_from_harmless_kinds(kind, spec, is_owner):
     assert bool(explain_ownership(custom(kind, spec))) == is_owner
 
 
-@pytest.mark.long
 def test_an_owner_is_unknown_until_one_of_the_printed_lines_accepts_it():
     kind = "HelmRelease.helm.toolkit.fluxcd.io"
     result = check("install", WEB, custom(kind, {}))
@@ -74,7 +75,6 @@ def test_an_owner_is_unknown_until_one_of_the_printed_lines_accepts_it():
     assert check("install", WEB, custom("Certificate.cert-manager.io", {})).holds
 
 
-@pytest.mark.long
 def test_a_rollout_is_named_and_fixed_in_its_own_fields():
     result = check("rollout", STUCK + "  strategy: {canary: {}}\n", nodes=2, suggestions=True)
     assert "the rollout of Rollout web stops" in result.message
@@ -123,7 +123,6 @@ def test_the_budget_of_a_postgres_cluster(spec, verdict):
         assert "spec.enablePDB" in result.suggestions[-1]["what"]
 
 
-@pytest.mark.long
 def test_the_restart_of_a_single_instance_is_a_note_unless_the_user_wrote_the_budget():
     cluster = custom("Cluster.postgresql.cnpg.io", {"instances": 1}, "db")
     result = check("rollout", cluster)
@@ -141,7 +140,6 @@ def test_the_anti_affinity_of_a_postgres_cluster(strength, verdict):
     assert check("install", cluster, nodes=2).verdict == verdict
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(("kind", "label"), [("Prometheus", "prometheus"), ("ThanosRuler", "thanos-ruler")])
 def test_a_budget_selects_the_pods_of_prometheus_operator(kind, label):
     budget = BUDGET.replace("app: web", f"{label}: x")
@@ -170,7 +168,6 @@ def test_a_dump_is_explored_through_what_the_controller_has_created():
     assert dump(yaml.safe_load(WEB.replace("Deployment", "ReplicaSet"))) == ["Thing"]
 
 
-@pytest.mark.long
 def test_a_user_describes_a_kind():
     description = """
 [[kinds]]

@@ -31,6 +31,8 @@ from tests.conformance.systems.kubernetes.manifests.test_changing import plain, 
 from tests.conformance.systems.kubernetes.manifests.test_reductions import NONE, findings, random_workload
 from tests.sampling import sample
 
+pytestmark = pytest.mark.long
+
 HELM = Deployer("helm", waits=True)
 BESIDE_WEB = {"affinity": {"podAffinity": {b.REQUIRED: [{"topologyKey": b.HOST, "labelSelector": b.selector("web")}]}}}
 
@@ -90,14 +92,12 @@ def test_the_deployer_decides_whether_an_object_is_in_time(annotations, deployer
     assert (cause or "") in result.message
 
 
-@pytest.mark.long
 def test_a_hook_before_an_upgrade_meets_the_deployed_objects():
     new = [web(), SETTINGS, task({HOOK: "pre-upgrade"}, **USES_SETTINGS)]
     assert decide(new, [web()], "rollout", only_new=True).message.startswith("the release waits for ever for Job task")
     assert decide(new, [web(), SETTINGS], "rollout").verdict == "holds"
 
 
-@pytest.mark.long
 def test_an_order_that_the_deployed_version_has_is_inherited_and_a_removed_hook_does_not_run():
     old = [web(), SETTINGS, task({HOOK: "pre-install"}, **USES_SETTINGS)]
     assert decide(old, old).verdict == "violated"
@@ -111,7 +111,6 @@ def test_helm_prunes_an_object_that_becomes_a_hook():
     assert "has become a hook" in missing.message
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(
     ("annotations", "rule", "event", "is_stuck"),
     [
@@ -129,7 +128,6 @@ def test_a_job_meets_the_pods_of_earlier_steps(annotations, rule, event, is_stuc
     assert ("pods_placed" in check([*b.nodes(1), web(replicas=1), task(annotations, rule)], event)) == is_stuck
 
 
-@pytest.mark.long
 def test_waves_keep_two_workloads_from_restarting_together():
     first = b.workload("web", 1, "StatefulSet")
     second = first | {"metadata": {"name": "other"}}
@@ -138,20 +136,17 @@ def test_waves_keep_two_workloads_from_restarting_together():
     assert not check([*others, annotate(second, {WAVE: "1"})], "rollout")
 
 
-@pytest.mark.long
 def test_a_hook_runs_before_the_webhooks_of_its_release_exist():
     guard = [web(replicas=1), mechanisms.service("web"), webhook("web", objectSelector=b.selector("task"))]
     assert not check([*b.nodes(1), *guard, task({HOOK: "pre-install"})], "install")
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(("mode", "verdict"), [("WaitForFirstConsumer", "violated"), ("Immediate", "holds"), (None, "holds")])
 def test_a_claim_of_an_earlier_wave_may_wait_for_its_pod(mode, verdict):
     classes = [plain("StorageClass", "storage.k8s.io/v1", "disks", provisioner="disks", volumeBindingMode=mode)] if mode else []
     assert decide([*classes, annotate(claim(), {WAVE: "-1"}), web(replicas=1, pod=MOUNTS_CLAIM)]).verdict == verdict
 
 
-@pytest.mark.long
 def test_a_cron_job_has_to_follow_the_volume_that_it_shares():
     backup = cron_job("task")
     backup["spec"]["jobTemplate"]["spec"] = task({}, MOUNTS_CLAIM)["spec"]
@@ -160,7 +155,6 @@ def test_a_cron_job_has_to_follow_the_volume_that_it_shares():
     assert fixes == ["run the pods of CronJob task on the node of StatefulSet web"]
 
 
-@pytest.mark.long
 def test_the_run_of_a_hook_that_is_a_pod_replays(tmp_path):
     pod = b.namespaced("Pod", "task", **task({}, **USES_SETTINGS)["spec"]["template"]["spec"])
     file = saved(tmp_path, [SETTINGS, annotate(pod, {HOOK: "pre-install"})], "shop.yaml")
@@ -169,7 +163,6 @@ def test_the_run_of_a_hook_that_is_a_pod_replays(tmp_path):
     assert results("check", result["counterexample"])[0]["property"] == "pods_placed"
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("seed", sample(range(100), range(3)))
 def test_reductions_change_no_finding_about_a_release(seed):
     random = Random(seed)

@@ -16,6 +16,8 @@ from tests.conformance.systems.kubernetes.manifests.applications import (
 from tests.conformance.systems.kubernetes.manifests.mechanisms import check
 from tests.conformance.systems.kubernetes.manifests.test_changing import plain, service, web
 
+pytestmark = pytest.mark.long
+
 NAMED = {
     "ServiceAccount": lambda name: web(pod={"serviceAccountName": name}),
     "ConfigMap": lambda name: web(envFrom=[{"configMapRef": {"name": name}}]),
@@ -27,7 +29,6 @@ PROVIDED = {"PriorityClass": b.priority_class("data", 1), "PersistentVolumeClaim
 HTTP = [{"name": "http", "containerPort": 80}]
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("kind", NAMED)
 def test_the_evidence_decides_what_a_name_outside_the_input_means(kind):
     provided = PROVIDED.get(kind, plain(kind, name="data"))
@@ -80,7 +81,6 @@ def rename(value):
     return value | {"metadata": {"name": "other"}}
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(
     ("objects", "cause"),
     [
@@ -100,7 +100,6 @@ def test_an_autoscaler_needs_pods_of_its_own_and_their_requests(objects, cause):
     assert (cause or "") in decide([web(), *objects]).message
 
 
-@pytest.mark.long
 def test_a_change_must_keep_the_target_of_an_autoscaler():
     old = [web(), scale()]
     assert "the change removes Deployment web" in decide([rename(web()), scale()], old, only_new=True).message
@@ -110,7 +109,6 @@ def test_a_change_must_keep_the_target_of_an_autoscaler():
     assert decide([web("2"), *twice[1:]], twice, only_new=True).verdict == "holds"
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("keys", [["topology.kubernetes.io/region", b.ZONE], [b.HOST], ["openebs.io/nodename", b.ZONE], ["rack"]])
 def test_invented_nodes_have_the_labels_of_volumes(keys):
     objects = []
@@ -124,12 +122,10 @@ def test_invented_nodes_have_the_labels_of_volumes(keys):
     assert decide(objects).verdict == "holds"
 
 
-@pytest.mark.long
 def test_an_invented_node_has_the_name_that_a_pod_requires():
     assert decide([web(replicas=1, pod={"nodeName": "edge"})]).verdict == "holds"
 
 
-@pytest.mark.long
 def test_the_secret_of_an_additional_workload_is_assumed_but_not_that_of_a_replacement():
     other = b.workload("other", 1)
     user = NAMED["Secret"]("token")
@@ -139,7 +135,6 @@ def test_the_secret_of_an_additional_workload_is_assumed_but_not_that_of_a_repla
     assert [risk.code for risk in read_versions([user, synced], [other]).risks] == ["removed"]
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(("name", "verdict"), [("disks", "violated"), ("nfs-client", "holds")])
 def test_a_missing_class_attaches_its_volumes_unless_it_is_named_after_a_file_server(name, verdict):
     assert decide([web(replicas=1, pod=MOUNTS_CLAIM), claim(storageClassName=name)], event="rollout").verdict == verdict

@@ -9,6 +9,8 @@ from tests.conformance.systems.kubernetes.manifests import builders as b
 from tests.conformance.systems.kubernetes.manifests.incidents.shops import explored, results
 from tests.conformance.systems.kubernetes.manifests.test_events import outcome
 
+pytestmark = pytest.mark.long
+
 
 def queue(replicas, *more):
     return (*b.nodes(4), b.workload("web", replicas), b.budget("web", minAvailable=2), *more)
@@ -35,7 +37,6 @@ def test_an_event_also_starts_from_the_minimum_of_an_autoscaler(least, verdict):
     assert all(each.is_at_minimum for each in found.counterexamples)
 
 
-@pytest.mark.long
 def test_a_violation_at_the_minimum_replays_and_is_fixed_by_a_higher_one(tmp_path):
     objects = [b.workload("web", 4), b.budget("web", minAvailable=2), b.autoscaler("web", 2, 5)]
     [result] = explored(tmp_path, objects, "--event", "drain", "--out", tmp_path)

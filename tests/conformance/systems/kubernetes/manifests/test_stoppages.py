@@ -20,6 +20,8 @@ from kubeproof.impl.release import Release
 from tests.conformance.systems.kubernetes.manifests import builders as b
 from tests.conformance.systems.kubernetes.manifests.test_events import outcome, stale_scheduler
 
+pytestmark = pytest.mark.long
+
 LABELS = {
     "w": {},
     "s": {f"{ROLE}control-plane": "true", f"{ROLE}etcd": "true"},
@@ -110,7 +112,6 @@ def draw_layout(random, most):
     return " ".join("".join(random.choices("wwwsscxo", k=random.randint(1, most))) for _ in range(random.randint(2, 3)))
 
 
-@pytest.mark.long
 def test_no_stoppage_is_ruled_out_that_some_loss_causes():
     random = Random(1)
     ruled_out = 0
@@ -127,7 +128,6 @@ def test_no_stoppage_is_ruled_out_that_some_loss_causes():
     assert ruled_out > 20
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("seed", range(1, 5))
 def test_reductions_keep_the_verdicts(seed):
     problem = Problem((*make_nodes(draw_layout(Random(seed), 2)), b.workload("web", 1)))
@@ -142,7 +142,6 @@ def has_surplus_pod(release):
     return explain(objects, "failover", "few", invariants=(few,), release=release) != "holds"
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("release", [Release.V1_34, Release.V1_36])
 def test_a_failover_agrees_with_the_model_of_a_crash(release):
     settings = ["workload=replicaset", "replicas=2", "fault=crash", "deletions=0", f"release={release}"]

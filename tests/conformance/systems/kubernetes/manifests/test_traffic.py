@@ -17,6 +17,8 @@ from tests.conformance.systems.kubernetes.manifests.incidents.shops import explo
 from tests.conformance.systems.kubernetes.manifests.mechanisms import cron_job, explain, read, service, violated
 from tests.conformance.systems.kubernetes.manifests.test_events import outcome
 
+pytestmark = pytest.mark.long
+
 PROBE = {"readinessProbe": {"tcpSocket": {"port": 443}}}
 PRE_STOP = {"lifecycle": {"preStop": {"sleep": {"seconds": 5}}}}
 SERVING = {"ports": [{"containerPort": 443}]}
@@ -70,7 +72,6 @@ def test_each_hazard_has_a_fix(hazard, fix):
     assert fix in explain(OBJECTS, "install", hazard, forbidden=(hazard,))[1][0]
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(("hazard", "handler"), [("no_readiness_probe", PROBE), ("no_pre_stop", PRE_STOP)])
 def test_the_patch_of_a_container_has_only_its_name_and_the_handler(tmp_path, hazard, handler):
     [result] = explored(tmp_path, [web({}, SERVING), service("web")], "--event", "install", "--forbid", hazard)

@@ -7,6 +7,8 @@ import pytest
 from tests.conformance.systems.kubernetes.manifests import builders as b
 from tests.conformance.systems.kubernetes.manifests.mechanisms import check, read
 
+pytestmark = pytest.mark.long
+
 GOOGLE, AZURE, GKE_ZONE = "pd.csi.storage.gke.io", "disk.csi.azure.com", "topology.gke.io/zone"
 APP = b.workload("app", 1, pod={"volumes": [{"name": "data", "persistentVolumeClaim": {"claimName": "data"}}]})
 CLAIM = b.namespaced(

@@ -8,6 +8,8 @@ from kubeproof.conformance.systems.kubernetes.manifests.exploration import explo
 from tests.conformance.systems.kubernetes.manifests import builders as b
 from tests.conformance.systems.kubernetes.manifests.mechanisms import check, explain, read, service, webhook
 
+pytestmark = pytest.mark.long
+
 GATE = [*b.nodes(2, 1), b.workload("gate", 1), service("gate")]
 
 
@@ -56,7 +58,6 @@ def test_each_request_is_matched_by_itself(operation, resource, event, expected)
     assert check([*GATE, webhook("gate", operation, resource)], event) == expected
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(
     ("strategy", "operation", "resource"),
     [
@@ -71,14 +72,12 @@ def test_a_webhook_that_stops_first_blocks_its_own_rollout(strategy, operation, 
     assert not check([*objects, webhook("gate", operation, "statefulsets")], "rollout")
 
 
-@pytest.mark.long
 def test_a_broken_webhook_rejects_its_own_rollback():
     objects = [*b.nodes(2, 1), b.workload("gate", 1, strategy=b.rolling(0, 1)), service("gate")]
     assert "rollout_ends" in check([*objects, webhook("gate", "UPDATE", "deployments")], "bad_rollout,undo")
     assert not check(objects, "bad_rollout,undo")
 
 
-@pytest.mark.long
 def test_a_drain_waits_for_the_webhook_that_it_has_evicted():
     objects = [*b.nodes(1), *GATE[2:], b.workload("web", 1), webhook("gate", "CREATE", "pods/eviction")]
     said, _ = explain(objects, "drain", "drain_ends")
@@ -86,7 +85,6 @@ def test_a_drain_waits_for_the_webhook_that_it_has_evicted():
     assert "waits for a ready pod of Service gate" in said
 
 
-@pytest.mark.long
 def test_clients_are_explored_with_the_webhook_and_apart_from_each_other():
     objects = [
         *GATE,
@@ -99,7 +97,6 @@ def test_clients_are_explored_with_the_webhook_and_apart_from_each_other():
     assert {tuple(each.name for each in group) for group in groups} == {("gate",), ("gate", "a"), ("gate", "b"), ("c",)}
 
 
-@pytest.mark.long
 def test_the_fix_exempts_the_namespace_of_the_webhook():
     said, fixes = explain([*GATE, webhook("gate")], "drain", "pods_placed")
     assert "a pod of Deployment gate is rejected: the webhook gate.example.com" in said

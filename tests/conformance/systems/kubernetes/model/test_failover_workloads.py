@@ -30,6 +30,8 @@ from kubeproof.impl.controllers.job import is_finished
 from kubeproof.impl.controllers.pods import is_active
 from kubeproof.impl.node import kubelet
 
+pytestmark = pytest.mark.long
+
 
 def explored(**settings: Any) -> WholeExploration:
     exploration = WholeExploration(model(**{"workload": "replicaset"} | settings), Limits())
@@ -37,7 +39,6 @@ def explored(**settings: Any) -> WholeExploration:
     return exploration
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(
     ("guarantee", "bug", "settings"),
     [
@@ -76,7 +77,6 @@ def test_a_lost_machine_stops_the_cluster_only_with_the_quorum(masters: int, etc
     assert ("outage" in explored(fault="machine", masters=masters, etcd=etcd).witnessed) == stops
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("workload", ["replicaset", pytest.param("disruption-budget", marks=pytest.mark.slow)])
 def test_symmetry_changes_no_shortest_path(workload: str) -> None:
     found, plain = (explored(workload=workload, fault="pause", replicas=2, symmetry=each) for each in (True, False))
@@ -84,7 +84,6 @@ def test_symmetry_changes_no_shortest_path(workload: str) -> None:
     assert found.statistics.distinct < plain.statistics.distinct
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(
     "settings",
     [
@@ -129,7 +128,6 @@ def test_reductions_lose_no_state_of_the_objects(settings: dict[str, Any], monke
 LOSES_STATES = pytest.mark.xfail(strict=True, reason="a known limit of the shortcuts: see docs/reference/failover.md")
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(
     "settings",
     [
@@ -170,7 +168,6 @@ def test_shortcuts_change_no_observation(settings: dict[str, Any], monkeypatch: 
     assert few < many
 
 
-@pytest.mark.long
 def test_a_kubelet_that_stops_no_pod_is_found_with_shortcuts(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(kubelet, "stop", lambda known, *_: known)
     with pytest.raises(Broken, match="no_lost_pod"):
@@ -191,7 +188,6 @@ def test_a_step_names_the_removal_that_follows_it() -> None:
     assert describe_steps(made, way)[-1].startswith(f"4. a user deletes pod web-1{removal}")
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(
     "settings",
     [
@@ -214,12 +210,10 @@ def test_components_need_no_more_than_they_are_shown(settings: dict[str, Any], m
     assert steps() == found
 
 
-@pytest.mark.long
 def test_an_old_backup_does_not_keep_a_workload_from_converging() -> None:
     assert explored(workload="deployment", fault="restore", lag=1).applies == {"no_lost_pod": True}
 
 
-@pytest.mark.long
 def test_the_compiled_search_visits_the_same_states() -> None:
     compiled = Exploration(model(workload="replicaset", fault="pause"), Limits())
     compiled.run()
@@ -291,7 +285,6 @@ def test_more_machines_are_advised_only_if_they_help() -> None:
     assert advice(fault="machine", masters=1, etcd="external").startswith("2 or more ")
 
 
-@pytest.mark.long
 def test_a_violation_names_the_pod_that_runs_twice(tmp_path: Path) -> None:
     path = tmp_path / "own.yaml"
     path.write_text("system: failover\noptions: {fault: node, workload: statefulset}\nbugs: [evicted_pods_forgotten]\n")
@@ -299,7 +292,6 @@ def test_a_violation_names_the_pod_that_runs_twice(tmp_path: Path) -> None:
     assert re.search(r"steps: containers of pod web-0 run on node-\d and on node-\d\.$", message)
 
 
-@pytest.mark.long
 def test_a_job_observes_the_pod_of_a_lost_response_unless_its_cache_is_stale() -> None:
     settings = {"workload": "job", "fault": "etcd-leader"}
     assert "more_pods" not in explored(**settings, delays=0).witnessed

@@ -19,6 +19,8 @@ from kubeproof.conformance.systems.kubernetes.model.users import send
 from kubeproof.impl.apiserver.alone import Alone
 from kubeproof.impl.client.requests import create
 
+pytestmark = pytest.mark.long
+
 PODS, MAPS = "/api/v1/namespaces/default/pods", "/api/v1/namespaces/default/configmaps"
 SPEC = {"containers": [{"name": "c", "image": "app"}]}
 
@@ -133,7 +135,6 @@ def test_the_user_acts_between_two_reads(order, verdict):
     assert explored(collector(*order), always=[pods_stay], changes=DATABASE, replicas=1, pauses=0).verdict.value == verdict
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(("pauses", "verdict"), [(1, "violated"), (0, "holds")])
 def test_another_replica_acts_between_two_reads_of_a_paused_leader(pauses, verdict):
     def reconcile(request):
@@ -154,7 +155,6 @@ def for_a_moment(request):
         request("POST", MAPS, named("done"))
 
 
-@pytest.mark.long
 def test_a_state_between_two_writes_violates_a_rule_but_is_no_recovery():
     assert explored(for_a_moment, always=[lambda objects: not has_pod(objects)], pauses=0).verdict.value == "violated"
     assert explored(for_a_moment, recoverable=[has_pod], pauses=0).details["steps"] == 0
@@ -252,7 +252,6 @@ def test_an_operator_may_catch_everything():
         (waiting, {}, "expected a pass of at most 199 requests"),
     ],
 )
-@pytest.mark.long
 def test_mistakes_are_errors(reconcile, arguments, problem):
     with pytest.raises(InvalidInput, match=problem) as error:
         explored(reconcile, **{"always": [one_pod], "pauses": 0, **arguments})
@@ -301,7 +300,6 @@ def histories(reconcile, changes, made=()):
     yield frozenset((path, each["metadata"]["name"]) for path in (MAPS, PODS) for each in serve("GET", path)[1]["items"])
 
 
-@pytest.mark.long
 def test_every_interleaving_with_the_user_is_explored():
     def reconcile(request):
         if request("POST", MAPS, named("once"))[0] == 201:

@@ -20,6 +20,8 @@ from kubeproof.conformance.systems.kubernetes.rules.checker import load_all_rule
 from kubeproof.conformance.systems.kubernetes.rules.rule import CONFORM
 from kubeproof.conformance.systems.kubernetes.scripted.scripts import SCRIPTS
 
+pytestmark = pytest.mark.long
+
 ON_REFERENCE = {rule.id for rule in load_all_rules().values() if CONFORM not in rule.needs}
 """The mistakes of the other rules are in rules/test_devices.py and conform/generated/test_planted_mistakes.py."""
 ROWS = [line.split("\t") for line in (Path(__file__).parent / "planted.tsv").read_text().splitlines()[1:]]
@@ -89,7 +91,6 @@ def test_each_rule_has_a_reason() -> None:
     assert [rule.id for rule in load_all_rules().values() if not rule.sentence or not rule.reason] == []
 
 
-@pytest.mark.long
 def test_a_rule_that_no_script_lists_holds_in_the_script_of_its_mistake(monkeypatch: pytest.MonkeyPatch) -> None:
     listed = {rule.id for script in SCRIPTS.values() for rule in (*script().rules, *script().hazards)}
     unlisted = [(rule, row_of(rule)[1]) for rule in ON_REFERENCE - listed]
@@ -98,7 +99,6 @@ def test_a_rule_that_no_script_lists_holds_in_the_script_of_its_mistake(monkeypa
             assert with_rule_alone(rule, script, context).verdict is Verdict.HOLDS, rule
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(
     ("rule", "specification", "reason"),
     [
@@ -116,7 +116,6 @@ def test_the_specification_rejects_the_mistake(rule: str, specification: str, re
     assert reason in result.details["refines"][specification]["refused_by"]
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(
     ("scenario", "mistake", "specification", "reason"),
     [
@@ -173,13 +172,11 @@ def test_only_the_release_of_a_leader_that_still_works_is_rejected() -> None:
     assert refined["actions"]["elector_lose"] > 0
 
 
-@pytest.mark.long
 def test_a_leader_that_keeps_leading_without_a_quorum_is_found(plant: Plant) -> None:
     plant("raft/roles.py", "progress.recent_active = False", "pass")
     assert explore("raft-clocks", (), Limits()).property == "steps_down_in_time"
 
 
-@pytest.mark.long
 def test_a_counterexample_says_who_did_what_and_replays(plant: Plant) -> None:
     plant(*row_of("owned_objects_stay")[2:])
     result = explore("scripted-two-owners", (), Limits())
@@ -187,19 +184,16 @@ def test_a_counterexample_says_who_did_what_and_replays(plant: Plant) -> None:
     assert replay(result.details["counterexample"], Limits()).verdict is Verdict.HOLDS
 
 
-@pytest.mark.long
 def test_a_follower_that_commits_beyond_the_append_is_found(plant: Plant) -> None:
     plant("raft/log.py", "min(committed, last_new)", "min(committed, self.last_index())")
     assert explore("follower", (), Limits()).property == "committed_entries_match"
 
 
-@pytest.mark.long
 def test_a_follower_that_acknowledges_too_much_is_found(plant: Plant) -> None:
     plant("raft/log.py", "return last_new", "return self.last_index()")
     assert explore("follower", (), Limits()).property == "acknowledged_entries_match"
 
 
-@pytest.mark.long
 def test_the_released_stateful_set_that_stays_a_pod_short_leaves_its_queue_with_work():
     stale = load_model_factory("scripted")(script="stale-claim")
     exploration = Exploration(stale, Limits())

@@ -12,6 +12,8 @@ from kubeproof.impl.client.requests import NODES, PODS
 from kubeproof.impl.release import Release
 from kubeproof.impl.scheduler.queue import SchedulingQueue
 
+pytestmark = pytest.mark.long
+
 RULE = resyncs.resync_changes_nothing
 
 
@@ -83,7 +85,6 @@ def test_a_resync_that_holds_leaves_the_execution_as_it_is(name):
     assert RULE.id in checked[-1].kept
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(
     ("name", "actor"),
     [
@@ -104,7 +105,6 @@ def test_the_fix_of_stale_claims_needs_no_gap(monkeypatch):
     assert find(SCRIPTS["stale-claim"]().fixed) == ""
 
 
-@pytest.mark.long
 def test_a_release_owes_a_terminating_pod_no_second_eviction():
     script = SCRIPTS["outage"]()._replace(release=Release.V1_34)
     steps = Execution(script, Execution(script)).steps

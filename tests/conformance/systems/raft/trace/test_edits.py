@@ -29,6 +29,8 @@ from tests.conformance.systems.raft.trace.simulated import planned_run, schedule
 from tests.conformance.systems.raft.trace.with_tla import Record, with_tla, write_trace
 from tests.recorded import TESTDATA, list_recorded, read_expected
 
+pytestmark = pytest.mark.long
+
 Lines = list[Record]
 Steps = Callable[[Script], None]
 Edit = Callable[[Lines], int]
@@ -795,7 +797,6 @@ def case_name(case: Case) -> str:
 
 
 @pytest.mark.parametrize("case", CASES, ids=case_name)
-@pytest.mark.long
 def test_it_is_rejected_where_it_shows(case: Case, tmp_path: Path) -> None:
     lines = deepcopy(case.base())
     number = case.edit(lines)
@@ -860,7 +861,6 @@ def test_other_names_are_accepted(tmp_path: Path) -> None:
     assert_holds(tmp_path / "trace.ndjson", lines, len(lines))
 
 
-@pytest.mark.long
 def test_unknown_fields_are_accepted(tmp_path: Path) -> None:
     def extended(value: object) -> object:
         if isinstance(value, dict):
@@ -892,7 +892,6 @@ def test_lines_are_counted_with_other_records(tmp_path: Path) -> None:
 RECORDED = TESTDATA / "etcd-raft" / "traces"
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("row", list_recorded(read_expected(RECORDED)), ids=lambda row: row[0])
 def test_recorded_traces(row: list[str]) -> None:
     name, verdict, broken, line = row[:4]

@@ -20,6 +20,8 @@ from kubeproof.conformance.systems.raft.trace import raft_events
 from tests.conformance.systems.raft.trace.samples import ROOT
 from tests.conformance.systems.raft.trace.with_tla import Record, with_tla, write_trace
 
+pytestmark = pytest.mark.long
+
 GOOD = ("good-crash-partition", "good-joint-membership", "good-lossy-network", "good-snapshots")
 BAD = ("bad-learner-counted-as-voter", "bad-vote-not-stored", "bad-truncate-without-conflict", "bad-vote-for-shorter-log")
 BEGIN = 1_760_000_000.0
@@ -74,7 +76,6 @@ CLOCKS: dict[str, Callable[[int], Callable[[float], Any]]] = {
 
 @pytest.mark.parametrize("clock", CLOCKS.values(), ids=CLOCKS)
 @pytest.mark.parametrize("name", [*GOOD, *BAD])
-@pytest.mark.long
 def test_the_files_of_all_nodes_are_judged_as_their_common_trace(tmp_path: Path, name: str, clock: Any) -> None:
     expected = alone(tmp_path, trace(name))
     assert expected.verdict is (Verdict.HOLDS if name in GOOD else Verdict.VIOLATED)

@@ -12,6 +12,8 @@ from kubeproof.conformance.systems.kubernetes.manifests.settings import Settings
 from kubeproof.conformance.workers.executor import WorkerLost
 from tests.conformance.systems.kubernetes.manifests.incidents.shops import HOST, budget, saved, service, workload
 
+pytestmark = pytest.mark.long
+
 
 @pytest.fixture
 def check(tmp_path):
@@ -49,7 +51,6 @@ def test_an_acceptance_must_fit(check, difference, verdict):
     assert result.properties.get("drain_ends") != "holds"
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(
     ("other", "title"), [(make_stuck("cart"), "Deployment cart"), (make_stuck("web", "b"), "Deployment b/web")]
 )

@@ -26,6 +26,8 @@ from tests.conformance.systems.kubernetes.manifests.incidents.shops import (
     workload,
 )
 
+pytestmark = pytest.mark.long
+
 QUICK = "--jobs", "1", "--nodes", "3", "--no-suggestions"
 
 
@@ -65,7 +67,6 @@ def test_every_write_names_its_object_in_words(verb: Verb) -> None:
     assert "_" not in text
 
 
-@pytest.mark.long
 def test_an_event_that_cannot_happen_never_holds(tmp_path: Path) -> None:
     objects = [*UNPROTECTED, budget(maxUnavailable=1)]
     [asked] = explored(tmp_path, objects, "--zones", 1, "--event", "zone_loss")
@@ -75,7 +76,6 @@ def test_an_event_that_cannot_happen_never_holds(tmp_path: Path) -> None:
     assert all(any("zone_loss" in text for text in each["not_modelled"]) for each in defaults)
 
 
-@pytest.mark.long
 def test_an_accepted_violation_is_shown_does_not_hold_and_hides_no_other(tmp_path: Path) -> None:
     known = workload()
     known["metadata"]["annotations"] = {"kubeproof.io/accept": "available on upgrade: only a preview"}
@@ -88,7 +88,6 @@ def test_an_accepted_violation_is_shown_does_not_hold_and_hides_no_other(tmp_pat
     assert [each["object"] for each in result["violations"]] == ["Service cart"]
 
 
-@pytest.mark.long
 def test_many_workloads_are_summarized(tmp_path: Path) -> None:
     path = saved(tmp_path, [each(f"app{number}") for number in range(14) for each in (workload, service)])
     text = kubeproof("manifests", path, "--event", "upgrade", *QUICK)[1]

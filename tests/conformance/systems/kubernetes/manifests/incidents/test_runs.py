@@ -19,6 +19,8 @@ from tests.conformance.systems.kubernetes.manifests.incidents.shops import (
     workload,
 )
 
+pytestmark = pytest.mark.long
+
 
 @pytest.fixture(scope="module")
 def recorded(tmp_path_factory: pytest.TempPathFactory) -> str:
@@ -39,7 +41,6 @@ def deployment(lines: list[Json]) -> Json:
     return next(line["args"]["object"] for line in lines[1:] if line["args"].get("object", {}).get("kind") == "Deployment")
 
 
-@pytest.mark.long
 def test_it_replays_whatever_its_wording(recorded: str, tmp_path: Path) -> None:
     run = edited(recorded, tmp_path, lambda lines: [line["args"].update(sentence="other words") for line in lines[1:]])
     [replayed], [checked] = results("replay", run), results("check", run)
@@ -83,7 +84,6 @@ def test_an_edited_run_is_rejected(name: str, recorded: str, tmp_path: Path) -> 
     assert [each["verdict"] for each in (*results("replay", run), *results("check", run))] == [verdict, "invalid"]
 
 
-@pytest.mark.long
 def test_each_violation_has_a_run(tmp_path: Path) -> None:
     [result] = explored(tmp_path, STUCK_ROLLOUT, "--event", "rollout", "--out", tmp_path, "--no-suggestions")
     runs = {each["counterexample"]: each["property"] for each in result["violations"]}
