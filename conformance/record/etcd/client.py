@@ -101,6 +101,10 @@ METHODS: dict[type[Any], tuple[str, Any]] = {
 """Maps the type of a request to its gRPC method and the type of its response."""
 _STEPS = {"create_request": recorded.Create, "cancel_request": recorded.Cancel, "progress_request": recorded.Progress}
 
+# msgspec analyses a type at its first use, and crashes if another thread uses it meanwhile. So that is done before any starts.
+for _type in (recorded.Exchange, *_STEPS.values()):
+    msgspec.json.Decoder(_type)
+
 
 class Failed(Exception):
     """The error of a server or of the connection, with its gRPC code."""

@@ -69,6 +69,12 @@ class _Status(Struct):
     details: _Details | None = None
 
 
+# These are made before the streams start: msgspec crashes if a thread uses a type that another one is still analysing.
+_PAGES = msgspec.json.Decoder(_Page)
+_EVENTS = msgspec.json.Decoder(_Event)
+_STATUSES = msgspec.json.Decoder(_Status)
+
+
 class Rejected(Exception):
     """A server has responded with an error, and may have asked the client to wait."""
 
@@ -85,7 +91,7 @@ def require_success(response: BaseHTTPResponse) -> None:
         return
     status = _Status()
     with suppress(ValueError):  # a proxy's error is no Status
-        status = msgspec.json.decode(response.read(1 << 16), type=_Status)
+        status = _STATUSES.decode(response.read(1 << 16))
     status.code = response.status
     with suppress(InvalidHeader):
         if (wait_s := Retry().get_retry_after(response)) is not None:
@@ -161,7 +167,7 @@ class Stream:
         query = {"limit": PAGE_SIZE} | ({"continue": self._continue} if self._continue else {})
         with self._client.request("GET", f"{self._path}?{urlencode(query)}", ACCEPT) as response:
             require_success(response)
-            page = msgspec.json.decode(response.read(), type=_Page)
+            page = _PAGES.decode(response.read())
             version = _require_version(page.metadata.resource_version)
             lines: list[list[msgspec.Raw]] = [[]]
             size = 0
@@ -201,7 +207,7 @@ class Stream:
 
     def _record_event(self, line: bytes) -> None:
         try:
-            event = msgspec.json.decode(line, type=_Event)
+            event = _EVENTS.decode(line)
         except msgspec.ValidationError:  # The line is complete, so a new watch would deliver it again. List instead.
             self._version = ""
             raise
