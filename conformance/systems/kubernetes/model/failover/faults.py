@@ -6,6 +6,8 @@ restored. A fault matters most in the middle of a sync, so `Faults` yields a mov
 A fault and the recovery from it are one step, since a time without a leader or a quorum adds no behavior to that of a slow
 leader. etcd appears as its clients observe it: a write is applied once or not at all, possibly after its client has timed out.
 The scenarios `etcd-...` and `raft-...` explore why.
+
+Kinds of fault can be mixed. They share the budget `faults`, so each fault of a path is of any of these kinds.
 """
 
 from __future__ import annotations
@@ -17,6 +19,7 @@ from typing import Any, cast
 
 from msgspec.structs import replace
 
+from kubeproof.conformance.run.names import require_known
 from kubeproof.conformance.systems.kubernetes.model.failover.effects import Effect, compute_effect
 from kubeproof.conformance.systems.kubernetes.model.failover.items import LATEST, OUTDATED, Item
 from kubeproof.conformance.systems.kubernetes.model.failover.state import (
@@ -34,6 +37,7 @@ from kubeproof.conformance.systems.kubernetes.model.failover.steps import (
     A_USER,
     FAULTS,
     FENCING,
+    NODE,
     RESOLVES_TIMEOUTS,
     Move,
     Steps,
@@ -44,6 +48,8 @@ from kubeproof.conformance.systems.kubernetes.model.failover.steps import (
 from kubeproof.conformance.systems.kubernetes.model.failover.syncs import MANAGER, SCHEDULER, Lost, Task
 from kubeproof.conformance.systems.kubernetes.model.failover.workloads import NAME
 from kubeproof.conformance.systems.kubernetes.model.leadership import Leases, try_acquire
+from kubeproof.impl.client.bugs import Bugs as ClientBugs
+from kubeproof.impl.client.informer import NEWEST_STATE, after_a_break, at_the_start
 from kubeproof.impl.release import Behaviour
 
 CRASH = "crash"
@@ -53,7 +59,6 @@ API_SERVER = "apiserver"
 ETCD_LEADER = "etcd-leader"
 MACHINE = "machine"
 RESTORE = "restore"
-NODE = "node"
 NONE = "none"
 NAMES = CRASH, PAUSE, PARTITION, API_SERVER, ETCD_LEADER, MACHINE, RESTORE, NODE, NONE
 STACKED, EXTERNAL = TOPOLOGIES = "stacked", "external"
@@ -64,31 +69,53 @@ OUTAGE, WRITES_LOST = "outage", "writes lost"
 REPLACE = "replace the machine"
 
 
-class Faults:
-    """Makes the moves of one kind of fault."""
+def read_faults(text: str) -> tuple[str, ...]:
+    """Return the kinds of fault in a list with commas, in the order of NAMES and without NONE. Raises InvalidInput."""
+    given = text.split(",")
+    require_known("options.fault", given, NAMES)
+    return tuple([kind for kind in NAMES if kind in given and kind != NONE])
 
-    def __init__(self, steps: Steps, fault: str, masters: int, etcd: str) -> None:
+
+def accepts_stale_list(bugs: ClientBugs, kind: str, masters: int) -> bool:
+    """Whether a client that lists again after a fault of this kind accepts the state of an API server that lags."""
+    if masters == 1:
+        return False
+    if kind in (CRASH, PAUSE, PARTITION, MACHINE) and at_the_start(bugs) != NEWEST_STATE:
+        return True
+    return kind in (API_SERVER, MACHINE) and after_a_break(bugs) != NEWEST_STATE
+
+
+class Faults:
+    """Makes the moves of these kinds of fault. Those of the kind NODE are made by `Steps`."""
+
+    def __init__(self, steps: Steps, kinds: tuple[str, ...], masters: int, etcd: str) -> None:
         self._steps = steps
-        self.fault = fault
+        self.kinds = kinds
+        # A paused leader needs a standby to take over.
+        self._possible = [kind for kind in kinds if kind != NODE and (kind != PAUSE or masters > 1)]
+        self._with_stale_list = {kind for kind in kinds if accepts_stale_list(steps.syncs.client_bugs, kind, masters)}
         self._masters = masters
         self._etcd = etcd
 
     def generate_moves(self, state: State) -> Iterator[Move]:
         """Yield the faults that can happen in a state."""
-        fault = self.fault
         after = spend_budget(state, FAULTS)
-        if fault in (NODE, NONE) or (fault == PAUSE and self._masters == 1):
-            return
-        if after is None:
-            yield make_dropped_move(fault, FAULTS)
-        elif fault == MACHINE:
+        for kind in self._possible:
+            if after is None:
+                yield make_dropped_move(kind, FAULTS, kind)
+                continue
+            for move in self._generate_moves_of_kind(kind, state, after):
+                yield replace(move, fault=kind)
+
+    def _generate_moves_of_kind(self, kind: str, state: State, after: State) -> Iterator[Move]:
+        if kind == MACHINE:
             yield from self._lose_machine(state, after)
-        elif fault == RESTORE:
+        elif kind == RESTORE:
             yield self._restore_backup(after)
-        elif fault in (API_SERVER, ETCD_LEADER):
-            yield from self._lose_response(fault, state, after)
+        elif kind in (API_SERVER, ETCD_LEADER):
+            yield from self._lose_response(kind, kind, state, after)
         else:
-            yield from self._depose_leader(fault, state, after)
+            yield from self._depose_leader(kind, state, after)
 
     def _depose_leader(self, name: str, state: State, after: State) -> Iterator[Move]:
         """Yield the ways in which a leader loses its Lease, also between two of its writes."""
@@ -96,7 +123,7 @@ class Faults:
             return
         steps = self._steps
         for process, task in LEADERS.items():
-            delays = tuple([new for delay in state.delays if (new := _carry_over(name, delay, process))])
+            delays = tuple([new for delay in state.delays if (new := self._carry_over(name, delay, process))])
             if FENCING in steps.settings.fixes:
                 # The store rejects whatever the former leader has sent or will send, so it is as harmless as after a crash.
                 delays = tuple(
@@ -129,11 +156,10 @@ class Faults:
                 delay = Delay(CURRENT, stale.task, "", requests)
                 yield self._steps.complete_move(Move(name, deposed, last.task, last.effect, begun=delay, costs=FAULTS))
 
-    def _lose_response(self, name: str, state: State, after: State) -> Iterator[Move]:
+    def _lose_response(self, name: str, kind: str, state: State, after: State) -> Iterator[Move]:
         """Yield the syncs of which one write gets no response: it was applied, or is lost, or will be applied."""
         steps = self._steps
-        if name != ETCD_LEADER:
-            after = replace(after, delays=tuple([_reconnect(delay) for delay in after.delays]))
+        after = replace(after, delays=tuple([self._reconnect(kind, delay) for delay in after.delays]))
         yield steps.complete_move(Move(name, after, A_USER, compute_effect(), costs=FAULTS))
         for sync in steps.list_enabled_syncs(after):
             for number, exchange in enumerate(sync.effect.exchanges):
@@ -156,7 +182,7 @@ class Faults:
         """Yield the losses of a control-plane node, with its API server, its member of etcd, and perhaps a leader."""
         lost = state.past.lost_machines + 1
         if loses_quorum(self._masters, lost, self._etcd):
-            yield self._restore_backup(replace(after, past=after.past._replace(lost_machines=0)))
+            yield self._restore_backup(after)
             return
         is_last = lost == self._masters
         after = replace(after, past=after.past._replace(lost_machines=0 if is_last else lost))
@@ -165,7 +191,7 @@ class Faults:
             for move in moves:
                 yield replace(move, name=REPLACE, after=replace(move.after, marks=frozenset([OUTAGE])))
         else:
-            moves += self._lose_response(API_SERVER, state, after)
+            moves += self._lose_response(API_SERVER, MACHINE, state, after)
             yield from moves
 
     def _restore_backup(self, state: State) -> Move:
@@ -174,13 +200,32 @@ class Faults:
         current = select_stored(state.items)
         old = [Item(item.text.replace(OUTDATED, LATEST)) for item in backup.items] if backup else current
         changes = (*[(item, None) for item in current if item not in old], *[(None, item) for item in old if item not in current])
-        past = state.past._replace(former=(), is_restored=state.past.is_restored or bool(changes))
+        past = state.past._replace(former=(), lost_machines=0, is_restored=state.past.is_restored or bool(changes))
         effect = compute_effect((), changes)
         move = self._steps.complete_move(
             Move(RESTORE, replace(state, delays=(), past=past), A_USER, effect, ended=backup, costs=FAULTS)
         )
         marks = [OUTAGE, WRITES_LOST] if changes else [OUTAGE]
         return replace(move, after=replace(move.after, marks=frozenset(marks)))
+
+    def _carry_over(self, kind: str, delay: Delay, process: str) -> Delay | None:
+        """Return what becomes of a delay when the leader of `process` loses its Lease, or None if it ends with that leader."""
+        if delay.task.process != process:
+            return delay
+        if delay.holder != CURRENT:
+            return self._reconnect(kind, delay)
+        if kind == PAUSE:
+            return delay._replace(holder=FORMER)
+        if kind != CRASH and delay.is_in_flight:
+            # The first request is already on the network. The others are never sent.
+            return delay._replace(holder=NETWORK, items=delay.items[:1])
+        return None
+
+    def _reconnect(self, kind: str, delay: Delay) -> Delay:
+        """Return a delay after a fault. Only a client with a bug then takes over the state of an API server that lags."""
+        if delay.holder == REPLICA and kind in self._with_stale_list:
+            return delay._replace(holder=CURRENT)
+        return delay
 
 
 def loses_quorum(masters: int, lost: int, etcd: str) -> bool:
@@ -191,25 +236,6 @@ def loses_quorum(masters: int, lost: int, etcd: str) -> bool:
 def _find_later_changes(effect: Effect, number: int) -> set[str]:
     """Return the keys of the objects that change after the request with this index."""
     return {exchange.request.key for exchange in effect.exchanges[number + 1 :] if exchange.has_changed}
-
-
-def _carry_over(fault: str, delay: Delay, process: str) -> Delay | None:
-    """Return what becomes of a delay when the leader of `process` loses its Lease, or None if it ends with that leader."""
-    if delay.task.process != process:
-        return delay
-    if delay.holder != CURRENT:
-        return _reconnect(delay)
-    if fault == PAUSE:
-        return delay._replace(holder=FORMER)
-    if fault != CRASH and delay.is_in_flight:
-        # The first request is already on the network. The others are never sent.
-        return delay._replace(holder=NETWORK, items=delay.items[:1])
-    return None
-
-
-def _reconnect(delay: Delay) -> Delay:
-    """Return a delay after a client has listed again. Only a client with a bug accepts the state of an API server that lags."""
-    return delay._replace(holder=CURRENT) if delay.holder == REPLICA else delay
 
 
 @cache

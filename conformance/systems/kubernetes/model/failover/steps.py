@@ -79,6 +79,8 @@ EXIT = "exit"
 DISCONNECT = "disconnect"
 RECONNECT = "reconnect"
 TICK = "scheduled time"
+NODE = "node"
+"""The kind of fault that a DISCONNECT is. The other kinds are in `faults`."""
 FENCING = "fencing"
 """The fix by which the store rejects all writes of a leader once its successor has started."""
 RESOLVES_TIMEOUTS = "resolves_timeouts"
@@ -99,6 +101,7 @@ class Move(Struct, frozen=True, gc=False):
     - `renamings`, applied in order, lead to the names of `after`.
     - `beyond` names a bound that the step would exceed. Such a step is not taken.
     - `removals` are syncs of kubelets that follow the effect immediately.
+    - `fault` is the kind of fault that the move is (`faults.NAMES`), or None for an ordinary step.
     """
 
     name: str
@@ -112,13 +115,15 @@ class Move(Struct, frozen=True, gc=False):
     costs: str | None = None
     beyond: str | None = None
     removals: tuple[Effect, ...] = ()
+    fault: str | None = None
 
 
 class Settings(NamedTuple):
     """The parameters of the cluster and of the search.
 
     `keepers` are the holders, other than leaders, that can keep old objects before a fault: a stale API server or a backup.
-    `allowed` names the budgets that do not start at 0. For `has_shortcuts`, see `shortcuts`.
+    `allowed` names the budgets that do not start at 0. For `has_shortcuts`, see `shortcuts`. With
+    `has_node_faults`, a kubelet that loses its connection takes from the budget of faults once that of outages is used up.
     """
 
     workload: Workload
@@ -130,6 +135,7 @@ class Settings(NamedTuple):
     allowed: frozenset[str]
     has_shortcuts: bool
     fixes: frozenset[str] = frozenset()
+    has_node_faults: bool = False
 
 
 class Steps:
@@ -184,7 +190,8 @@ class Steps:
             yield from self._generate_delay_moves(state, delay)
         affordable, over_budget = self._user_operations(state.items, state.left)
         for name, costs, effect, left in affordable:
-            yield from self.branch_on_misses(state, Move(name, replace(state, left=left), A_USER, effect, costs=costs))
+            move = Move(name, replace(state, left=left), A_USER, effect, costs=costs, fault=_find_fault(name))
+            yield from self.branch_on_misses(state, move)
         yield from over_budget
 
     def list_enabled_syncs(self, state: State) -> Sequence[Sync]:
@@ -225,9 +232,7 @@ class Steps:
             state = State(state.items, delays, _decrement(state.left, DELAYS), state.past)
         outcome = self._choose_outcomes(state).apply(state.items, effect)
         after, renamings, beyond = self._compute_successor(state, effect, outcome, kept, begun is not None)
-        return Move(
-            move.name, after, move.task, effect, renamings, move.holder, begun, move.ended, move.costs, beyond, outcome.removals
-        )
+        return replace(move, after=after, renamings=renamings, beyond=beyond, removals=outcome.removals)
 
     def _compute_successor(
         self, state: State, effect: Effect, outcome: Outcome, kept: Delay | None = None, has_begun: bool = False
@@ -337,13 +342,16 @@ class Steps:
         """Return the affordable operations, each with the budgets after it, and dropped moves for the others."""
         affordable = []
         over_budget = []
-        for name, costs, effect in self._list_operations(items):
+        for name, budget, effect in self._list_operations(items):
+            costs = budget
+            if budget == OUTAGES and self.settings.has_node_faults and not left.outages:
+                costs = FAULTS
             if costs is None or costs == UPDATES:
                 affordable.append((name, costs, effect, left))
             elif getattr(left, costs):
                 affordable.append((name, costs, effect, _decrement(left, costs)))
             else:
-                over_budget.append(make_dropped_move(name, costs))
+                over_budget.append(make_dropped_move(name, costs, _find_fault(name)))
         if not left.delays:
             over_budget.append(make_dropped_move(BEGIN, DELAYS))
         return tuple(affordable), intern_value(tuple(over_budget))
@@ -359,7 +367,7 @@ class Steps:
         clock = next(iter(select_collection(items, CLOCKS)), None)
         if clock is not None and clock.value["minutes"] < SCHEDULED_TIMES:
             operations.append((TICK, UPDATES, compute_effect((), ((clock, make_clock(clock.value["minutes"] + 1)),))))
-        if OUTAGES not in self.settings.allowed:
+        if OUTAGES not in self.settings.allowed and not self.settings.has_node_faults:
             return operations
         for node in select_collection(items, "nodes"):
             outage = Item.intern({"kind": "Outage", "metadata": {"name": node.name}})
@@ -394,10 +402,15 @@ def _blocks(delay: Delay, task: Task) -> bool:
     return task == delay.task
 
 
+def _find_fault(operation: str) -> str | None:
+    """Return the kind of fault that an operation is, if any."""
+    return NODE if operation == DISCONNECT else None
+
+
 @cache
-def make_dropped_move(name: str, bound: str) -> Move:
+def make_dropped_move(name: str, bound: str, fault: str | None = None) -> Move:
     """Return a move that is beyond a bound, and so leads to no state."""
-    return Move(name, State((), (), Left(0, 0, 0, 0, 0)), beyond=bound)
+    return Move(name, State((), (), Left(0, 0, 0, 0, 0)), beyond=bound, fault=fault)
 
 
 def spend_budget(state: State, budget: str) -> State | None:

@@ -122,6 +122,7 @@ class Syncs:
     def __init__(self, bugs: Bugs, *, has_scalings: bool) -> None:
         self._api = Api(bugs.apply_to(ServerBugs()), has_scalings=has_scalings, release=bugs.release)
         self.release = bugs.release
+        self.client_bugs = bugs.apply_to(ClientBugs())
         self._bugs = bugs
         self._dialogue = cache(lambda task: MemoizedByReads(partial(self._run_with_aliases, task)))
         self._anonymous = cache(lambda task: MemoizedByReads(self._make_sync_function(task)))
@@ -297,7 +298,7 @@ class Syncs:
             components.reconcile,
             self.release,
             controller,
-            self._bugs.apply_to(ClientBugs()),
+            self.client_bugs,
             _make_queue_key(task),
             has_timeouts=has_timeouts,
         )

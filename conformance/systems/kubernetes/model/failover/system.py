@@ -1,6 +1,6 @@
 """The entry point of `kubeproof explore failover`: validates its settings and builds the explorer's model.
 
-`model` combines a workload (`workloads`), the ordinary transitions (`steps`), one kind of fault (`faults`) and the
+`model` combines a workload (`workloads`), the ordinary transitions (`steps`), some kinds of fault (`faults`) and the
 `properties`. The explorer gets the whole cluster as a single component, `Cluster`. Some settings select the slower model in
 `informers` instead, which keeps the caches of each process.
 """
@@ -37,7 +37,6 @@ from kubeproof.conformance.systems.kubernetes.model.failover.workloads import (
 from kubeproof.conformance.systems.kubernetes.model.model import KNOWN_BUGS
 from kubeproof.conformance.systems.kubernetes.model.programs import LAG
 from kubeproof.impl.client.bugs import Bugs as ClientBugs
-from kubeproof.impl.client.informer import NEWEST_STATE, after_a_break, at_the_start
 from kubeproof.impl.controllers.fixes import KNOWN_FIXES
 from kubeproof.impl.release import MIXED, Release
 from kubeproof.impl.scheduler.bugs import AS_RELEASED
@@ -57,7 +56,8 @@ class Cluster:
         self._faults = faults
         self._left = left
         self.settings = steps.settings
-        self.fault = faults.fault
+        self.kinds = faults.kinds
+        self.fault = ",".join(faults.kinds) or of_faults.NONE
         self._last: tuple[State | None, list[Move]] = None, []
         # Only with claims does a controller depend on objects that others change, and for which it has no event handler.
         has_claims = isinstance(self.settings.workload, StatefulSetWithClaims)
@@ -128,6 +128,7 @@ def model(
 ) -> Model:
     """Build the model. docs/failover.md explains the settings."""
     require_known("bugs", bugs, KNOWN_BUGS)
+    kinds = of_faults.read_faults(fault)
     fixed = fixes.split(",") if fixes else []
     require_known("options.fixes", fixed, (*KNOWN_FIXES, *FIXES))
     own_fixes = frozenset(fixed).intersection(FIXES)
@@ -159,20 +160,23 @@ def model(
             )
         sizes = masters, nodes, replicas, faults, deletions, scalings, lag
         return informers.model(*sizes, fault, symmetry=symmetry, every_order=every_order, bugs=bugs, release=release)
-    is_node_fault = fault == of_faults.NODE
+    is_node_fault = kinds == (of_faults.NODE,)
     left = Left(faults, delays, deletions, scalings, outages + faults if is_node_fault else outages)
-    may_restore = fault == of_faults.RESTORE or (fault == of_faults.MACHINE and of_faults.loses_quorum(masters, faults, etcd))
+    may_restore = of_faults.RESTORE in kinds or (of_faults.MACHINE in kinds and of_faults.loses_quorum(masters, faults, etcd))
     keepers: tuple[str, ...] = ()
     if may_restore:
         keepers += (BACKUP,)
-    if _accepts_stale_list(injected.apply_to(ClientBugs()), fault, masters):
+    if any(of_faults.accepts_stale_list(injected.apply_to(ClientBugs()), kind, masters) for kind in kinds):
         keepers += (REPLICA,)
     allowed = frozenset([name for name, count in left._asdict().items() if count])
-    has_shortcuts = fault in WITH_SHORTCUTS and chosen.allows_shortcuts
-    steps = Steps(Settings(chosen, nodes, replicas, lag, symmetry, keepers, allowed, has_shortcuts, own_fixes), injected)
-    cluster = Cluster(steps, Faults(steps, fault, masters, etcd), left)
+    has_shortcuts = bool(kinds) and {*kinds}.issubset(WITH_SHORTCUTS) and chosen.allows_shortcuts
+    # Alone, the kind `node` has all its faults in the budget of outages.
+    has_node_faults = of_faults.NODE in kinds and not is_node_fault
+    settings = Settings(chosen, nodes, replicas, lag, symmetry, keepers, allowed, has_shortcuts, own_fixes, has_node_faults)
+    steps = Steps(settings, injected)
+    cluster = Cluster(steps, Faults(steps, kinds, masters, etcd), left)
     properties = Properties(steps, injected.fixes)
-    may_stop = fault in (of_faults.MACHINE, of_faults.RESTORE)
+    may_stop = of_faults.MACHINE in kinds or of_faults.RESTORE in kinds
     budgets = (*left._fields, UPDATES)
     return Model(
         cast(System, cluster),
@@ -184,7 +188,7 @@ def model(
         recoverable=(properties.define_convergence(budgets),),
         bounds={**left._asdict(), LAG: lag},
         set_by={OUTAGES: FAULTS} if is_node_fault and not outages else {},
-        preventions=list_preventions(fault, faults, etcd),
+        preventions=list_preventions(of_faults.RESTORE if of_faults.RESTORE in kinds else fault, faults, etcd),
         not_guaranteed=properties.list_exceptions(),
         describe=describe,
         narrate=partial(narrate, cluster.list_moves, masters, etcd, fault),
@@ -218,6 +222,7 @@ vars(model)["choices"] = {
     "etcd": of_faults.TOPOLOGIES,
     "when_scaled": RETENTION_POLICIES,
 }
+vars(model)["may_be_mixed"] = ("fault",)
 vars(model)["may_be_zero"] = (DELAYS,)
 
 
@@ -231,12 +236,3 @@ def _choose_workload(name: str, when_scaled: str, scalings: int) -> Workload:
     if not isinstance(workload, StatefulSetWithClaims):
         raise InvalidInput("options.when_scaled", None, f"expected it only with workload=statefulset-claims, got workload={name}")
     return StatefulSetWithClaims(when_scaled)
-
-
-def _accepts_stale_list(bugs: ClientBugs, fault: str, masters: int) -> bool:
-    """Whether a client that lists again after the fault accepts the state of an API server that lags."""
-    restarts = fault in (of_faults.CRASH, of_faults.PAUSE, of_faults.PARTITION, of_faults.MACHINE)
-    reconnects = fault in (of_faults.API_SERVER, of_faults.MACHINE)
-    return masters > 1 and (
-        (restarts and at_the_start(bugs) != NEWEST_STATE) or (reconnects and after_a_break(bugs) != NEWEST_STATE)
-    )

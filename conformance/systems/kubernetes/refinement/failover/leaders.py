@@ -18,11 +18,13 @@ DEPOSING = faults.CRASH, faults.PAUSE, faults.PARTITION
 
 def find_sender(step: FailoverStep, holder: str) -> int:
     """Return the leader to which a delay or a move with this holder belongs."""
-    return PREDECESSOR if holder == FORMER or (holder == NETWORK and step.fault in DEPOSING) else LEADER
+    return PREDECESSOR if holder == FORMER or (holder == NETWORK and faults.PARTITION in step.kinds) else LEADER
 
 
 def list_uncovered_faults(cluster: Cluster) -> list[str]:
     """Name the faults that these mappings do not cover."""
-    if cluster.fault == faults.MACHINE:
-        return ["fault=machine, after which a request in flight can be that of either leader"]
+    kinds = {*cluster.kinds}
+    loses_responses = faults.API_SERVER in kinds or faults.ETCD_LEADER in kinds
+    if faults.MACHINE in kinds or (loses_responses and not kinds.isdisjoint(DEPOSING)):
+        return [f"fault={cluster.fault}, after which a request in flight can be that of either leader"]
     return list_restores(cluster)

@@ -28,12 +28,12 @@ from kubeproof.conformance.systems.kubernetes.refinement.abstraction import Abst
 
 
 class FailoverStep(NamedTuple):
-    """A step with the states before and after it, in a model with this kind of fault."""
+    """A step with the states before and after it, in a model with these kinds of fault."""
 
     before: State
     move: Move
     after: State
-    fault: str
+    kinds: tuple[str, ...]
 
 
 def build_failover_mapping(
@@ -63,7 +63,7 @@ def build_failover_mapping(
             after = move.after
             for renaming in filter(None, reversed(move.renamings)):
                 after = rename_state(after, renaming.inverse)
-            step = FailoverStep(state, move, after, cluster.fault)
+            step = FailoverStep(state, move, after, cluster.kinds)
             past = [
                 _make_write(None, item) for kind in mapping_class.kinds or () for item in select_collection(state.items, kind)
             ]
@@ -120,7 +120,7 @@ def list_restores(cluster: Cluster) -> list[str]:
 
 def list_other_writers(cluster: Cluster) -> list[str]:
     """Name what breaks the assumption that one leader knows the outcome of all writes of its role (control_plane.ONE_WRITER)."""
-    if cluster.fault not in (faults.NONE, faults.CRASH, faults.NODE):
+    if not {*cluster.kinds} <= {faults.CRASH, faults.NODE}:
         return [f"fault={cluster.fault}: it assumes a single leader, which knows the outcome of all writes"]
     return ["lists from an API server that lags"] if REPLICA in cluster.settings.keepers else []
 

@@ -95,6 +95,8 @@ def test_symmetry_changes_no_shortest_path(workload: str) -> None:
         pytest.param({"workload": "deployment", "fault": "pause"}, marks=pytest.mark.slow),
         {"workload": "deployment", "fault": "none", "nodes": 1},
         pytest.param({"workload": "cronjob", "fault": "pause"}, marks=pytest.mark.slow),
+        pytest.param({"workload": "job", "fault": "pause,restore", "faults": 2, "nodes": 1}, marks=pytest.mark.slow),
+        pytest.param({"workload": "deployment", "fault": "partition,etcd-leader", "faults": 2}, marks=pytest.mark.slow),
         pytest.param({"workload": "statefulset-claims", "fault": "pause"}, marks=pytest.mark.slow),
         pytest.param({"workload": "disruption-budget", "fault": "pause"}, marks=pytest.mark.slow),
         pytest.param({"workload": "orphan-deletion", "fault": "pause", "deletions": 1}, marks=pytest.mark.slow),
@@ -141,6 +143,7 @@ LOSES_STATES = pytest.mark.xfail(strict=True, reason="a known limit of the short
         pytest.param({"workload": "replicaset", "fault": "restore", "replicas": 2, "deletions": 1}, marks=pytest.mark.slow),
         pytest.param({"workload": "replicaset", "fault": "node", "scalings": 1}, marks=pytest.mark.slow),
         pytest.param({"workload": "cronjob", "fault": "node", "delays": 0}, marks=pytest.mark.slow),
+        pytest.param({"workload": "replicaset", "fault": "restore,node", "faults": 2}, marks=pytest.mark.slow),
     ],
 )
 def test_shortcuts_change_no_observation(settings: dict[str, Any], monkeypatch: pytest.MonkeyPatch) -> None:

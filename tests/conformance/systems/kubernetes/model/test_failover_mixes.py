@@ -1,0 +1,63 @@
+"""Mixed kinds of fault: a mix has the behaviour of each of its kinds, and that of their sequences."""
+
+from __future__ import annotations
+
+from itertools import combinations
+
+import pytest
+
+from kubeproof.conformance.explore.whole import WholeExploration
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.systems.kubernetes.model.failover import faults, model
+from kubeproof.conformance.systems.kubernetes.model.failover.state import CURRENT, REPLICA
+
+KINDS = faults.read_faults(",".join(faults.NAMES))
+QUICK_PAIRS = [("pause", "etcd-leader"), ("crash", "node")]
+SLOW_PAIRS = [pytest.param(*pair, marks=pytest.mark.slow) for pair in combinations(KINDS, 2) if pair not in QUICK_PAIRS]
+
+
+def explore(**settings):
+    exploration = WholeExploration(model(**{"workload": "replicaset"} | settings), Limits())
+    exploration.run()
+    return exploration
+
+
+def list_moves(exploration):
+    cluster = exploration.model.system
+    return [(state, cluster.get_move(state, event)) for _, state, event, _ in exploration.taken_steps()]
+
+
+def test_the_order_of_the_kinds_does_not_matter():
+    assert faults.read_faults("etcd-leader,pause,none,pause") == ("pause", "etcd-leader")
+    with pytest.raises(InvalidInput, match="etcd-leader"):
+        model(fault="pause,etcd-laeder")
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(("one", "other"), [*QUICK_PAIRS, *SLOW_PAIRS])
+def test_a_mix_with_one_fault_is_the_union_of_its_kinds(one, other, monkeypatch):
+    monkeypatch.setattr("kubeproof.conformance.systems.kubernetes.model.failover.system.WITH_SHORTCUTS", ())
+
+    def observe(fault):
+        exploration = explore(fault=fault, lag=9)
+        return {move.after.items for _, move in list_moves(exploration)} | {*exploration.witnessed}
+
+    assert observe(f"{one},{other}") == observe(one) | observe(other)
+
+
+@pytest.mark.long
+def test_all_kinds_share_one_budget_and_each_fault_names_its_kind():
+    moves = list_moves(explore(fault=",".join(KINDS), faults=2, nodes=1, delays=0))
+    assert all(state.left.faults - move.after.left.faults == (move.fault is not None) for state, move in moves)
+    for left in (1, 2):
+        assert {move.fault for state, move in moves if state.left.faults == left} == {None, *KINDS}
+    assert {move.name for _, move in moves if move.fault == "machine"} == {"machine", "apiserver", "restore"}
+
+
+@pytest.mark.long
+def test_only_the_kind_after_which_a_client_accepts_a_stale_list_gives_it_one():
+    moves = list_moves(explore(fault="crash,apiserver", nodes=1, bugs=["any_state_at_the_start"]))
+    lagging = [move for state, move in moves if move.fault and any(delay.holder == REPLICA for delay in state.delays)]
+    assert {move.fault for move in lagging} == {"crash", "apiserver"}
+    assert {move.fault for move in lagging if any(delay.holder == CURRENT for delay in move.after.delays)} == {"crash"}
