@@ -41,6 +41,7 @@ from kubeproof.conformance.run.names import explain_unknown_value
 from kubeproof.conformance.run.verdict import Details, InvalidInput, Result, Verdict
 from kubeproof.conformance.workers.executor import Executor, InProcess
 from kubeproof.conformance.workers.interruptions import make_gap
+from kubeproof.models import catalogue
 from kubeproof.models.logic.counterexamples import Counterexample, InSmallUniverses, ReadersDisagree
 from kubeproof.models.logic.deadline import limit_time
 from kubeproof.models.logic.fair_runs import search_lasso
@@ -79,21 +80,39 @@ class _ShareUsed(Exception):
 def prove_all(
     names: Sequence[str], wanted: str | None, how: ProofOptions, limits: Limits, aliases: Sequence[str] = ()
 ) -> Iterator[Result]:
-    """Prove specifications that ship and those of files, in the order given."""
-    for are_files, group in groupby(names, is_file_name):
-        if are_files:
-            yield from (result for name in group for result in prove_file(name, wanted, how, limits))
-        else:
-            yield from prove([*group], wanted, how, limits, aliases)
+    """Prove specifications that ship and those of files, in the order given. The time limit is for each input."""
+    reported: set[str] = set()
+    # A property is looked up in all shipped specifications together, and only the one that has it costs time.
+    for batch in _split_inputs(names, together=wanted is not None or not limits.has_time_limit):
+        if is_file_name(batch[0]):
+            yield from prove_file(batch[0], wanted, how, limits.restart())
+            continue
+        results = list(prove(batch, wanted, how, limits.restart(), aliases))
+        # Several specifications may rest on the same link.
+        yield from (result for result in results if result.subject not in reported)
+        reported.update(result.subject for result in results)
 
 
 def check_all_mutants(names: Sequence[str], how: ProofOptions, limits: Limits) -> Iterator[Result]:
     """Check the mutants of specifications that ship and of those of files, in the order given."""
-    for are_files, group in groupby(names, is_file_name):
-        if are_files:
-            yield from (result for name in group for result in _check_mutants_of_file(name, how, limits))
+    for batch in _split_inputs(names, together=not limits.has_time_limit):
+        if is_file_name(batch[0]):
+            yield from _check_mutants_of_file(batch[0], how, limits.restart())
         else:
-            yield from check_shipped_mutants([*group], how, limits)
+            yield from check_shipped_mutants(batch, how, limits.restart())
+
+
+def _split_inputs(names: Sequence[str], *, together: bool) -> Iterator[list[str]]:
+    """Yield the names that are worked on at a time. Shipped specifications share obligations, so they are faster `together`.
+
+    The whole catalogue, which is the default, is one input.
+    """
+    for are_files, group in groupby(names, is_file_name):
+        batch = list(group)
+        if not are_files and (together or batch == list(catalogue.NAMES)):
+            yield batch
+        else:
+            yield from ([name] for name in batch)
 
 
 def prove_file(name: str, wanted: str | None, how: ProofOptions, limits: Limits) -> list[Result]:

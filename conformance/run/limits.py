@@ -97,6 +97,10 @@ class Limits:
         """Return whether the memory is limited."""
         return self._memory_limit_mb is not None
 
+    def restart(self) -> Limits:
+        """Return the same limits for the next input, with the time counted from now."""
+        return Limits(self._time_limit_s, self._memory_limit_mb, clock=self._clock)
+
     def share(self, fraction: float) -> Limits:
         """Return the limits for a part of the work, which may use this fraction of the time that remains."""
         if self._deadline is None or (remaining_s := self._deadline - self._clock()) <= 0:
