@@ -714,10 +714,6 @@ created_and_deleted: Calls = [*txn(1, "txn_put_new"), *txn(2, "txn_delete")]
 compacts_at_tombstone: Calls = [("compact", {"r": 2}), ("compact_index", {"k": 0, "p": 2}), ("compact_remove", {"r": 1, "p": 2})]
 
 
-def nothing_recorded() -> Formula:
-    return forall(Revision, Key, lambda r, k: ~record(r, k))
-
-
 mvcc.sometimes(
     "lives",
     "A key is created, put, deleted and created again, and a read at each revision finds its state at that revision.",

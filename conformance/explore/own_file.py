@@ -8,8 +8,9 @@ from __future__ import annotations
 
 import sys
 import traceback
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
+from importlib.machinery import EXTENSION_SUFFIXES, SOURCE_SUFFIXES, ExtensionFileLoader, FileFinder, SourceFileLoader
 from importlib.util import module_from_spec, spec_from_file_location
 from pathlib import Path
 from types import ModuleType
@@ -26,10 +27,11 @@ SHOWN = 200
 
 
 class File:
-    """The user's file, and the modules that it imports from its own folder."""
+    """The user's file, and the modules that it imports from its own folder. `loader` compiles them."""
 
-    def __init__(self, path: Path, module: str = MODULE) -> None:
+    def __init__(self, path: Path, module: str = MODULE, loader: type[SourceFileLoader] = SourceFileLoader) -> None:
         self._module = module
+        self._loader = loader
         self._given = path
         self.path = path.resolve()
         self._others: set[str] = set()
@@ -45,6 +47,8 @@ class File:
         outer_modules = set(saving.own_modules)
         try:
             sys.path[:] = [folder, *search_path]
+            loaders = ((ExtensionFileLoader, EXTENSION_SUFFIXES), (self._loader, SOURCE_SUFFIXES))
+            sys.path_importer_cache[folder] = FileFinder(folder, *loaders)
             module = self._run()
             sys.path[:] = [*search_path, folder]  # functions may import later, but kubeproof must not find a user's queue.py
             saving.own_modules.update(self._find_loaded_modules())
@@ -55,6 +59,7 @@ class File:
             raise self.explain_error(error) from error
         finally:
             sys.path[:] = search_path
+            sys.path_importer_cache.pop(folder, None)
             sys.dont_write_bytecode = wrote_bytecode
             saving.own_modules.intersection_update(outer_modules)
             for name in self._find_loaded_modules():
@@ -63,7 +68,7 @@ class File:
     def _run(self) -> ModuleType:
         if not self.path.is_file():
             raise InvalidInput(str(self._given), None, "expected a Python file, there is none")
-        spec = spec_from_file_location(self._module, self.path)
+        spec = spec_from_file_location(self._module, self.path, loader=self._loader(self._module, str(self.path)))
         assert spec is not None
         assert spec.loader is not None
         module = sys.modules[self._module] = module_from_spec(spec)
@@ -86,6 +91,11 @@ class File:
     def _is_in_folder(self, module: ModuleType) -> bool:
         locations = [*getattr(module, "__path__", ()), getattr(module, "__file__", None)]
         return any(Path(location).parent == self.path.parent for location in locations if location)
+
+    def get_variables(self, path: Path) -> Mapping[str, object]:
+        """Return the global variables of one of the loaded files."""
+        modules = self._find_loaded_modules().values()
+        return next((vars(module) for module in modules if module.__file__ == str(path)), {})
 
     def _find_loaded_files(self) -> set[Path]:
         return {Path(module.__file__) for module in self._find_loaded_modules().values() if module.__file__}

@@ -6,7 +6,7 @@ gives each to Z3. This package schedules that work and turns it into results.
 - prove.py proves properties, and mutants.py checks that broken protocols fail. work.py distributes their tasks, and
   second_opinion.py repeats obligations with cvc5.
 - chain.py follows the links between specifications, and collects their obligations and hypotheses.
-- custom.py handles a user's specification, which may be wrong. custom_file.py and precedence.py load and lint it, and
-  narration.py explains its counterexamples.
+- custom.py handles a user's specification, which may be wrong. custom_file.py loads it; precedence.py, discarded.py and
+  undecorated.py find slips in its Python; and narration.py explains its counterexamples.
 - describe.py prints a specification, and tla.py exports it to TLA+.
 """

@@ -16,7 +16,9 @@ from threading import current_thread, main_thread
 from typing import NamedTuple
 
 from kubeproof.conformance.explore.own_file import File
+from kubeproof.conformance.proofs.discarded import CheckingLoader
 from kubeproof.conformance.proofs.precedence import find_ambiguous_implication
+from kubeproof.conformance.proofs.undecorated import find_undecorated
 from kubeproof.conformance.run.names import suggest_similar
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.models.logic.deadline import check_time
@@ -63,12 +65,12 @@ def split_name(name: str) -> tuple[Path, str | None]:
 def import_specification(name: str) -> Iterator[SpecificationFile]:
     """Import FILE.py[:NAME]. Its mistakes and exceptions are InvalidInput, and its output goes to standard error."""
     path, chosen = split_name(name)
-    file = File(path, MODULE)
+    file = File(path, MODULE, CheckingLoader)
     with redirect_stdout(sys.stderr), ExitStack() as stack:
         with _interrupt_at_time_limit():
             module = stack.enter_context(file.import_temporarily())
         found = SpecificationFile(file, vars(module), choose_specification(file, vars(module), chosen))
-        _require_parentheses(file, found.spec)
+        _lint_sources(file, found.spec)
         try:
             require_well_formed(found.spec)
             yield found
@@ -92,10 +94,18 @@ def _interrupt_at_time_limit() -> Iterator[None]:
         signal.signal(signal.SIGALRM, handler)
 
 
-def _require_parentheses(file: File, spec: Specification) -> None:
+def _lint_sources(file: File, spec: Specification) -> None:
+    """Raise InvalidInput where a file with declarations of the specification does not mean what it seems to."""
     for path in sorted({Path(path) for path, _ in spec.origins.values()}):
-        if path.is_relative_to(file.path.parent) and (line := find_ambiguous_implication(path.read_bytes())):
+        if not path.is_relative_to(file.path.parent):
+            continue
+        if line := find_ambiguous_implication(path.read_bytes()):
             raise file.make_error("Python binds >> tighter than & and |: write (a & b) >> c, or a & (b >> c)", path, line)
+        if function := find_undecorated(path, file.get_variables(path)):
+            advice = f"declare it with the decorator `{function.decorator}`, or start its name with _"
+            raise file.make_error(
+                f"{function.name} is no part of {spec.name}, and nothing calls it: {advice}", path, function.line
+            )
 
 
 def choose_specification(file: File, namespace: Mapping[str, object], chosen: str | None) -> Specification:

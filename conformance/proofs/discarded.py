@@ -1,0 +1,97 @@
+"""A lint for users' specifications: finds formulas that Python builds and then discards.
+
+TLA+ lists the conjuncts of a property line by line, and writes an update as an equation. Python evaluates such a line and drops
+its value, so a weaker property would silently be proven. The source does not say whether a call returns a formula. So the
+user's files are compiled with a check around each value that is dropped, and the check looks at the value itself.
+"""
+
+from __future__ import annotations
+
+import ast
+from collections.abc import Iterator
+from importlib.machinery import SourceFileLoader
+from itertools import pairwise
+from types import CodeType, ModuleType
+
+from kubeproof.models.logic.formulas import Expression, LanguageError
+
+CHECK = "__kubeproof_check__"
+DISCARDED = "Python discards this formula: join it to the result with &, pass it to do.require, or update with do.assign"
+UNREAD = "this formula is assigned to {}, which nothing reads: join it to the result with &, or delete it"
+EARLY_RETURN = "the lines after this return never run: return one formula, whose parts are joined with &"
+
+
+class CheckingLoader(SourceFileLoader):
+    """Loads a module that raises LanguageError at the line where it discards a formula."""
+
+    def get_code(self, fullname: str) -> CodeType:
+        """Compile the source with the checks. Cached bytecode would lack them."""
+        tree = ast.parse(self.get_data(self.get_filename(fullname)), self.path)
+        for statement, problem in list(_find_dropped_values(tree)):
+            assert statement.value is not None
+            check = ast.Call(ast.Name(CHECK, ast.Load()), [statement.value, ast.Constant(problem)], [])
+            statement.value = ast.copy_location(check, statement.value)
+        return compile(ast.fix_missing_locations(tree), self.path, "exec", dont_inherit=True)
+
+    def exec_module(self, module: ModuleType) -> None:
+        """Run the module, with the function that its checks call."""
+        setattr(module, CHECK, _refuse_formula)
+        super().exec_module(module)
+
+
+def _refuse_formula(value: object, problem: str) -> object:
+    """Return the value, unless it is or contains a formula. A trailing comma makes a tuple, and a comprehension a list."""
+    parts = value if isinstance(value, tuple | list) else [value]
+    if any(isinstance(part, Expression) for part in parts):
+        raise LanguageError(problem)
+    return value
+
+
+def _find_dropped_values(tree: ast.Module) -> Iterator[tuple[ast.Expr | ast.Assign | ast.Return, str]]:
+    """Yield each statement that is a mistake if its value is a formula, with the message."""
+    for node in ast.walk(tree):
+        if isinstance(node, ast.FunctionDef):
+            yield from _find_unread_locals(node)
+        if isinstance(node, ast.Expr) and not isinstance(node.value, ast.Constant) and not _declares_constant(node.value):
+            yield node, DISCARDED
+        block = getattr(node, "body", None)
+        for statement, following in pairwise(block if isinstance(block, list) else []):
+            if isinstance(statement, ast.Return) and statement.value is not None:
+                yield statement, EARLY_RETURN
+            name = _get_assigned_name(statement)
+            is_overwritten = name == _get_assigned_name(following) and name not in list_read_names(following)
+            if isinstance(statement, ast.Assign) and name and is_overwritten:
+                yield statement, UNREAD.format(name)
+
+
+def _declares_constant(value: ast.expr) -> bool:
+    """Whether this is a call such as `spec.constant(...)`, which has an effect besides the term that it returns."""
+    return isinstance(value, ast.Call) and isinstance(value.func, ast.Attribute) and value.func.attr in ("constant", "natural")
+
+
+def _find_unread_locals(function: ast.FunctionDef) -> Iterator[tuple[ast.Assign, str]]:
+    read = list_read_names(function)
+    for statement in function.body:
+        name = _get_assigned_name(statement)
+        if isinstance(statement, ast.Assign) and name and name not in read and not _declares_constant(statement.value):
+            yield statement, UNREAD.format(name)
+
+
+def _get_assigned_name(statement: ast.stmt) -> str | None:
+    """Return the variable that a plain assignment sets. A leading underscore says that it need not be read."""
+    match statement:
+        case ast.Assign(targets=[ast.Name(id=name)]) if not name.startswith("_"):
+            return name
+    return None
+
+
+def list_read_names(code: ast.AST) -> set[str]:
+    """Return the variables that the code reads, or shares with other code."""
+    names = set()
+    for node in ast.walk(code):
+        match node:
+            case ast.Name(id=name, ctx=ast.Load()):
+                names.add(name)
+            case ast.Global(names=shared) | ast.Nonlocal(names=shared):
+                names.update(shared)
+    return names
