@@ -38,9 +38,9 @@ from kubeproof.conformance.systems.kubernetes.inputs.applications import find_ap
 from kubeproof.conformance.systems.kubernetes.inputs.documents import Location, Origin, Printed
 from kubeproof.conformance.systems.kubernetes.inputs.files import Loaded, Manifest, read_manifests
 from kubeproof.conformance.systems.kubernetes.inputs.nodes import Nodes
-from kubeproof.conformance.systems.kubernetes.invariants import ALWAYS, EVENTUALLY, Invariant, read_invariants
+from kubeproof.conformance.systems.kubernetes.invariants import ALWAYS, EVENTUALLY, READABLE, Invariant, read_invariants
 from kubeproof.conformance.systems.kubernetes.manifests.left_out import describe, find_unaccepted
-from kubeproof.conformance.systems.kubernetes.manifests.problem import READABLE, Problem
+from kubeproof.conformance.systems.kubernetes.manifests.problem import Problem
 from kubeproof.conformance.systems.kubernetes.manifests.properties import PROPERTIES
 from kubeproof.conformance.systems.kubernetes.manifests.reading import Inputs, NoWorkload, OnlyLeftOut, read_inputs
 from kubeproof.conformance.systems.kubernetes.manifests.world.topology import iter_strings

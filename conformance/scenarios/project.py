@@ -167,9 +167,8 @@ def _get_tool_table(value: dict[str, Any] | None) -> Any:
 
 def read_expectations(folder: Path) -> tuple[tuple[Invariant, ...], list[Acceptance]]:
     """Return the invariants for manifests and the accepted violations from the configuration in a folder."""
-    from kubeproof.conformance.systems.kubernetes.invariants import read_invariants
+    from kubeproof.conformance.systems.kubernetes.invariants import READABLE, read_invariants
     from kubeproof.conformance.systems.kubernetes.manifests.accepted import parse_configured
-    from kubeproof.conformance.systems.kubernetes.manifests.problem import READABLE
 
     if (project := read_project(folder)) is None:
         return (), []
@@ -190,8 +189,7 @@ def read_expectations(folder: Path) -> tuple[tuple[Invariant, ...], list[Accepta
 
 def read_former_invariants(folder: Path, current: Sequence[Invariant]) -> Sequence[Invariant]:
     """Return the valid invariants of a base. Without a usable configuration, it gets the current ones."""
-    from kubeproof.conformance.systems.kubernetes.invariants import read_invariants
-    from kubeproof.conformance.systems.kubernetes.manifests.problem import READABLE
+    from kubeproof.conformance.systems.kubernetes.invariants import READABLE, read_invariants
 
     project = None
     with suppress(InvalidInput):

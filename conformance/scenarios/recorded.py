@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from itertools import islice
-from typing import Annotated
+from typing import Annotated, Any
 
 import msgspec
 
@@ -51,6 +51,9 @@ class Options(msgspec.Struct, forbid_unknown_fields=True):
     refines: list[str] | msgspec.UnsetType = msgspec.UNSET
     """The specification with the goal that the path misses."""
     release: GivenRelease | msgspec.UnsetType = msgspec.UNSET
+    given: dict[str, Any] | msgspec.UnsetType = msgspec.UNSET
+    """The user's workload, as the model of failover takes it."""
+    invariants: dict[str, Any] | msgspec.UnsetType = msgspec.UNSET
 
 
 def write(file: LineSink, source: str, scenario: Scenario, model: Model, way: Way, refines: Sequence[str] = ()) -> None:
@@ -61,6 +64,8 @@ def write(file: LineSink, source: str, scenario: Scenario, model: Model, way: Wa
     options.node_options = scenario.node_options or msgspec.UNSET
     options.refines = [*refines] or msgspec.UNSET
     options.release = scenario.release or msgspec.UNSET
+    options.given = scenario.given or msgspec.UNSET
+    options.invariants = scenario.invariants or msgspec.UNSET
     header = Header(system=scenario.system, source=source, options=msgspec.to_builtins(options))
     write_run(file, header, _make_events(model, way))
 
@@ -95,6 +100,8 @@ def read_header(header: Header, node: str | None = None, own: OwnModel | None = 
         forbid=options.forbid or [],
         node_options=options.node_options or {},
         release=options.release or None,
+        given=options.given or {},
+        invariants=options.invariants or {},
     )
     return validate_scenario("options", scenario), options.way
 

@@ -16,6 +16,7 @@ import inspect
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
+from typing import Any
 
 import msgspec
 
@@ -91,6 +92,12 @@ class Scenario(msgspec.Struct, forbid_unknown_fields=True):
     node_options: dict[str, bool | int | str] = {}
     release: GivenRelease = None
     """The release of Kubernetes, for the systems in which the reference stands in for it."""
+    files: list[str] = []
+    """For the system `failover`, the files of a control plane and of workloads, relative to the scenario's file."""
+    invariants: dict[str, Any] = {}
+    """For the system `failover`, invariants in CEL, in the form of the configuration."""
+    given: dict[str, Any] = {}
+    """One workload of the `files`, as the model takes it. kubeproof writes this itself."""
 
     def format_settings(self) -> str:
         """Return the options and sizes that are in effect, as `--set` takes them."""
@@ -130,7 +137,11 @@ class Scenario(msgspec.Struct, forbid_unknown_fields=True):
         """Build the model at this size."""
         if self.node_options and self.node is None:
             raise InvalidInput("node_options", None, "expected --node, whose options these are")
+        if self.files:
+            raise InvalidInput("files", None, "expected none: only `kubeproof explore` and `verify` read them")
         others = {
+            "given": self.given,
+            "invariants": self.invariants,
             "bugs": self.bugs,
             "node": self.node,
             "leaves_out": _omit_goals(self.leaves_out),
@@ -148,7 +159,8 @@ class Scenario(msgspec.Struct, forbid_unknown_fields=True):
     def identity(self) -> tuple[object, ...]:
         """Return everything that local steps depend on, except code in Python."""
         programs = () if self.node is None else digest_program(self.node)
-        return self.system, self.size, self.options, self.bugs, self.node, self.node_options, programs, self.release
+        inputs = self.given, self.invariants
+        return self.system, self.size, self.options, self.bugs, self.node, self.node_options, programs, self.release, inputs
 
     def control(self) -> Scenario:
         """Return the same scenario without the bug."""
@@ -283,12 +295,11 @@ def _validate(scenario: Scenario, settings: Iterable[str]) -> Scenario:
     known = inspect.signature(scenario.maker()).parameters
     sizes = {key: parameter.default for key, parameter in known.items() if type(parameter.default) is int}
     options = {key: parameter.default for key, parameter in known.items() if type(parameter.default) in (bool, str)}
-    choices = getattr(scenario.maker(), "choices", {})
     _require_known("size", scenario.size, sizes)
     hint = "; the node's own options belong in node_options" if "node" in known else ""
     _require_known("options", scenario.options, options, hint)
     for key, option in scenario.options.items():
-        _require_fits(f"options.{key}", option, options[key], choices.get(key, ()))
+        _require_fits(scenario, "options.", key, option, options[key])
     scenario.size = sizes | scenario.size
     scenario.bugs = resolve_switches(scenario.bugs)
     for position, pinned in enumerate(scenario.distinct):
@@ -298,7 +309,7 @@ def _validate(scenario: Scenario, settings: Iterable[str]) -> Scenario:
         control = _split(scenario.bug.control)[0] if "node" in known else scenario.bug.control
         _require_known("bug.control", control, {**options, **sizes})
         for key, without in control.items():
-            _require_fits(f"bug.control.{key}", without, {**options, **sizes}[key], choices.get(key, ()))
+            _require_fits(scenario, "bug.control.", key, without, {**options, **sizes}[key])
         _require_known("bug.refused_by", scenario.bug.refused_by, MAPS)
     for position, spec in enumerate(scenario.refines):
         if spec not in MAPS:
@@ -318,12 +329,15 @@ def _validate(scenario: Scenario, settings: Iterable[str]) -> Scenario:
                 scenario.distinct = []
             scenario.release = release
         else:
-            _set(scenario, setting, options, choices, ranges)
+            _set(scenario, setting, options, ranges)
     for key, (least, most) in ranges.items():
         if not least <= scenario.size[key] <= most:
             raise InvalidInput(f"size.{key}", None, f"expected {least} to {most}, got {scenario.size[key]}")
     for field, given in (("bugs", scenario.bugs), ("node", scenario.node), ("leaves_out", _omit_goals(scenario.leaves_out))):
         if given and field not in known:
+            raise InvalidInput(field, None, f"expected none for the system {scenario.system}")
+    for field in ("files", "invariants", "given"):
+        if getattr(scenario, field) and "given" not in known:
             raise InvalidInput(field, None, f"expected none for the system {scenario.system}")
     if scenario.node_options and "node" not in known and scenario.system != "raft":  # `compare` gives that one a node
         raise InvalidInput("node_options", None, f"expected none for the system {scenario.system}")
@@ -376,32 +390,34 @@ def _require_known(field: str, given: Iterable[str], known: Iterable[str], hint:
             raise InvalidInput(f"{field}.{key}", None, explain_unknown_key(key, known) + hint)
 
 
-def _require_fits(field: str, value: object, default: object, choices: Sequence[str]) -> None:
-    """Require a value of the default's type, or one of the choices. The empty choice stands for "not set", and is not listed."""
+def _require_fits(scenario: Scenario, prefix: str, key: str, value: object, default: object) -> None:
+    """Require a value of the default's type, or one of the choices. The empty choice stands for "not set", and is not listed.
+
+    An option that `may_be_mixed` takes several choices with commas.
+    """
+    field = prefix + key
+    maker = scenario.maker()
+    choices = getattr(maker, "choices", {}).get(key, ())
     named = [choice for choice in choices if choice]
     if type(value) is not type(default):
         expected = {bool: "true or false", int: "a number", str: f"one of {', '.join(named)}"}[type(default)]
         raise InvalidInput(field, None, f"expected {expected}, got {value}")
-    if choices and value not in choices:
-        raise InvalidInput(field, None, explain_unknown_value(str(value), named))
+    parts = str(value).split(",") if key in getattr(maker, "may_be_mixed", ()) else [value]
+    for part in parts:
+        if choices and part not in choices:
+            raise InvalidInput(field, None, explain_unknown_value(str(part), named))
 
 
-def _set(
-    scenario: Scenario,
-    text: str,
-    options: Mapping[str, bool | str],
-    choices: Mapping[str, Sequence[str]],
-    ranges: Mapping[str, tuple[int, int]],
-) -> None:
+def _set(scenario: Scenario, text: str, options: Mapping[str, bool | str], ranges: Mapping[str, tuple[int, int]]) -> None:
     """Change a size or an option. Counts are pinned for the options in the file."""
     key, equals, value = text.partition("=")
     if (scenario.system, key) == ("failover", "zones"):
-        raise InvalidInput("--set", None, "zones: this model has none; describe them in a file for `kubeproof failover`")
+        raise InvalidInput("--set", None, "zones: expected no such setting; describe them in a file as for `kubeproof failover`")
     if equals and key not in {**scenario.size, **options}:
         hint = f"; an option of the node is {OF_NODE}{key}" if scenario.node else ""
         raise InvalidInput("--set", None, f"{key}: {explain_unknown_key(key, [*scenario.size, *options])}{hint}")
     if equals and isinstance(options.get(key), str):
-        _require_fits(f"--set {key}", value, options[key], choices.get(key, ()))
+        _require_fits(scenario, "--set ", key, value, options[key])
         if scenario.options.get(key, options[key]) != value:
             scenario.options = scenario.options | {key: value}
             scenario.distinct = []
@@ -443,6 +459,7 @@ def _read(path: Path, name: str) -> tuple[Scenario, Mapping[str, int]]:
         scenario = convert(value, Scenario)
         if "expected" not in value and scenario.property is not None:
             raise InvalidInput("property", None, "expected `expected: violated` with the property that must be violated")
+    scenario.files = [str(path.parent / file) for file in scenario.files]
     return scenario, lines
 
 

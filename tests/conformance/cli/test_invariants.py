@@ -9,9 +9,9 @@ import yaml
 
 import kubeproof
 from kubeproof.conformance.run.verdict import InvalidInput
-from kubeproof.conformance.systems.kubernetes.invariants import read_invariants
+from kubeproof.conformance.systems.kubernetes.invariants import READABLE, read_invariants
 from kubeproof.conformance.systems.kubernetes.manifests.exploration import explore
-from kubeproof.conformance.systems.kubernetes.manifests.problem import READABLE, Problem
+from kubeproof.conformance.systems.kubernetes.manifests.problem import Problem
 from kubeproof.conformance.systems.kubernetes.manifests.world.traits import ALL
 from tests.conformance.cli.test_manifests_command import invoke
 from tests.conformance.cli.test_pull_requests import commit, configure, folder  # noqa: F401 (a fixture)

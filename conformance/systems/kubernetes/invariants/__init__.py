@@ -4,7 +4,7 @@
 `offences` finds the objects that make it false, and `static` evaluates it on manifests where no search is needed.
 """
 
-from kubeproof.conformance.systems.kubernetes.invariants.invariant import Invariant
+from kubeproof.conformance.systems.kubernetes.invariants.invariant import READABLE, Invariant
 from kubeproof.conformance.systems.kubernetes.invariants.reading import (
     ALWAYS,
     EVENTUALLY,
@@ -13,4 +13,4 @@ from kubeproof.conformance.systems.kubernetes.invariants.reading import (
     read_invariants,
 )
 
-__all__ = ["ALWAYS", "EVENTUALLY", "Invariant", "parse_invariant_options", "read_expression", "read_invariants"]
+__all__ = ["ALWAYS", "EVENTUALLY", "READABLE", "Invariant", "parse_invariant_options", "read_expression", "read_invariants"]

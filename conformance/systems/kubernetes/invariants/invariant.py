@@ -10,7 +10,7 @@ from typing import Any
 from kubeproof.conformance.run.names import explain_unknown_value
 from kubeproof.conformance.run.verdict import InvalidInput, shortened
 from kubeproof.conformance.systems.kubernetes.host.libraries import LIBRARIES
-from kubeproof.conformance.systems.kubernetes.inputs.decoding import find_pod_template
+from kubeproof.conformance.systems.kubernetes.inputs.decoding import DECISIVE, find_pod_template
 from kubeproof.conformance.systems.kubernetes.invariants.expressions import (
     FUNCTION,
     OBJECT,
@@ -28,9 +28,12 @@ from kubeproof.impl.apiserver.cel import types
 from kubeproof.impl.apiserver.cel.programs import Budget, Program, checked
 from kubeproof.impl.apiserver.cel.syntax import CompileError, Node
 from kubeproof.impl.apiserver.cel.values import EvaluationError, type_of
+from kubeproof.impl.apiserver.registry.kinds import KINDS
 from kubeproof.impl.apiserver.selectors import Selector
 from kubeproof.impl.apiserver.strategy import Kind, Object
 
+READABLE = tuple(kind for kind in KINDS if kind.plural in (*DECISIVE, "configmaps", "ingresses", "networkpolicies"))
+"""The kinds that invariants may read in a search. States lack others, such as EndpointSlices, so one would hold vacuously."""
 WITH_PODS = ("Deployment", "StatefulSet", "DaemonSet")
 """The kinds whose invariants have the variables `pods` and `readyPods`."""
 WITH_STATUS = (*WITH_PODS, "ReplicaSet", "Job", "PodDisruptionBudget")

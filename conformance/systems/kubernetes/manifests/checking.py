@@ -34,7 +34,7 @@ from kubeproof.conformance.systems.kubernetes.inputs.nodes import Nodes
 from kubeproof.conformance.systems.kubernetes.inputs.rendering import run_command
 from kubeproof.conformance.systems.kubernetes.inputs.updates import NotReplaced
 from kubeproof.conformance.systems.kubernetes.inputs.values import add_values, find_chart
-from kubeproof.conformance.systems.kubernetes.invariants import Invariant
+from kubeproof.conformance.systems.kubernetes.invariants import READABLE, Invariant
 from kubeproof.conformance.systems.kubernetes.invariants.static import list_resources, select_for
 from kubeproof.conformance.systems.kubernetes.manifests.accepted import (
     EXTERNAL,
@@ -60,7 +60,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.left_out import (
     report_application,
 )
 from kubeproof.conformance.systems.kubernetes.manifests.old_errors import read_change
-from kubeproof.conformance.systems.kubernetes.manifests.problem import READABLE, Problem
+from kubeproof.conformance.systems.kubernetes.manifests.problem import Problem
 from kubeproof.conformance.systems.kubernetes.manifests.properties import PROPERTIES
 from kubeproof.conformance.systems.kubernetes.manifests.reading import (
     NAMED_MAX,

@@ -10,17 +10,13 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Literal
 
-from kubeproof.conformance.systems.kubernetes.inputs.decoding import DECISIVE
 from kubeproof.conformance.systems.kubernetes.inputs.deployers import Deployer
 from kubeproof.conformance.systems.kubernetes.inputs.references import Reference
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref
-from kubeproof.impl.apiserver.registry.kinds import KINDS
 from kubeproof.impl.release import MIXED, Release
 
 Scores = Literal["even", "any"]
-READABLE = tuple(kind for kind in KINDS if kind.plural in (*DECISIVE, "configmaps", "ingresses", "networkpolicies"))
-"""The kinds that users' invariants may read. States lack others, such as EndpointSlices, so an invariant would hold vacuously."""
 
 
 @dataclass(frozen=True, slots=True)

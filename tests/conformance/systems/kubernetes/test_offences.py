@@ -5,9 +5,8 @@ from itertools import product
 import pytest
 
 from kubeproof.conformance.run.verdict import InvalidInput
-from kubeproof.conformance.systems.kubernetes.invariants import read_invariants
+from kubeproof.conformance.systems.kubernetes.invariants import READABLE, read_invariants
 from kubeproof.conformance.systems.kubernetes.invariants.static import assess
-from kubeproof.conformance.systems.kubernetes.manifests.problem import READABLE
 from tests.conformance.systems.kubernetes.manifests import builders as b
 
 pytestmark = pytest.mark.fast

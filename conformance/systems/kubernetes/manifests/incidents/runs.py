@@ -23,7 +23,7 @@ from kubeproof.conformance.run.ndjson import explain_validation_error
 from kubeproof.conformance.run.run import Event, Header, LineSink, RunReader, write_run
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.deployers import Deployer
-from kubeproof.conformance.systems.kubernetes.invariants import Invariant
+from kubeproof.conformance.systems.kubernetes.invariants import READABLE, Invariant
 from kubeproof.conformance.systems.kubernetes.manifests.counterexamples import Diverged, walk
 from kubeproof.conformance.systems.kubernetes.manifests.incidents import SYSTEM
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.narratives import (
@@ -33,7 +33,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.incidents.narratives imp
     narrate_step,
 )
 from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Counterexample, Placement, Write
-from kubeproof.conformance.systems.kubernetes.manifests.problem import READABLE, Change, Problem, Scores
+from kubeproof.conformance.systems.kubernetes.manifests.problem import Change, Problem, Scores
 from kubeproof.conformance.systems.kubernetes.objects.confidential import Concealer
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, make_ref
 from kubeproof.impl.apiserver.selectors import Selector

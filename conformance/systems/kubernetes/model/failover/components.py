@@ -187,7 +187,9 @@ def report_node(node: str, ask: Ask) -> SyncResult:
 
 def sync_pod(bugs: NodeBugs, node: str, uid: str, ask: Ask) -> SyncResult:
     """Let a kubelet, which may have restarted, sync a pod."""
-    machine = _build_machine(node, ask(Select(CONTAINERS, by_node, node)))
+    containers: Items = ask(Select(CONTAINERS, by_node, node))
+    known = {item.uid: item.value for item in containers}
+    machine = _build_machine(node, containers)
     session = _Session(ask, node)
     controller = pods_controller(machine, bugs)
     pod = next((cached for cached in session.select(PODS, by_node, node) if cached["metadata"]["uid"] == uid), None)
@@ -198,15 +200,20 @@ def sync_pod(bugs: NodeBugs, node: str, uid: str, ask: Ask) -> SyncResult:
     if node_pod is None or run is None:
         return SyncResult()
     restart_policy = "Never" if node_pod.containers[0].how.ends_s == JOB_S else "Always"
-    spec = {"nodeName": node, "restartPolicy": restart_policy, "containers": [make_container(node_pod.containers[0].image)]}
+    container = make_container(node_pod.containers[0].image, _get_cpu(pod or known[uid]))
+    spec = {"nodeName": node, "restartPolicy": restart_policy, "containers": [container]}
     status = {} if node_pod.is_running(session.now) else {"exitCode": run.exit_code}
     metadata = {"namespace": node_pod.namespace, "name": node_pod.name, "uid": uid}
     return SyncResult(containers=Item.intern({"kind": "Containers", "metadata": metadata, "spec": spec, "status": status}))
 
 
-def make_container(image: str) -> Object:
-    """Return the container of a pod, which needs a whole node."""
-    return {"name": "c", "image": image, "resources": {"requests": {"cpu": CAPACITY["cpu"]}}}
+def make_container(image: str, cpu: str = CAPACITY["cpu"]) -> Object:
+    """Return the container of a pod, which by default needs a whole node."""
+    return {"name": "c", "image": image, "resources": {"requests": {"cpu": cpu}}}
+
+
+def _get_cpu(pod: Object) -> str:
+    return str(pod["spec"]["containers"][0]["resources"]["requests"]["cpu"])
 
 
 def _build_machine(node: str, containers: Items) -> Machine:
@@ -225,10 +232,22 @@ def _build_machine(node: str, containers: Items) -> Machine:
 
 @cache
 def reduce_to_placement(pod: Item) -> Item | None:
-    """Reduce a pod to what matters for scheduling others: its node and requests. Return None if it is unbound or finished."""
+    """Reduce a pod to what matters for scheduling others: its node and requests. Return None if it is unbound or finished.
+
+    Pods that are placed by one another's labels also keep these, their affinity, and whether they are terminating.
+    """
     if not pod.node or has_ended(pod.value):
         return None
-    return Item.intern({"spec": {"nodeName": pod.node, "containers": [make_container("")]}, "status": {}})
+    spec = {"nodeName": pod.node, "containers": [make_container("", _get_cpu(pod.value))]}
+    affinity = {name: terms for name, terms in pod.value["spec"].get("affinity", {}).items() if name != "nodeAffinity"}
+    if not affinity and "topologySpreadConstraints" not in pod.value["spec"]:
+        return Item.intern({"spec": spec, "status": {}})
+    metadata = {name: value for name, value in pod.value["metadata"].items() if name in ("labels", "deletionTimestamp")}
+    return Item.intern({"metadata": metadata, "spec": spec | {"affinity": affinity}, "status": {}})
+
+
+def _name_placement(placement: Object, name: str) -> Object:
+    return placement | {"metadata": placement.get("metadata", {}) | {"namespace": "default", "name": name, "uid": name}}
 
 
 def _bind(claim: Object) -> Object:
@@ -244,10 +263,7 @@ def schedule(release: Release, name: str, node: str, ask: Ask) -> SyncResult:
     """
     session = _Session(ask, release=release)
     scheduler = Scheduler(Configuration().with_release(release), AS_RELEASED)
-    others: Iterable[Any] = [
-        placement.value | {"metadata": {"namespace": "default", "name": f"placed-{number}", "uid": f"placed-{number}"}}
-        for number, placement in enumerate(ask(PLACED))
-    ]
+    others: Iterable[Any] = [_name_placement(placement.value, f"placed-{number}") for number, placement in enumerate(ask(PLACED))]
     scheduler.replace("nodes", session.all(NODES), NOW)
     claims = [*map(_bind, session.all(PERSISTENT_VOLUME_CLAIMS))]
     scheduler.replace(CLAIMS, claims, NOW)

@@ -149,8 +149,8 @@ def normalize_stored(value: Object, token: str) -> Item:
     kind = value["kind"]
     metadata = dict(value["metadata"])
     metadata.pop("managedFields", None)
-    # A StatefulSet's pod has a generateName too, but its name matters. It is recognized by its hostname.
-    if metadata.pop("generateName", None) and "hostname" not in value["spec"]:
+    # A StatefulSet's pod has a generateName too, but its name matters. It is that of its host.
+    if metadata.pop("generateName", None) and value["spec"].get("hostname") != metadata["name"]:
         metadata["name"] = token
     if kind == "Deployment":
         metadata.pop("annotations", None)
@@ -188,7 +188,7 @@ def _reduce_status(kind: str, status: Object, is_owned: bool) -> Object:
         case "StatefulSet":
             return {"replicas": 0} | pick("currentRevision", "collisionCount")
         case "Job":
-            return pick("succeeded", "failed", "uncountedTerminatedPods", "conditions", "completionTime")
+            return pick("succeeded", "failed", "uncountedTerminatedPods", "conditions", "completionTime", "completedIndexes")
         case "PersistentVolumeClaim":
             return pick("phase")
         case "CronJob":

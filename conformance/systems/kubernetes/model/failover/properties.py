@@ -13,22 +13,23 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator
 from functools import cache
-from itertools import pairwise
+from itertools import combinations, pairwise
+from math import inf
 from typing import NamedTuple
 
 from kubeproof.conformance.explore.system import Property, Recoverable
 from kubeproof.conformance.systems.kubernetes.model.failover.effects import BOUND_AGAIN, OVERWRITTEN, REPLACEMENT_DELETED
 from kubeproof.conformance.systems.kubernetes.model.failover.faults import OUTAGE, RESTORE, STACKED, WRITES_LOST
+from kubeproof.conformance.systems.kubernetes.model.failover.given import PODS_PER_NODE_MAX
 from kubeproof.conformance.systems.kubernetes.model.failover.history import BUDGET_EXCEEDED, COLLECTED_AFTER_OWNER
 from kubeproof.conformance.systems.kubernetes.model.failover.items import CLAIMS, CLOCKS, OUTAGES, Item, Items
 from kubeproof.conformance.systems.kubernetes.model.failover.state import State
 from kubeproof.conformance.systems.kubernetes.model.failover.steps import Steps
 from kubeproof.conformance.systems.kubernetes.model.failover.workloads import (
     DELETE,
-    NAME,
     ORPHAN,
-    BudgetedReplicaSet,
     CronJob,
+    DaemonSet,
     DeletedReplicaSet,
     Job,
     StatefulSetWithClaims,
@@ -62,6 +63,10 @@ HAZARDS = {
     "overcommitted_node": Hazard(
         "A node has more pods than it has capacity for.",
         "none in the control plane; the kubelet rejects the second pod, so give every pod a controller that replaces it",
+    ),
+    "broken_anti_affinity": Hazard(
+        "Two pods are in the same node or zone, although a required anti-affinity keeps them apart.",
+        "none in the control plane, and no kubelet checks it; for nodes, a `hostPort` makes the kubelet reject the second pod",
     ),
     "miscounted_job": Hazard(
         "A Job counts more successes than its pods have had.",
@@ -121,6 +126,7 @@ HAZARDS = {
 PREVENTIONS = {name: hazard.prevention for name, hazard in HAZARDS.items()}
 CONVERGES = "no_lost_pod"
 KEEPS_WRITES = "no_lost_write"
+GUARANTEES = ("bound_once", KEEPS_WRITES, "one_pod_per_ordinal", CONVERGES)
 
 
 def list_preventions(fault: str, faults: int, etcd: str) -> dict[str, str]:
@@ -186,8 +192,12 @@ class Properties:
         absent: dict[str, Callable[[State], bool]] = {
             "more_pods": lambda state: not self._has_surplus(state.items, state.past.sizes),
             "two_leaders": lambda state: not state.past.former,
-            "overcommitted_node": lambda state: not facts(state.items).is_overcommitted,
         }
+        if self._workload.given.pods_per_node < PODS_PER_NODE_MAX:
+            absent["overcommitted_node"] = lambda state: not facts(state.items).is_overcommitted
+        if fields.at(self._workload.given.pod, "affinity", "podAntiAffinity", fields.REQUIRED):
+            breaks = cache(_breaks_anti_affinity)
+            absent["broken_anti_affinity"] = lambda state: not breaks(state.items)
         if isinstance(self._workload, Job):
             absent["miscounted_job"] = lambda state: facts(state.items).succeeded <= state.past.successes
         if may_stop:
@@ -203,8 +213,8 @@ class Properties:
 
         The search still checks what remains of them, but never reports that they hold.
         """
-        reasons = {}
         workload = self._workload
+        reasons = dict(workload.given.unchecked)
         if workload.resource == STATEFUL_SETS and not self._fixes.deletes_with_uid:
             reasons[KEEPS_WRITES] = "Kubernetes does not guarantee it for a StatefulSet: see the hazard deleted_replacement"
         if (
@@ -225,17 +235,18 @@ class Properties:
         workload = self._workload
         if workload.resource == STATEFUL_SETS:
             yield "deleted_replacement", lambda state: REPLACEMENT_DELETED in state.marks
-        if isinstance(workload, Job):
+        if isinstance(workload, Job) and workload.make_job_spec(self._replicas)["completions"]:
             yield "repeated_work", lambda state: self._facts(state.items).repeats_work
+        if workload.has_budget:
+            yield "exceeded_budget", lambda state: BUDGET_EXCEEDED in state.marks
         match workload:
             case StatefulSetWithClaims():
                 yield "deleted_claim", self._has_deleted_claim
                 yield "missing_pod", self._has_missing_pod
             case CronJob():
                 yield "unexpected_job", self._has_unexpected_job
-                yield "concurrent_jobs", lambda state: len(_list_unfinished_jobs(state.items)) > 1
-            case BudgetedReplicaSet():
-                yield "exceeded_budget", lambda state: BUDGET_EXCEEDED in state.marks
+                if workload.given.spec.get("concurrencyPolicy", "Forbid") == "Forbid":
+                    yield "concurrent_jobs", lambda state: len(_list_unfinished_jobs(state.items)) > 1
             case DeletedReplicaSet() if workload.policy == ORPHAN:
                 yield "deleted_orphan", lambda state: COLLECTED_AFTER_OWNER in state.marks
             case DeletedReplicaSet():
@@ -263,7 +274,7 @@ class Properties:
     def _has_unexpected_job(self, state: State) -> bool:
         """Whether the Job of the latest time is not listed, and no sync or delayed request of the CronJob changes that."""
         (clock,) = select_collection(state.items, CLOCKS)
-        latest = f"{NAME}-{int(clock.value['time']) // 60}"
+        latest = f"{self._workload.name}-{int(clock.value['time']) // 60}"
         listed = [job["name"] for job in self._workload.find_object(state.items).value["status"].get("active", ())]
         if latest in listed or latest not in _list_unfinished_jobs(state.items) or state.delays:
             return False
@@ -271,11 +282,9 @@ class Properties:
 
     def _compute_facts(self, items: Items) -> Facts:
         running = list_running_containers(items)
+        loads = Counter([pod.node for pod in select_collection(items, "pods") if pod.node and not has_ended(pod.value)])
         return Facts(
-            # Each pod requests a whole node.
-            is_overcommitted=_has_duplicates(
-                [pod.node for pod in select_collection(items, "pods") if pod.node and not has_ended(pod.value)]
-            ),
+            is_overcommitted=max(loads.values(), default=0) > self._workload.given.pods_per_node,
             pod_runs_twice=_has_duplicates([containers.uid for containers in running]),
             name_runs_twice=_has_duplicates([containers.name for containers in running]),
             succeeded=sum([job.value["status"].get("succeeded", 0) for job in select_collection(items, "jobs")]),
@@ -284,6 +293,10 @@ class Properties:
         )
 
     def _find_surplus(self, items: Items, sizes: tuple[int, ...]) -> bool:
+        if isinstance(self._workload, DaemonSet):
+            # It requests one pod of a version for each node, which the affinity of the pod names.
+            active = [pod.value for pod in select_collection(items, "pods") if is_active(pod.value)]
+            return _has_duplicates([f"{fields.image(pod)} {pod['spec']['affinity']}" for pod in active])
         return any(count > self._count_requested(items, sizes, owner) for owner, count in _count_active_pods(items))
 
     def _count_requested(self, items: Items, sizes: tuple[int, ...], owner: Item) -> int:
@@ -302,7 +315,20 @@ def _negate(condition: Callable[[State], bool]) -> Callable[[State], bool]:
 def _has_all_completions(job: Item) -> bool:
     status = job.value["status"]
     uncounted = status.get("uncountedTerminatedPods", {}).get("succeeded", ())
-    return bool(status.get("succeeded", 0) + len(uncounted) >= job.value["spec"]["completions"])
+    return bool(status.get("succeeded", 0) + len(uncounted) >= job.value["spec"].get("completions", inf))
+
+
+def _breaks_anti_affinity(items: Items) -> bool:
+    """Whether an active pod shares a domain with another one that it must avoid."""
+    labels = {node.name: fields.labels(node.value) for node in select_collection(items, "nodes")}
+    pods = [pod for pod in select_collection(items, "pods") if pod.node and is_active(pod.value)]
+    for one, other in combinations(pods, 2):
+        for term in fields.items(one.value, "spec", "affinity", "podAntiAffinity", fields.REQUIRED):
+            domain = labels[one.node].get(term["topologyKey"])
+            is_together = domain is not None and domain == labels[other.node].get(term["topologyKey"])
+            if is_together and fields.selects(term["labelSelector"], fields.labels(other.value)):
+                return True
+    return False
 
 
 def _list_unfinished_jobs(items: Items) -> list[str]:

@@ -16,8 +16,10 @@ _NODE_COLLECTIONS = frozenset(("nodes", CONTAINERS, OUTAGES))
 
 @lru_cache(1 << 16)
 def select_for_workloads(items: Items) -> Items:
-    """Return the objects that concern the workload controllers."""
-    return tuple([item for item in items if item.collection not in _NODE_COLLECTIONS])
+    """Return the objects that concern the workload controllers. Only that of DaemonSets reads nodes."""
+    has_daemons = any(item.collection == "daemonsets" for item in items)
+    omitted = _NODE_COLLECTIONS - {"nodes"} if has_daemons else _NODE_COLLECTIONS
+    return tuple([item for item in items if item.collection not in omitted])
 
 
 def select_for_cluster(items: Items) -> Items:

@@ -19,6 +19,7 @@ from typing import NamedTuple
 from msgspec import Struct
 from msgspec.structs import replace
 
+from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.model.cluster import Bugs
 from kubeproof.conformance.systems.kubernetes.model.failover import reductions, shortcuts
 from kubeproof.conformance.systems.kubernetes.model.failover import state as states
@@ -158,15 +159,19 @@ class Steps:
         items = Items()
         status = {"allocatable": CAPACITY, "conditions": READY}
         requests = workload.create(self.settings.replicas)
-        for name in [f"node-{number}" for number in range(self.settings.nodes)]:
+        for number in range(self.settings.nodes):
+            name = f"node-{number}"
             # Admission taints a new node as not ready, until a controller has seen that it is.
             requests += [
-                create_object(NODES, name, "", status=status),
+                create_object(NODES, name, "", metadata=workload.describe_node(number), status=status),
                 send("PATCH", NODES.path("", name), {"spec": {"taints": None}}),
             ]
         for request in requests:
             effect = self.syncs.send(items, intern_request(request.to_request()))
-            assert effect.changed, effect.exchanges
+            if not effect.changed:  # The workload in a Run may have been edited.
+                raise InvalidInput(
+                    "given", None, f"the API server rejects it: {effect.exchanges[0].served.body.value['message']}"
+                )
             items = self._before_faults.apply(items, effect).items
         if isinstance(workload, CronJob):
             items = self._before_faults.apply(items, compute_effect((), ((None, make_clock(1)),))).items

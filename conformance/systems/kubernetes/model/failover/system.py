@@ -9,14 +9,16 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from functools import cached_property, partial
-from typing import cast
+from typing import Any, cast
 
-from kubeproof.conformance.explore.system import Event, Message, Model, Step, System
+from kubeproof.conformance.explore.system import Event, Message, Model, Property, Step, System
+from kubeproof.conformance.run.configuration import convert
 from kubeproof.conformance.run.names import require_known
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.model.cluster import Bugs
 from kubeproof.conformance.systems.kubernetes.model.failover import faults as of_faults
 from kubeproof.conformance.systems.kubernetes.model.failover.faults import Faults
+from kubeproof.conformance.systems.kubernetes.model.failover.given import Given
 from kubeproof.conformance.systems.kubernetes.model.failover.history import record
 from kubeproof.conformance.systems.kubernetes.model.failover.items import OUTAGES
 from kubeproof.conformance.systems.kubernetes.model.failover.narration import describe, narrate
@@ -28,11 +30,11 @@ from kubeproof.conformance.systems.kubernetes.model.failover.users import UPDATE
 from kubeproof.conformance.systems.kubernetes.model.failover.work_queue import WorkQueue
 from kubeproof.conformance.systems.kubernetes.model.failover.workloads import (
     DELETE,
-    NAME,
     RETENTION_POLICIES,
     WORKLOADS,
     StatefulSetWithClaims,
     Workload,
+    build_workload,
 )
 from kubeproof.conformance.systems.kubernetes.model.model import KNOWN_BUGS
 from kubeproof.conformance.systems.kubernetes.model.programs import LAG
@@ -61,7 +63,7 @@ class Cluster:
         self._last: tuple[State | None, list[Move]] = None, []
         # Only with claims does a controller depend on objects that others change, and for which it has no event handler.
         has_claims = isinstance(self.settings.workload, StatefulSetWithClaims)
-        self._queue = WorkQueue(steps.syncs, Task("statefulsets", NAME)) if has_claims else None
+        self._queue = WorkQueue(steps.syncs, Task("statefulsets", self.settings.workload.name)) if has_claims else None
 
     @cached_property
     def _first(self) -> State:
@@ -125,18 +127,23 @@ def model(
     fixes: str = "",
     when_scaled: str = DELETE,
     release: Release = MIXED,
+    given: Mapping[str, Any] | None = None,
+    invariants: Mapping[str, Any] | None = None,
 ) -> Model:
-    """Build the model. docs/failover.md explains the settings."""
+    """Build the model. docs/failover.md explains the settings.
+
+    A workload that is `given` takes the place of a built-in one. `invariants` have the form of the configuration.
+    """
     require_known("bugs", bugs, KNOWN_BUGS)
     kinds = of_faults.read_faults(fault)
     fixed = fixes.split(",") if fixes else []
     require_known("options.fixes", fixed, (*KNOWN_FIXES, *FIXES))
     own_fixes = frozenset(fixed).intersection(FIXES)
     injected = Bugs(bugs, ",".join(name for name in fixed if name not in own_fixes), release)
-    chosen = _choose_workload(workload or "replicaset", when_scaled, scalings)
+    chosen = _read_workload(given) if given else _choose_workload(workload or "replicaset", when_scaled, scalings)
     replicas, deletions, scalings, lag = _raise_sizes(chosen, replicas, deletions, scalings, lag)
     pods = replicas + 1 if scalings else replicas
-    if pods > nodes:
+    if pods > nodes and not given:
         problem = "expected at most the number of nodes, of which each has capacity for one pod; with scalings, one less"
         if chosen.replicas_min > 1 or chosen.scalings_min:
             problem += f"; workload={workload} needs nodes={pods} here"
@@ -144,6 +151,11 @@ def model(
     # Scenario files pin their numbers of states, and Runs their steps: settings without a workload keep the model with informers.
     has_informers = release is MIXED and not workload and fault in WITH_INFORMERS and (etcd, delays, outages) == ("stacked", 1, 0)
     workload = workload or "replicaset"
+    if given or invariants:
+        has_informers = False
+        if every_order or CACHE_BUGS.intersection(bugs):
+            problem = "expected neither it nor bugs of the scheduler's cache with files or invariants"
+            raise InvalidInput("options.every_order", None, problem)
     if has_informers or every_order or CACHE_BUGS.intersection(bugs):
         from kubeproof.conformance.systems.kubernetes.model.failover import informers
 
@@ -169,7 +181,7 @@ def model(
     if any(of_faults.accepts_stale_list(injected.apply_to(ClientBugs()), kind, masters) for kind in kinds):
         keepers += (REPLICA,)
     allowed = frozenset([name for name, count in left._asdict().items() if count])
-    has_shortcuts = bool(kinds) and {*kinds}.issubset(WITH_SHORTCUTS) and chosen.allows_shortcuts
+    has_shortcuts = bool(kinds) and {*kinds}.issubset(WITH_SHORTCUTS) and chosen.allows_shortcuts and not invariants
     # Alone, the kind `node` has all its faults in the budget of outages.
     has_node_faults = of_faults.NODE in kinds and not is_node_fault
     settings = Settings(chosen, nodes, replicas, lag, symmetry, keepers, allowed, has_shortcuts, own_fixes, has_node_faults)
@@ -183,7 +195,7 @@ def model(
         ("cluster",),
         messages_max=0,
         budgets=dict.fromkeys(budgets),
-        always=properties.define_guarantees(),
+        always=(*properties.define_guarantees(), *_define_invariants(invariants, chosen)),
         observable=properties.define_hazards(may_stop=may_stop),
         recoverable=(properties.define_convergence(budgets),),
         bounds={**left._asdict(), LAG: lag},
@@ -224,6 +236,23 @@ vars(model)["choices"] = {
 }
 vars(model)["may_be_mixed"] = ("fault",)
 vars(model)["may_be_zero"] = (DELAYS,)
+
+
+def _define_invariants(table: Mapping[str, Any] | None, workload: Workload) -> list[Property]:
+    if not table:
+        return []
+    # CEL takes a while to import, and most searches have no invariants.
+    from kubeproof.conformance.systems.kubernetes.model.failover.conditions import define_invariants
+
+    return [*define_invariants(table, workload)]
+
+
+def _read_workload(given: Mapping[str, Any]) -> Workload:
+    """Return the workload in a scenario or a Run. Raises InvalidInput."""
+    read = convert(given, Given)
+    if not read.kind:
+        raise InvalidInput("given.kind", None, "expected the kind of a workload")
+    return build_workload(read)
 
 
 def _choose_workload(name: str, when_scaled: str, scalings: int) -> Workload:

@@ -1,8 +1,8 @@
 """The workloads of `kubeproof explore failover`, one for each value of the option `workload`.
 
 A `Workload` defines the initial objects (`create`), what users may do to them (`operate`), and when it has reached its desired
-state (`has_converged`). Every workload is called `web`, and each of its pods needs a whole node, so that two pods on one node
-reveal a scheduling error.
+state (`has_converged`). A built-in workload is called `web`, and each of its pods needs a whole node, so that two pods on one
+node reveal a scheduling error. A user's workload is of the same classes, with the name and the fields that are `given`.
 """
 
 from __future__ import annotations
@@ -13,12 +13,15 @@ from typing import Any
 from kubeproof.conformance.systems.kubernetes.model.api import Sent
 from kubeproof.conformance.systems.kubernetes.model.failover import users
 from kubeproof.conformance.systems.kubernetes.model.failover.components import make_container
+from kubeproof.conformance.systems.kubernetes.model.failover.given import EVICTION, ROLLOUT, SCALING, Budget, Given
+from kubeproof.conformance.systems.kubernetes.model.failover.given import NAME as NAME
 from kubeproof.conformance.systems.kubernetes.model.failover.items import CONTAINERS, NEW, OLD, Item, Items
 from kubeproof.conformance.systems.kubernetes.model.failover.users import Operation
 from kubeproof.conformance.systems.kubernetes.model.objects import DEFAULT, LABELS, create_object
 from kubeproof.conformance.systems.kubernetes.objects import fields
 from kubeproof.impl.client.requests import (
     CRON_JOBS,
+    DAEMON_SETS,
     DEPLOYMENTS,
     JOBS,
     POD_DISRUPTION_BUDGETS,
@@ -32,7 +35,6 @@ from kubeproof.impl.controllers.job import is_finished
 from kubeproof.impl.controllers.job_pods import is_tracked
 from kubeproof.impl.controllers.pods import is_active, is_deleted, is_ready
 
-NAME = "web"
 DELETE, RETAIN = RETENTION_POLICIES = "Delete", "Retain"
 ORPHAN = "Orphan"
 FOREGROUND = "Foreground"
@@ -52,18 +54,45 @@ class Workload:
     allows_shortcuts = True
     """Whether nothing depends on its terminating pods, or on the absence of a pod, as shortcuts.py assumes."""
 
+    def __init__(self, given: Given = Given()) -> None:  # noqa: B008 (it is immutable)
+        self.given = given
+        self.name = given.name
+        self.has_budget = given.budget is not None
+
     @property
     def path(self) -> str:
         """The path of its object."""
-        return self.resource.path(DEFAULT, NAME)
+        return self.resource.path(DEFAULT, self.name)
 
     def make_spec(self, replicas: int) -> Object:
         """Return the spec of its object."""
-        return {"replicas": replicas, "selector": {"matchLabels": LABELS}, "template": make_pod_template(OLD)}
+        return {"replicas": replicas, "selector": {"matchLabels": LABELS}, "template": self.make_pod_template(OLD)}
+
+    def make_pod_template(self, image: str, **spec: Any) -> Object:
+        """Return the template of its pods, which share the one CPU of a node."""
+        per_node = self.given.pods_per_node
+        container = make_container(image) if per_node == 1 else make_container(image, f"{1000 // per_node}m")
+        return {
+            "metadata": {"labels": LABELS},
+            "spec": self.given.pod | {"containers": [container], "automountServiceAccountToken": False} | spec,
+        }
+
+    def describe_node(self, number: int) -> Object:
+        """Return the metadata of a node, without its name."""
+        if not self.given.node_labels:
+            return {}
+        labels = self.given.node_labels[number % len(self.given.node_labels)]
+        return {"labels": labels | {fields.HOSTNAME: f"node-{number}"}}
 
     def create(self, replicas: int) -> list[Sent]:
         """Return the requests that create its objects."""
-        return [create_object(self.resource, NAME, spec=self.make_spec(replicas))]
+        requests = [create_object(self.resource, self.name, spec=self.make_spec(replicas) | self.given.spec)]
+        if budget := self._choose_budget(replicas):
+            spec = {"minAvailable": budget.min_available, "selector": {"matchLabels": LABELS}}
+            if budget.unhealthy_policy:
+                spec["unhealthyPodEvictionPolicy"] = budget.unhealthy_policy
+            requests.append(create_object(POD_DISRUPTION_BUDGETS, budget.name, spec=spec))
+        return requests
 
     def find_object(self, items: Items) -> Item:
         """Return its object, which must exist."""
@@ -75,7 +104,8 @@ class Workload:
         for own in select_collection(items, self.resource.plural):
             yield from self._change(own.value)
             if self.size_field:
-                sizes = self._list_next_sizes(own.value["spec"][self.size_field], replicas)
+                size = own.value["spec"][self.size_field]
+                sizes = [other for other in self.given.sizes if abs(other - size) == 1] or self._list_next_sizes(size, replicas)
                 yield from [users.scale(self.path, self.size_field, size) for size in sizes]
 
     def has_converged(self, items: Items) -> bool:
@@ -84,14 +114,21 @@ class Workload:
         pods = [item.value for item in select_collection(items, "pods")]
         active = [pod for pod in pods if is_active(pod)]
         return (
-            len(active) == spec["replicas"]
-            and all(is_ready(pod) and fields.image(pod) == fields.image(spec["template"]) for pod in active)
+            self._has_all_pods(items, active)
+            and all(map(is_ready, active))
+            and (_keeps_old_pods(spec) or all(fields.image(pod) == fields.image(spec["template"]) for pod in active))
             and {item.uid for item in list_running_containers(items)} == {pod["metadata"]["uid"] for pod in active}
             and not any(map(is_deleted, pods))
         )
 
+    def _has_all_pods(self, items: Items, active: list[Object]) -> bool:
+        return bool(len(active) == self.find_object(items).value["spec"]["replicas"])
+
+    def _choose_budget(self, _replicas: int) -> Budget | None:
+        return self.given.budget
+
     def _remove(self, pod: str) -> Operation:
-        return users.delete_pod(pod)
+        return users.evict_pod(pod) if self.has_budget else users.delete_pod(pod)
 
     def _change(self, _own: Object) -> list[Operation]:
         return []
@@ -112,7 +149,9 @@ class _Rollout(Workload):
     is_running = True
 
     def _change(self, own: Object) -> list[Operation]:
-        return [] if fields.image(own["spec"]["template"]) == NEW else [users.update(self.path, make_pod_template(NEW))]
+        if self.given.activity != ROLLOUT or fields.image(own["spec"]["template"]) == NEW:
+            return []
+        return [users.update(self.path, self.make_pod_template(NEW))]
 
 
 class Deployment(_Rollout):
@@ -135,6 +174,19 @@ class StatefulSet(_Rollout):
         return super().make_spec(replicas) | {"serviceName": NAME}
 
 
+class DaemonSet(_Rollout):
+    """The rolling update of a DaemonSet, whose replicas are the nodes."""
+
+    resource = DAEMON_SETS
+    size_field = ""
+
+    def make_spec(self, _replicas: int) -> Object:
+        return {"selector": {"matchLabels": LABELS}, "template": self.make_pod_template(OLD)}
+
+    def _has_all_pods(self, items: Items, active: list[Object]) -> bool:
+        return sorted(map(fields.node_of, active)) == sorted(node.name for node in select_collection(items, "nodes"))
+
+
 class StatefulSetWithClaims(Workload):
     """A running StatefulSet with a claim for each pod. A user scales it by one pod in either direction, and back."""
 
@@ -142,14 +194,14 @@ class StatefulSetWithClaims(Workload):
     is_running = True
     scalings_min = 2
 
-    def __init__(self, when_scaled: str) -> None:
+    def __init__(self, when_scaled: str, given: Given = Given()) -> None:  # noqa: B008 (it is immutable)
+        super().__init__(given)
         self.when_scaled = when_scaled
 
     def make_spec(self, replicas: int) -> Object:
-        storage = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}
         return super().make_spec(replicas) | {
             "serviceName": NAME,
-            "volumeClaimTemplates": [{"metadata": {"name": "data"}, "spec": storage}],
+            "volumeClaimTemplates": [make_claim_template("data")],
             "persistentVolumeClaimRetentionPolicy": {"whenScaled": self.when_scaled},
         }
 
@@ -164,8 +216,12 @@ class Job(Workload):
     size_field = "parallelism"
 
     def make_spec(self, replicas: int) -> Object:
-        pod = make_pod_template(OLD, restartPolicy="Never")
-        return {"completions": replicas, "parallelism": replicas, "backoffLimit": 1, "template": pod}
+        return self.make_job_spec(replicas)
+
+    def make_job_spec(self, replicas: int) -> Object:
+        """Return the spec of a Job."""
+        pod = self.make_pod_template(OLD, restartPolicy="Never")
+        return {"completions": replicas, "parallelism": replicas, "backoffLimit": 1, "template": pod} | self.given.job
 
     def has_converged(self, items: Items) -> bool:
         """Whether there are Jobs, and all have finished and counted their pods."""
@@ -181,7 +237,7 @@ class CronJob(Job):
     size_field = ""
 
     def make_spec(self, replicas: int) -> Object:
-        return {"schedule": "* * * * *", "concurrencyPolicy": "Forbid", "jobTemplate": {"spec": super().make_spec(replicas)}}
+        return {"schedule": "* * * * *", "concurrencyPolicy": "Forbid", "jobTemplate": {"spec": self.make_job_spec(replicas)}}
 
 
 class BudgetedReplicaSet(ReplicaSet):
@@ -192,12 +248,12 @@ class BudgetedReplicaSet(ReplicaSet):
     deletions_min = 2
     allows_shortcuts = False
 
-    def create(self, replicas: int) -> list[Sent]:
-        budget = {"minAvailable": replicas - 1, "selector": {"matchLabels": LABELS}}
-        return [*super().create(replicas), create_object(POD_DISRUPTION_BUDGETS, NAME, spec=budget)]
+    def __init__(self) -> None:
+        super().__init__()
+        self.has_budget = True
 
-    def _remove(self, pod: str) -> Operation:
-        return users.evict_pod(pod)
+    def _choose_budget(self, replicas: int) -> Budget:
+        return Budget(NAME, replicas - 1)
 
 
 class DeletedReplicaSet(ReplicaSet):
@@ -206,6 +262,7 @@ class DeletedReplicaSet(ReplicaSet):
     allows_shortcuts = False
 
     def __init__(self, policy: str) -> None:
+        super().__init__()
         self.policy = policy
 
     def has_converged(self, items: Items) -> bool:
@@ -233,12 +290,32 @@ WORKLOADS: Mapping[str, Workload] = {
 }
 
 
-def make_pod_template(image: str, **spec: Any) -> Object:
-    """Return the template of a pod that needs a whole node."""
-    return {
-        "metadata": {"labels": LABELS},
-        "spec": {"containers": [make_container(image)], "automountServiceAccountToken": False} | spec,
-    }
+_CLASSES = {class_.__name__: class_ for class_ in (Deployment, StatefulSet, DaemonSet, ReplicaSet, Job, CronJob)}
+
+
+def build_workload(given: Given) -> Workload:
+    """Return the workload of a user."""
+    if given.activity == SCALING and "volumeClaimTemplates" in given.spec:
+        when_scaled = fields.at(given.spec, "persistentVolumeClaimRetentionPolicy", "whenScaled")
+        workload: Workload = StatefulSetWithClaims(when_scaled, given)
+    else:
+        workload = _CLASSES[given.kind](given)
+    workload.is_running = not isinstance(workload, Job)
+    # A budget, a strategy or a policy may wait for terminating pods, and nodes with labels are not equally good.
+    waits = "Recreate" in given.spec.get("strategy", {}).values() or given.job.get("podReplacementPolicy") == "Failed"
+    workload.allows_shortcuts = not (waits or given.activity == EVICTION or given.node_labels or given.kind == "DaemonSet")
+    return workload
+
+
+def make_claim_template(name: str) -> Object:
+    """Return the template of a StatefulSet's claims."""
+    return {"metadata": {"name": name}, "spec": {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}}
+
+
+def _keeps_old_pods(spec: Object) -> bool:
+    """Whether the strategy of a StatefulSet or a DaemonSet leaves some pods with their old template."""
+    strategy = spec.get("updateStrategy") or {}
+    return strategy.get("type") == "OnDelete" or bool(fields.at(strategy, "rollingUpdate", "partition"))
 
 
 def select_collection(items: Iterable[Item], collection: str) -> list[Item]:

@@ -9,13 +9,13 @@ import pytest
 
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.verdict import InvalidInput
-from kubeproof.conformance.systems.kubernetes.invariants import Invariant
+from kubeproof.conformance.systems.kubernetes.invariants import READABLE, Invariant
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.api import Api
 from kubeproof.conformance.systems.kubernetes.manifests.counterexamples import Diverged, walk
 from kubeproof.conformance.systems.kubernetes.manifests.events import parse_event
 from kubeproof.conformance.systems.kubernetes.manifests.exploration import Examiner, explore
 from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Outcome
-from kubeproof.conformance.systems.kubernetes.manifests.problem import READABLE, Problem
+from kubeproof.conformance.systems.kubernetes.manifests.problem import Problem
 from kubeproof.conformance.systems.kubernetes.manifests.reading import read_inputs
 from kubeproof.conformance.systems.kubernetes.manifests.starts import derive_problem
 from kubeproof.conformance.systems.kubernetes.manifests.state import DEAD, NO_POD, NOWHERE, Host, Hosts, PodChange, State

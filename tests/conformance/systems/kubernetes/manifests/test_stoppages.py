@@ -7,12 +7,12 @@ import pytest
 
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.scenarios.explore import explore as explore_scenario
-from kubeproof.conformance.systems.kubernetes.invariants import Invariant
+from kubeproof.conformance.systems.kubernetes.invariants import READABLE, Invariant
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.inventory import Inventory
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.stoppages import Stoppages
 from kubeproof.conformance.systems.kubernetes.manifests.events import parse_event
 from kubeproof.conformance.systems.kubernetes.manifests.exploration import explore
-from kubeproof.conformance.systems.kubernetes.manifests.problem import READABLE, Problem
+from kubeproof.conformance.systems.kubernetes.manifests.problem import Problem
 from kubeproof.conformance.systems.kubernetes.manifests.world.traits import Reductions
 from kubeproof.conformance.systems.kubernetes.outages import ROLE
 from kubeproof.impl.controllers.zones import EXCLUDED, OLD_ZONE
