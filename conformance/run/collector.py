@@ -32,3 +32,14 @@ def throttle_collector() -> Iterator[None]:
         yield
     finally:
         gc.set_threshold(*thresholds)
+
+
+@contextmanager
+def exempt_from_collector() -> Iterator[None]:
+    """Pause the collector, and never let it traverse what exists afterwards. For work that leaves large caches behind.
+
+    Reference counting still frees these objects, but their cycles stay until the process exits.
+    """
+    with pause_collector():
+        yield
+        gc.freeze()

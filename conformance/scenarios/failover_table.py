@@ -11,6 +11,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from typing import NamedTuple
 
+from kubeproof.conformance.run.collector import exempt_from_collector
 from kubeproof.conformance.run.details.exploration import ExplorationDetails
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.names import explain_unknown_value
@@ -20,6 +21,7 @@ from kubeproof.conformance.scenarios.explore import How, explore
 from kubeproof.conformance.scenarios.scenario import load
 from kubeproof.conformance.systems.kubernetes.model.failover import faults
 from kubeproof.conformance.systems.kubernetes.model.failover.properties import HAZARDS
+from kubeproof.conformance.systems.kubernetes.model.failover.sharing import Sharing
 from kubeproof.conformance.systems.kubernetes.model.failover.workloads import WORKLOADS
 from kubeproof.conformance.systems.kubernetes.rules.guarantees import translate_id
 
@@ -61,6 +63,7 @@ class Table:
         self.release = read_release(scenario.release)
         self.settings = settings
         self._how = replace(how, forbids=forbids)
+        self._sharing = Sharing()
         self.cells = {" ".join((name, *cell.settings)): cell for cell in _select_cells(settings)}
         """The cells by the subjects of their results."""
 
@@ -68,11 +71,17 @@ class Table:
         """Explore one cell. Its result has the `workload` and the `fault`."""
         cell = self.cells[subject]
         settings = (*SMALLER.get(cell.workload, ()), *self.settings, *cell.settings)
-        own = {hazard.id for hazard in load(self.name, settings).model().observable}
-        how = replace(self._how, forbids=tuple([id_ for id_ in self._how.forbids if id_ in own]))
-        result = explore(self.name, settings, limits, how)
+        with self._sharing.activate(), exempt_from_collector():
+            result = explore(self.name, settings, limits, self._select_forbidden(settings))
         details = ExplorationDetails(workload=cell.workload, fault=cell.fault) | result.details
         return replace(result, subject=subject, details=details)
+
+    def _select_forbidden(self, settings: Sequence[str]) -> How:
+        """Return how to explore a cell, which may lack some of the forbidden hazards."""
+        if not self._how.forbids:
+            return self._how
+        own = {hazard.id for hazard in load(self.name, settings).model().observable}
+        return replace(self._how, forbids=tuple([id_ for id_ in self._how.forbids if id_ in own]))
 
 
 def _select_cells(settings: Sequence[str]) -> Iterator[Cell]:

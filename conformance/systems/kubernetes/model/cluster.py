@@ -64,6 +64,12 @@ class Bugs:
         require_known("options.fixes", fixed, KNOWN_FIXES)
         self.fixes = Fixes(**dict.fromkeys(fixed, True))
 
+    def __eq__(self, other: object) -> bool:
+        return isinstance(other, Bugs) and vars(self) == vars(other)
+
+    def __hash__(self) -> int:
+        return hash((self.release, self._names))
+
     def apply_to(self, all_off: Switches) -> Switches:
         """Return the bug switches of one package with the injected bugs on. `all_off` has its switches, all off."""
         switches: Any = all_off

@@ -58,14 +58,15 @@ Difference = tuple[frozenset[Item], frozenset[Item]]
 class Effect:
     """The API `exchanges` of a step and its changes `outside` them, such as to containers, in the names of the state before.
 
-    `changed` has the keys of all changed objects, and `breaches` the forbidden things that the writes have done. `successes`
-    counts the containers that have exited with code 0. `plain` is the diff of the objects without tokens, and `named` that of
-    the others.
+    `changed` has the keys of all changed objects, `collections` their collections, and `breaches` the forbidden things that the
+    writes have done. `successes` counts the containers that have exited with code 0. `plain` is the diff of the objects without
+    tokens, and `named` that of the others.
     """
 
     exchanges: tuple[Exchange, ...]
     outside: tuple[Change, ...]
     changed: frozenset[str]
+    collections: frozenset[str]
     breaches: frozenset[str]
     successes: int
     plain: Difference
@@ -94,6 +95,7 @@ def compute_effect(exchanges: tuple[Exchange, ...] = (), outside: tuple[Change, 
         exchanges,
         outside,
         intern_value(frozenset(latest)),
+        intern_value(frozenset([key.partition("/")[0] for key in latest])),
         intern_value(breaches),
         successes,
         intern_value(plain),
@@ -127,12 +129,13 @@ class Outcomes:
         self._removals = removals
         self._has_symmetry = has_symmetry
         self._keeps_counted = keeps_counted
+        self.apply = cache(self._apply)
+        """Returns the outcome of an effect."""
         self._plain = cache(apply_difference)
         self._named = cache(self._apply_and_canonicalize)
         self._known: dict[Items, Items] = {}
 
-    def apply(self, items: Items, effect: Effect) -> Outcome:
-        """Return the outcome of an effect."""
+    def _apply(self, items: Items, effect: Effect) -> Outcome:
         plain, named = _split(items)
         found = self._named(named, effect.named)
         items = self._plain(plain, effect.plain) + found.items
@@ -186,3 +189,6 @@ def _deletes_by_name(request: Item) -> bool:
 
 def _has_succeeded(item: Item | None) -> bool:
     return item is not None and item.collection == CONTAINERS and item.value["status"].get("exitCode") == 0
+
+
+NO_EFFECT = compute_effect()

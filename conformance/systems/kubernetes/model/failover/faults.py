@@ -20,7 +20,7 @@ from typing import Any, cast
 from msgspec.structs import replace
 
 from kubeproof.conformance.run.names import require_known
-from kubeproof.conformance.systems.kubernetes.model.failover.effects import Effect, compute_effect
+from kubeproof.conformance.systems.kubernetes.model.failover.effects import NO_EFFECT, Effect, compute_effect
 from kubeproof.conformance.systems.kubernetes.model.failover.items import LATEST, OUTDATED, Item
 from kubeproof.conformance.systems.kubernetes.model.failover.state import (
     BACKUP,
@@ -133,7 +133,7 @@ class Faults:
             if name == PAUSE:  # Only a paused leader survives the loss of its Lease.
                 former.add(process)
             deposed = replace(after, delays=delays, past=after.past._replace(former=tuple(sorted(former))))
-            yield steps.complete_move(Move(name, deposed, task, compute_effect(), costs=FAULTS))
+            yield steps.complete_move(Move(name, deposed, task, NO_EFFECT, costs=FAULTS))
             for sync in steps.list_enabled_syncs(state):
                 if sync.task.process != process:
                     continue
@@ -160,7 +160,7 @@ class Faults:
         """Yield the syncs of which one write gets no response: it was applied, or is lost, or will be applied."""
         steps = self._steps
         after = replace(after, delays=tuple([self._reconnect(kind, delay) for delay in after.delays]))
-        yield steps.complete_move(Move(name, after, A_USER, compute_effect(), costs=FAULTS))
+        yield steps.complete_move(Move(name, after, A_USER, NO_EFFECT, costs=FAULTS))
         for sync in steps.list_enabled_syncs(after):
             for number, exchange in enumerate(sync.effect.exchanges):
                 if not exchange.has_changed:

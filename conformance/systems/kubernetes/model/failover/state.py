@@ -113,24 +113,30 @@ def count_missed(cached: Items, current: Items) -> int:
 
 
 @cache
-def mark_outdated(delays: Delays, changed: frozenset[str]) -> tuple[Delays, bool]:
-    """Mark the delays' copies of the changed objects as outdated. Also return whether a delay may now be void or too old."""
-    keys = {item.key for delay in delays for item in delay.items}
-    collections = {key.partition("/")[0] for key in changed}
-    is_touched = not keys.isdisjoint(changed) or any(
-        delay.holder == BACKUP or delay.collection in collections for delay in delays
-    )
-    return intern_value(tuple([_mark_items_outdated(delay, changed) for delay in delays])), is_touched
+def carry_over(delays: Delays, changed: frozenset[str], kept: Delay | None, renaming: Renaming) -> tuple[Delays, Renaming, bool]:
+    """Mark the delays' copies of the changed objects as outdated, add `kept`, and give all the names of the next state.
+
+    Also return the renaming, extended by the pods that only delays mention, and whether a delay may now be void or too old.
+    """
+    delays, is_touched = _mark_outdated(delays, changed)
+    return *_rename_delays((*delays, kept) if kept else delays, renaming), is_touched
 
 
 @cache
-def carry_over(delays: Delays, renaming: Renaming) -> tuple[Delays, Renaming]:
-    """Return the delays with the names of the next state, and the renaming, extended by the pods that only delays mention."""
+def _mark_outdated(delays: Delays, changed: frozenset[str]) -> tuple[Delays, bool]:
+    keys = {item.key for delay in delays for item in delay.items}
+    collections = {key.partition("/")[0] for key in changed}
+    if not keys.isdisjoint(changed):
+        return tuple([_mark_items_outdated(delay, changed) for delay in delays]), True
+    return delays, any(delay.holder == BACKUP or delay.collection in collections for delay in delays)
+
+
+@cache
+def _rename_delays(delays: Delays, renaming: Renaming) -> tuple[Delays, Renaming]:
     old = sorted(delays, key=lambda delay: delay[:3])
-    deleted = [
-        token for token in dict.fromkeys([token for delay in old for token in _list_tokens(delay)]) if token not in renaming
-    ]
-    renaming = _extend_by_numbering(renaming, tuple(deleted))
+    deleted = [token for delay in old for token in _list_tokens(delay) if token not in renaming]
+    if deleted:
+        renaming = _extend_by_numbering(renaming, tuple(dict.fromkeys(deleted)))
     return intern_value(tuple([_rename_delay(delay, renaming) for delay in old])), renaming
 
 

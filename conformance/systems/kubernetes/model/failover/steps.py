@@ -13,7 +13,6 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from functools import cache, lru_cache, partial
-from itertools import takewhile
 from typing import NamedTuple
 
 from msgspec import Struct
@@ -21,11 +20,12 @@ from msgspec.structs import replace
 
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.model.cluster import Bugs
-from kubeproof.conformance.systems.kubernetes.model.failover import reductions, shortcuts
+from kubeproof.conformance.systems.kubernetes.model.failover import shortcuts
 from kubeproof.conformance.systems.kubernetes.model.failover import state as states
 from kubeproof.conformance.systems.kubernetes.model.failover.components import CAPACITY
 from kubeproof.conformance.systems.kubernetes.model.failover.controllers import COLLECTORS, OWNERS, name_collector
-from kubeproof.conformance.systems.kubernetes.model.failover.effects import Effect, Outcome, Outcomes, compute_effect
+from kubeproof.conformance.systems.kubernetes.model.failover.delays import DelayCarrier
+from kubeproof.conformance.systems.kubernetes.model.failover.effects import NO_EFFECT, Effect, Outcome, Outcomes, compute_effect
 from kubeproof.conformance.systems.kubernetes.model.failover.items import (
     CLOCKS,
     OUTAGES,
@@ -36,6 +36,7 @@ from kubeproof.conformance.systems.kubernetes.model.failover.items import (
     make_clock,
 )
 from kubeproof.conformance.systems.kubernetes.model.failover.server import intern_request
+from kubeproof.conformance.systems.kubernetes.model.failover.sharing import share
 from kubeproof.conformance.systems.kubernetes.model.failover.state import (
     BACKUP,
     CURRENT,
@@ -64,7 +65,6 @@ from kubeproof.conformance.systems.kubernetes.model.failover.workloads import (
     select_collection,
 )
 from kubeproof.conformance.systems.kubernetes.model.objects import READY, create_object
-from kubeproof.conformance.systems.kubernetes.model.programs import LAG
 from kubeproof.conformance.systems.kubernetes.model.users import send
 from kubeproof.impl.client.requests import NODES
 from kubeproof.impl.controllers.job import is_finished
@@ -90,6 +90,7 @@ FIXES = FENCING, RESOLVES_TIMEOUTS
 """Fixes that would take a change of Kubernetes' API. Unlike those of impl/controllers/fixes.py, only this model has them."""
 SCHEDULED_TIMES = 2
 """How many scheduled times of a CronJob are explored."""
+_OPERATION_FAULTS = {DISCONNECT: NODE}
 A_USER = Task(USER)
 COLLECTOR_OF_OWNER = Task(name_collector("replicasets"), NAME)
 
@@ -144,12 +145,16 @@ class Steps:
 
     def __init__(self, settings: Settings, bugs: Bugs) -> None:
         self.settings = settings
-        self.syncs = Syncs(bugs, has_scalings=SCALINGS in settings.allowed)
-        outcomes = partial(Outcomes, has_symmetry=settings.has_symmetry)
+        has_scalings = SCALINGS in settings.allowed
+        self.syncs = share(Syncs, bugs, has_scalings=has_scalings)
+        outcomes = partial(share, Outcomes, has_symmetry=settings.has_symmetry)
         self._after_faults = outcomes(self.syncs.find_removals if settings.has_shortcuts else None, keeps_counted=False)
         # A restore brings back pods, and then it matters what their kubelets still know of them.
         self._before_faults = outcomes(None, keeps_counted=True) if BACKUP in settings.keepers else self._after_faults
-        self._fresh = cache(self._compute_fresh_outcomes)
+        self._delays = share(DelayCarrier, self.syncs, settings.lag, has_scalings=has_scalings)
+        self._has_garbage = isinstance(settings.workload, DeletedReplicaSet)
+        self._unblocked = cache(self._select_unblocked)
+        self._operations = cache(self._list_operations)
         self._user_operations = cache(self._charge_operations)
         self._awaited = cache(self.syncs.find_awaited)
 
@@ -179,44 +184,57 @@ class Steps:
             items = self._before_faults.apply(items, syncs[0].effect).items
         return items
 
-    def generate_moves(self, state: State) -> Iterator[Move]:
-        """Yield all moves of a state, except for faults of the control plane."""
-        has_shortcuts = self.settings.has_shortcuts and self._choose_outcomes(state) is self._after_faults
-        for sync, outcome in self._list_unblocked(state):
-            if not state.left.delays:  # This is true in most states, so it has a fast path.
-                after, renamings, beyond = self._compute_successor(state, sync.effect, outcome)
-                yield Move(SYNC, after, sync.task, sync.effect, renamings, CURRENT, None, None, None, beyond, outcome.removals)
-                continue
-            yield from self.branch_on_misses(state, Move(SYNC, state, sync.task, sync.effect), sync.awaited)
-            for effect, rest in split_at_writes(sync.effect):
-                if not (has_shortcuts and shortcuts.is_never_delayed(rest[0])):
-                    yield self.complete_move(Move(BEGIN, state, sync.task, effect, begun=Delay(CURRENT, sync.task, "", rest)))
+    def generate_moves(self, state: State) -> list[Move]:
+        """Return all moves of a state, except for faults of the control plane."""
+        if state.left.delays:
+            moves = [*self._generate_delayable_syncs(state)]
+        else:
+            moves = self._list_atomic_syncs(state)
         for delay in state.delays:
-            yield from self._generate_delay_moves(state, delay)
+            moves += self._list_delay_moves(state, delay)
         affordable, over_budget = self._user_operations(state.items, state.left)
         for name, costs, effect, left in affordable:
-            move = Move(name, replace(state, left=left), A_USER, effect, costs=costs, fault=_find_fault(name))
-            yield from self.branch_on_misses(state, move)
-        yield from over_budget
+            move = Move(name, replace(state, left=left), A_USER, effect, costs=costs, fault=_OPERATION_FAULTS.get(name))
+            moves += self.branch_on_misses(state, move)
+        moves += over_budget
+        return moves
 
     def list_enabled_syncs(self, state: State) -> Sequence[Sync]:
         """Return the syncs that the current leaders and the kubelets can start with an up-to-date cache."""
         return [sync for sync, _ in self._list_unblocked(state)]
 
+    def _list_atomic_syncs(self, state: State) -> list[Move]:
+        """Return the fresh syncs of a state in which no delay can begin. Most moves are such, so this skips `complete_move`."""
+        moves = []
+        for (task, effect, _), outcome in self._list_unblocked(state):
+            delays, renamings, beyond = self._delays.carry(state.delays, effect, outcome)
+            past = state.past
+            if effect.successes or past.former:
+                past = _update_past(past, effect.successes, 0)
+            after = State(outcome.items, delays, state.left, past, effect.breaches)
+            moves.append(Move(SYNC, after, task, effect, renamings, CURRENT, None, None, None, beyond, outcome.removals))
+        return moves
+
+    def _generate_delayable_syncs(self, state: State) -> Iterator[Move]:
+        """Yield each fresh sync as a whole, with each cache that can miss it, and up to each of its writes."""
+        has_shortcuts = self.settings.has_shortcuts and self._choose_outcomes(state) is self._after_faults
+        for sync, _ in self._list_unblocked(state):
+            yield from self.branch_on_misses(state, Move(SYNC, state, sync.task, sync.effect), sync.awaited)
+            for effect, rest in split_at_writes(sync.effect):
+                if not (has_shortcuts and shortcuts.is_never_delayed(rest[0])):
+                    yield self.complete_move(Move(BEGIN, state, sync.task, effect, begun=Delay(CURRENT, sync.task, "", rest)))
+
     def _list_unblocked(self, state: State) -> Sequence[tuple[Sync, Outcome]]:
-        enabled: Sequence[tuple[Sync, Outcome]] = self._fresh(state.items, self._choose_outcomes(state))
-        for delay in state.delays:
-            if delay.holder == CURRENT:
-                enabled = [pair for pair in enabled if not _blocks(delay, pair[0].task)]
-        if state.past.idle:
-            enabled = [pair for pair in enabled if pair[0].task != state.past.idle]
-        return enabled
+        return self._unblocked(state.items, self._choose_outcomes(state), _find_blocked(state.delays, state.past.idle))
+
+    def _select_unblocked(self, items: Items, outcomes: Outcomes, blocked: frozenset[Task | str]) -> list[tuple[Sync, Outcome]]:
+        if not blocked:
+            return [(sync, outcomes.apply(items, sync.effect)) for sync in self.syncs.list_fresh(items)]
+        enabled = self._unblocked(items, outcomes, frozenset())
+        return [pair for pair in enabled if pair[0].task not in blocked and pair[0].task.kind not in blocked]
 
     def _choose_outcomes(self, state: State) -> Outcomes:
         return self._before_faults if state.left.faults else self._after_faults
-
-    def _compute_fresh_outcomes(self, items: Items, outcomes: Outcomes) -> tuple[tuple[Sync, Outcome], ...]:
-        return tuple([(sync, outcomes.apply(items, sync.effect)) for sync in self.syncs.list_fresh(items)])
 
     def complete_move(self, move: Move, kept: Delay | None = None) -> Move:
         """Apply the effect of a move to its provisional `after`, and charge the budget for a delay that it starts.
@@ -227,119 +245,76 @@ class Steps:
         state = move.after
         effect = move.effect
         begun = move.begun
+        delays = state.delays
+        left = state.left
+        past = state.past
         assert effect is not None
         if begun is not None:
-            delays = state.delays
+            left = _decrement(left, DELAYS)
             if begun.is_in_flight:
                 kept = begun
             else:
                 delays = (*delays, begun)
-            state = State(state.items, delays, _decrement(state.left, DELAYS), state.past)
         outcome = self._choose_outcomes(state).apply(state.items, effect)
-        after, renamings, beyond = self._compute_successor(state, effect, outcome, kept, begun is not None)
+        delays, renamings, beyond = self._delays.carry(delays, effect, outcome, kept, begun is not None)
+        if effect.successes or past.former:
+            past = _update_past(past, effect.successes, left.delays)
+        after = State(outcome.items, delays, left, past, effect.breaches)
         return replace(move, after=after, renamings=renamings, beyond=beyond, removals=outcome.removals)
-
-    def _compute_successor(
-        self, state: State, effect: Effect, outcome: Outcome, kept: Delay | None = None, has_begun: bool = False
-    ) -> tuple[State, tuple[Renaming | None, ...], str | None]:
-        """Return the state after an effect, the renamings to it, and the bound that it exceeds."""
-        delays = state.delays
-        left = state.left
-        past = state.past
-        renaming = outcome.renaming
-        automorphism = None
-        beyond = None
-        if delays or kept:
-            delays, is_touched = states.mark_outdated(delays, effect.changed)
-            delays, renaming = states.carry_over((*delays, kept) if kept else delays, renaming)
-            if is_touched or kept or has_begun or outcome.removals:
-                delays, beyond = self._prune_delays(delays, outcome.items)
-            if delays and outcome.same:
-                delays, automorphism = states.canonicalize_delays(delays, outcome.same)
-        if effect.successes:
-            past = past._replace(successes=past.successes + effect.successes)
-        if past.former and not left.delays:
-            past = _anonymize_leaders(past)
-        return State(outcome.items, delays, left, past, effect.breaches), (renaming, automorphism), beyond
 
     def branch_on_misses(
         self, state: State, move: Move, awaited: frozenset[str] = frozenset(), kept: Delay | None = None
-    ) -> Iterator[Move]:
-        """Yield a move, and a variant of it for each cache or backup that can miss its changes."""
-        yield self.complete_move(move, kept)
-        if not move.after.left.delays:
-            return
+    ) -> list[Move]:
+        """Return a move, and a variant of it for each cache or backup that can miss its changes."""
+        moves = [self.complete_move(move, kept)]
+        if move.after.left.delays:
+            for missed in self._generate_misses(state, move, awaited):
+                moves.append(self.complete_move(replace(move, begun=missed), kept))
+        return moves
+
+    def _generate_misses(self, state: State, move: Move, awaited: frozenset[str]) -> Iterator[Delay]:
+        """Yield the caches and the backup that can keep the objects from before a move."""
+        assert move.effect is not None
         holders = [CURRENT]
         if MANAGER in state.past.former and FENCING not in self.settings.fixes:
             holders.append(FORMER)
         if state.left.faults:
             holders += self.settings.keepers
-        if move.effect is not None and _finishes_job(move.effect):
+        if _finishes_job(move.effect):
             awaited |= {"jobs"}
-        has_garbage = isinstance(self.settings.workload, DeletedReplicaSet)
-        for task, collection, items in _find_affected_caches(state.items, move.effect, has_garbage=has_garbage):
+        for task, collection, items in _find_affected_caches(state.items, move.effect, has_garbage=self._has_garbage):
             for holder in holders:
                 # A controller with expectations cannot miss its own write, and each holder has at most one delay per task.
                 is_awaited = holder == move.holder and task == move.task and collection in awaited
                 is_busy = any(delay.holder == holder and delay.task == task for delay in state.delays)
                 if holder != BACKUP and not is_awaited and not is_busy:
-                    yield self.complete_move(replace(move, begun=Delay(holder, task, collection, items)), kept)
-        if BACKUP in holders and move.effect and move.effect.exchanges and all(delay.holder != BACKUP for delay in state.delays):
-            yield self.complete_move(replace(move, begun=Delay(BACKUP, A_USER, "", states.select_stored(state.items))), kept)
+                    yield Delay(holder, task, collection, items)
+        if BACKUP in holders and move.effect.exchanges and all(delay.holder != BACKUP for delay in state.delays):
+            yield Delay(BACKUP, A_USER, "", states.select_stored(state.items))
 
-    def _prune_delays(self, delays: Delays, items: Items) -> tuple[Delays, str | None]:
-        """Return the delays that can still change these objects, and the bound that they exceed, if any."""
-        live = []
-        beyond = None
-        for delay in delays:
-            if delay.is_in_flight:
-                # A sync stops at its first failure, so the requests after a futile one are never sent.
-                requests = tuple(takewhile(partial(self._may_succeed, items), delay.items))
-                if requests:
-                    live.append(delay._replace(items=requests))
-            elif not self._is_harmless(delay, items):
-                current = (
-                    states.select_stored(items)
-                    if delay.holder == BACKUP
-                    else select_relevant(items, delay.task, delay.collection)
-                )
-                if states.count_missed(delay.items, current) > self.settings.lag:
-                    beyond = LAG
-                live.append(delay)
-        return intern_value(tuple(live)), beyond
-
-    def _may_succeed(self, items: Items, request: Item) -> bool:
-        return not reductions.is_futile(request, self.syncs.serve(items, request).served.code)
-
-    def _is_harmless(self, delay: Delay, items: Items) -> bool:
-        """Whether a stale cache causes no write now, and never will, because the controller's other inputs cannot change."""
-        if SCALINGS in self.settings.allowed or not delay.collection:
-            return False
-        owners = select_relevant(items, delay.task, delay.task.kind)
-        decides_alone = any(reductions.depends_only_on_cache(delay.collection, owner) for owner in owners)
-        return decides_alone and not self.syncs.list_stale(items, delay.task, delay.collection, delay.items)
-
-    def _generate_delay_moves(self, state: State, delay: Delay) -> Iterator[Move]:
-        """Yield the moves that use a delay, or end it."""
-        without_delay = State(state.items, tuple([other for other in state.delays if other is not delay]), state.left, state.past)
-
-        def move(name: str, after: State, effect: Effect) -> Move:
-            return Move(name, after, delay.task, effect, (), delay.holder, None, delay)
-
-        if delay.is_in_flight:
-            effect = self.syncs.send(state.items, delay.items[0])
-            continues = delay.items[1:] and effect.exchanges[0].served.code < 400
-            rest = delay._replace(items=delay.items[1:]) if continues else None
-            yield from self.branch_on_misses(state, move(ARRIVE, without_delay, effect), self._awaited(delay.task.kind), rest)
-        elif delay.holder in (CURRENT, FORMER):
-            for sync in self.syncs.list_stale(state.items, delay.task, delay.collection, delay.items):
+    def _list_delay_moves(self, state: State, delay: Delay) -> list[Move]:
+        """Return the moves that use a delay, or end it."""
+        holder, task, collection, items = delay
+        is_in_flight = delay.is_in_flight
+        without_delay = State(state.items, _remove_delay(state.delays, delay), state.left, state.past)
+        moves = []
+        if is_in_flight:
+            effect = self.syncs.send(state.items, items[0])
+            rest = None
+            if items[1:] and effect.exchanges[0].served.code < 400:
+                rest = Delay(holder, task, collection, items[1:])
+            move = Move(ARRIVE, without_delay, task, effect, (), holder, None, delay)
+            moves += self.branch_on_misses(state, move, self._awaited(task.kind), rest)
+        elif holder in (CURRENT, FORMER):
+            for sync in self.syncs.list_stale(state.items, task, collection, items):
                 # A delay is good for one sync, unless the controller fails to wait for its own writes.
-                has_written = any(key.startswith(f"{delay.collection}/") for key in sync.effect.changed)
-                after = state if has_written and delay.collection not in sync.awaited else without_delay
-                yield from self.branch_on_misses(state, move(STALE, after, sync.effect), sync.awaited)
-        if delay.holder == FORMER or not delay.is_in_flight:
-            name = EXIT if delay.is_in_flight else CATCH_UP
-            yield self.complete_move(move(name, without_delay, compute_effect()))
+                is_kept = collection in sync.effect.collections and collection not in sync.awaited
+                move = Move(STALE, state if is_kept else without_delay, task, sync.effect, (), holder, None, delay)
+                moves += self.branch_on_misses(state, move, sync.awaited)
+        if holder == FORMER or not is_in_flight:
+            name = EXIT if is_in_flight else CATCH_UP
+            moves.append(self.complete_move(Move(name, without_delay, task, NO_EFFECT, (), holder, None, delay)))
+        return moves
 
     def _charge_operations(
         self, items: Items, left: Left
@@ -347,7 +322,7 @@ class Steps:
         """Return the affordable operations, each with the budgets after it, and dropped moves for the others."""
         affordable = []
         over_budget = []
-        for name, budget, effect in self._list_operations(items):
+        for name, budget, effect in self._operations(items):
             costs = budget
             if budget == OUTAGES and self.settings.has_node_faults and not left.outages:
                 costs = FAULTS
@@ -356,7 +331,7 @@ class Steps:
             elif getattr(left, costs):
                 affordable.append((name, costs, effect, _decrement(left, costs)))
             else:
-                over_budget.append(make_dropped_move(name, costs, _find_fault(name)))
+                over_budget.append(make_dropped_move(name, costs, _OPERATION_FAULTS.get(name)))
         if not left.delays:
             over_budget.append(make_dropped_move(BEGIN, DELAYS))
         return tuple(affordable), intern_value(tuple(over_budget))
@@ -398,18 +373,25 @@ def _finishes_job(effect: Effect) -> bool:
     return any(item is not None and item.collection == "jobs" and is_finished(item.value) for item in written)
 
 
-def _blocks(delay: Delay, task: Task) -> bool:
-    """Whether a delay of the leader keeps it from a fresh sync of a task."""
-    if task.kind == delay.task.kind == SCHEDULER:
-        return True  # The scheduler works on one pod at a time.
-    if task.kind in COLLECTORS and delay.task.kind in COLLECTORS and not delay.is_in_flight:
-        return True  # All keys of the garbage collector share one graph of owners.
-    return task == delay.task
+@cache
+def _find_blocked(delays: Delays, idle: Task | None) -> frozenset[Task | str]:
+    """Return the tasks, and the whole kinds of task, that have no fresh sync while the leaders have these delays."""
+    blocked: set[Task | str] = {idle} if idle else set()
+    for delay in delays:
+        if delay.holder != CURRENT:
+            continue
+        if delay.task.kind == SCHEDULER:
+            blocked.add(SCHEDULER)  # The scheduler works on one pod at a time.
+        elif delay.task.kind in COLLECTORS and not delay.is_in_flight:
+            blocked.update(COLLECTORS)  # All keys of the garbage collector share one graph of owners.
+        else:
+            blocked.add(delay.task)
+    return intern_value(frozenset(blocked))
 
 
-def _find_fault(operation: str) -> str | None:
-    """Return the kind of fault that an operation is, if any."""
-    return NODE if operation == DISCONNECT else None
+def _remove_delay(delays: Delays, delay: Delay) -> Delays:
+    position = delays.index(delay)
+    return delays[:position] + delays[position + 1 :]
 
 
 @cache
@@ -429,9 +411,11 @@ def _decrement(left: Left, budget: str) -> Left:
 
 
 @cache
-def _anonymize_leaders(past: Past) -> Past:
-    """Forget the kinds of the former leaders, which matter only for the delays that they can start."""
-    return past._replace(former=("leader",))
+def _update_past(past: Past, successes: int, delays_left: int) -> Past:
+    """Count containers that have succeeded. The kinds of the former leaders are forgotten once they can start no delay."""
+    if past.former and not delays_left:
+        past = past._replace(former=("leader",))
+    return past._replace(successes=past.successes + successes)
 
 
 @lru_cache(1 << 16)

@@ -1,0 +1,81 @@
+"""Carries the delays of a state of the failover model over to the next state.
+
+A step outdates the copies that delays have of the objects which it changes, and renames pods and nodes (both in `state`). Then
+some delays can no longer change anything, and are dropped (`reductions`), or they lag by more than the bound. Nearly every
+transition goes through here, so each stage is memoized by the little that it depends on.
+"""
+
+from __future__ import annotations
+
+from functools import cache, partial
+from itertools import takewhile
+
+from kubeproof.conformance.systems.kubernetes.model.failover import reductions
+from kubeproof.conformance.systems.kubernetes.model.failover import state as states
+from kubeproof.conformance.systems.kubernetes.model.failover.effects import Effect, Outcome
+from kubeproof.conformance.systems.kubernetes.model.failover.items import Item, Items, Renaming, intern_value
+from kubeproof.conformance.systems.kubernetes.model.failover.state import BACKUP, Delay, Delays
+from kubeproof.conformance.systems.kubernetes.model.failover.syncs import Syncs, select_relevant
+from kubeproof.conformance.systems.kubernetes.model.programs import LAG
+
+
+class DelayCarrier:
+    """Carries delays over, for a cluster in which a stale cache or a backup may differ in `lag` objects of a kind."""
+
+    def __init__(self, syncs: Syncs, lag: int, *, has_scalings: bool) -> None:
+        self._syncs = syncs
+        self._lag = lag
+        self._has_scalings = has_scalings
+        self._pruned = cache(self._prune)
+
+    def carry(
+        self, delays: Delays, effect: Effect, outcome: Outcome, kept: Delay | None = None, has_begun: bool = False
+    ) -> tuple[Delays, tuple[Renaming | None, ...], str | None]:
+        """Return the delays after an effect, the renamings to the next state, and the bound that the delays exceed there.
+
+        `kept` is one more delay, which the effect does not outdate. `has_begun` says that one of the delays is new.
+        """
+        if not delays and not kept:
+            return delays, (outcome.renaming, None), None
+        delays, renaming, is_touched = states.carry_over(delays, effect.changed, kept, outcome.renaming)
+        automorphism = None
+        beyond = None
+        if is_touched or kept or has_begun or outcome.removals:
+            delays, beyond = self._pruned(delays, outcome.items)
+        if outcome.same and delays:
+            delays, automorphism = states.canonicalize_delays(delays, outcome.same)
+        return delays, (renaming, automorphism), beyond
+
+    def _prune(self, delays: Delays, items: Items) -> tuple[Delays, str | None]:
+        """Return the delays that can still change these objects, and the bound that they exceed, if any."""
+        live = []
+        beyond = None
+        for delay in delays:
+            holder, task, collection, copies = delay
+            if collection:
+                if self._is_harmless(delay, items):
+                    continue
+                current = select_relevant(items, task, collection)
+            elif holder == BACKUP:
+                current = states.select_stored(items)
+            else:
+                # A sync stops at its first failure, so the requests after a futile one are never sent.
+                if requests := tuple(takewhile(partial(self._may_succeed, items), copies)):
+                    live.append(Delay(holder, task, collection, requests))
+                continue
+            if states.count_missed(copies, current) > self._lag:
+                beyond = LAG
+            live.append(delay)
+        return intern_value((tuple(live), beyond))
+
+    def _may_succeed(self, items: Items, request: Item) -> bool:
+        return not reductions.is_futile(request, self._syncs.serve(items, request).served.code)
+
+    def _is_harmless(self, stale: Delay, items: Items) -> bool:
+        """Whether a stale cache causes no write now, and never will, because the controller's other inputs cannot change."""
+        if self._has_scalings:
+            return False
+        for owner in select_relevant(items, stale.task, stale.task.kind):
+            if reductions.depends_only_on_cache(stale.collection, owner):
+                return not self._syncs.list_stale(items, stale.task, stale.collection, stale.items)
+        return False
