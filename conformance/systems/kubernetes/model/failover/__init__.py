@@ -16,7 +16,7 @@ component, a user's request, or a fault. Start reading at `system`, `state` and 
     history  work_queue               what a state records of earlier steps
     properties                        guarantees and hazards
     conditions                        users' invariants and conditions in CEL
-    narration  transcript             counterexamples as sentences, and as data
+    names  narration  transcript      stable names along a path, and its steps as sentences and as data
     informers                         a far slower model with the informers of each process, as a cross-check
 """
 

@@ -1,24 +1,23 @@
 """Describes the steps of a failover counterexample in English.
 
-Symmetry reduction renumbers pods and nodes at every step, and a state does not say which replica is leader. A reader needs
-stable names. So `_Narrator` walks along the path, follows the renamings, and counts the changes of leader. The result reads
-like "scheduler-0 is paused; its Lease expires, and scheduler-1 becomes leader". Each step also gets a machine-readable form
-(`transcript`).
+A step reads like "scheduler-0 is paused; its Lease expires, and scheduler-1 becomes leader". It depends on the steps before it
+only through the `names`. Each step also gets a machine-readable form (`transcript`). `labels` has shorter words for the steps
+that could come next.
 """
 
 from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from itertools import count
 
 from kubeproof.conformance.explore.system import Action, Event, Local, Narrated
 from kubeproof.conformance.systems.kubernetes.model.failover import faults, steps, work_queue
 from kubeproof.conformance.systems.kubernetes.model.failover.controllers import CLAIM_PROTECTION, COLLECTORS
 from kubeproof.conformance.systems.kubernetes.model.failover.effects import Change, Effect, Exchange
-from kubeproof.conformance.systems.kubernetes.model.failover.items import BUDGETS, CLAIMS, TOKEN, Items
+from kubeproof.conformance.systems.kubernetes.model.failover.items import BUDGETS, CLAIMS, Items
+from kubeproof.conformance.systems.kubernetes.model.failover.names import TAKEOVERS, Names
 from kubeproof.conformance.systems.kubernetes.model.failover.server import EVICTION_PATH, rebuild_request
-from kubeproof.conformance.systems.kubernetes.model.failover.state import BACKUP, CURRENT, FORMER, NETWORK, REPLICA, Delay, State
+from kubeproof.conformance.systems.kubernetes.model.failover.state import BACKUP, NETWORK, REPLICA, Delay, State
 from kubeproof.conformance.systems.kubernetes.model.failover.steps import Move
 from kubeproof.conformance.systems.kubernetes.model.failover.syncs import (
     EVICTION,
@@ -31,8 +30,8 @@ from kubeproof.conformance.systems.kubernetes.model.failover.syncs import (
     USER,
     Task,
 )
-from kubeproof.conformance.systems.kubernetes.model.failover.transcript import Transcript
-from kubeproof.conformance.systems.kubernetes.model.failover.workloads import NAME, list_running_containers
+from kubeproof.conformance.systems.kubernetes.model.failover.transcript import transcribe_move
+from kubeproof.conformance.systems.kubernetes.model.failover.workloads import list_running_containers
 from kubeproof.conformance.systems.kubernetes.objects import sentences
 from kubeproof.conformance.systems.kubernetes.objects.sentences import Clause, compose_sentence
 from kubeproof.impl.client.requests import Object
@@ -42,12 +41,13 @@ _KINDS = {
     "replicasets": "ReplicaSet",
     "deployments": "Deployment",
     "statefulsets": "StatefulSet",
+    "daemonsets": "DaemonSet",
     "jobs": "Job",
     "cronjobs": "CronJob",
     BUDGETS: "PodDisruptionBudget",
 }
 _CONTROLLERS = _KINDS | {NODE_MONITOR: NODE_MONITOR, EVICTION: EVICTION, RELEASE: "Job", CLAIM_PROTECTION: "PVC protection"}
-_COLLECTIONS = {name: f"{kind}s" for name, kind in _KINDS.items()} | {
+COLLECTIONS = {name: f"{kind}s" for name, kind in _KINDS.items()} | {
     "pods": "pods",
     "controllerrevisions": "ControllerRevisions",
     CLAIMS: "PersistentVolumeClaims",
@@ -55,18 +55,31 @@ _COLLECTIONS = {name: f"{kind}s" for name, kind in _KINDS.items()} | {
 
 
 def narrate(
-    moves: Callable[[State], list[Move]], masters: int, etcd: str, fault: str, path: Sequence[tuple[tuple[Local, ...], Action]]
+    get_move: Callable[[State, Event], Move], names: Names, path: Sequence[tuple[tuple[Local, ...], Action]]
 ) -> list[Narrated]:
-    """Describe each step of a path."""
-    narrator = _Narrator(masters, etcd, fault)
-    narrated = []
+    """Describe each step of a path, which starts with these names."""
+    narrated: list[Narrated] = []
     for (state,), action in path:
         event = action.taken[0].cause
         assert isinstance(state, State)
         assert isinstance(event, Event)
-        assert isinstance(event.argument, int)
-        narrated.append(narrator.narrate_move(state, moves(state)[event.argument]))
+        move = get_move(state, event)
+        narrated.append(narrate_move(names, state, move)._replace(args=transcribe_move(names, state, move, not narrated)))
+        names = names.follow(state, move)
     return narrated
+
+
+def narrate_move(names: Names, state: State, move: Move) -> Narrated:
+    """Describe one move, given the names in the state before it."""
+    during = names.include(state, move)
+    actor, text = _describe_move(during, state, move)
+    if move.begun is not None and not move.begun.is_in_flight:
+        text += f"; {_describe_lag(during, move.begun)}"
+    if (idle := move.after.past.idle) and not state.past.idle:
+        text += f"; no event requeues {_KINDS[idle.kind]} {idle.name}"
+    text += "".join([f"; then {_describe_removal(removal)}" for removal in move.removals])
+    conflict = _describe_duplicates(move.after)
+    return Narrated(actor, during.replace_tokens(text), conflict and names.follow(state, move).replace_tokens(conflict))
 
 
 def describe(state: State) -> str:
@@ -76,166 +89,127 @@ def describe(state: State) -> str:
     return "pods: " + (", ".join(f"{number} {phase}" for phase, number in sorted(phases.items())) or "none")
 
 
-class _Narrator:
-    """Tracks the display names of pods, nodes and leaders along a path."""
+def _describe_move(names: Names, state: State, move: Move) -> tuple[str, str]:
+    """Return the actor of a move, and its sentence."""
+    assert move.effect is not None
+    process = names.name_process(move.task, move.holder)
+    subject = name_actor(names, move.task, move.holder)
+    writes = list_clauses(move.task.kind, move.effect)
+    action = compose_sentence(subject, writes)
+    match move.name:
+        case steps.BEGIN:
+            assert move.begun is not None
+            opening = f"{action}, and" if writes else subject
+            return process, f"{opening} is about to {describe_unsent(move.begun.items)}"
+        case steps.ARRIVE if move.holder == NETWORK:
+            return "apiserver", compose_sentence(f"a delayed request of {name_role(move.task)}", writes)
+        case steps.ARRIVE:
+            return process, compose_sentence(f"{subject} resumes and", writes)
+        case steps.STALE:
+            assert move.ended is not None
+            return process, compose_sentence(f"{subject}, with a stale cache of {COLLECTIONS[move.ended.collection]},", writes)
+        case steps.CATCH_UP if move.holder == BACKUP:
+            return "etcd", "an administrator takes a new backup of etcd"
+        case steps.CATCH_UP if move.holder == REPLICA:
+            return "apiserver", "the API server that lags catches up"
+        case steps.CATCH_UP:
+            return process, f"the cache of {subject} catches up"
+        case steps.TICK:
+            return "clock", f"the next scheduled time of CronJob {names.workload} comes"
+        case work_queue.RESYNC:
+            return process, f"the informers of {process} resync, as they do every 12 to 24 hours"
+        case steps.EXIT:
+            return process, f"{process} fails to renew its Lease, and exits"
+        case steps.DISCONNECT | steps.RECONNECT:
+            ((before, after),) = move.effect.outside
+            node = (after or before).name  # type: ignore[union-attr]
+            verb = "loses" if after else "regains"
+            return names.name_process(Task(KUBELET, node=node)), f"the kubelet on {node} {verb} its connection to the API servers"
+        case name if name in TAKEOVERS:
+            text = (f"{action}; then " if writes else "") + _describe_takeover(names, move)
+            if move.begun is not None:
+                unsent = describe_unsent(move.begun.items)
+                text += f", lists from an API server that lacks that binding, and is about to {unsent}"
+            return process, text
+        case faults.API_SERVER | faults.ETCD_LEADER:
+            return _describe_lost_response(names, move, action if writes else "", state)
+        case faults.RESTORE:
+            return "etcd", f"{describe_quorum_loss(names, state, move)}; {_describe_restore(move.effect.outside)}"
+    return process, action
 
-    def __init__(self, masters: int, etcd: str, fault: str) -> None:
-        self._masters = masters
-        self._etcd = etcd
-        self._fault = fault
-        self._names: dict[str, str] = {}
-        self._numbers = count(1)
-        self._terms = {MANAGER: 0, SCHEDULER: 0}
-        self._former = dict(self._terms)
-        self._transcript = Transcript(self._name_process, self._name_token)
 
-    def narrate_move(self, state: State, move: Move) -> Narrated:
-        """Describe a move, and advance the names to the state after it."""
-        for token in [token for item in state.items for token in item.tokens]:
-            self._name_token(token)
-        process = self._name_process(move.task, move.holder)
-        actor, text = self._describe_move(state, move)
-        if move.begun is not None and not move.begun.is_in_flight:
-            text += f"; {self._describe_lag(move.begun)}"
-        if (idle := move.after.past.idle) and not state.past.idle:
-            text += f"; no event requeues {_KINDS[idle.kind]} {idle.name}"
-        text += "".join([f"; then {_describe_removal(removal)}" for removal in move.removals])
-        actor = self._replace_tokens(actor)
-        text = self._replace_tokens(text)
-        step = self._transcript.start_step(state, move, process)
-        for renaming in filter(None, move.renamings):
-            self._names = {new: self._name_token(old) for old, new in renaming.items()}
-        return Narrated(
-            actor, text, self._replace_tokens(_describe_duplicates(move.after)), self._transcript.finish_step(step, move.after)
-        )
+def describe_quorum_loss(names: Names, state: State, move: Move) -> str:
+    """Return why etcd has to be restored."""
+    if move.fault != faults.MACHINE:
+        return "etcd loses its quorum"
+    # The machines are interchangeable, so they have no names.
+    lost = state.past.lost_machines + 1
+    one_of = f"{'one' if lost == 1 else 'another'} of the {names.masters} control-plane nodes"
+    machine = "the only control-plane node" if names.masters == 1 else one_of
+    left = f"{names.masters - lost} of {sentences.format_count(names.masters, 'member')}"
+    return f"{machine} is lost with its member of etcd; with {left}, etcd loses its quorum"
 
-    def _replace_tokens(self, text: str) -> str:
-        return TOKEN.sub(lambda found: self._name_token(found[0]), text)
 
-    def _name_token(self, token: str) -> str:
-        if token not in self._names:
-            self._names[token] = token if token.startswith("node") else f"{NAME}-{next(self._numbers)}"
-        return self._names[token]
+def _describe_takeover(names: Names, move: Move) -> str:
+    old = names.name_process(move.task)
+    new = names.name_successor(move)
+    if move.name == faults.REPLACE:
+        return f"the last control-plane node is lost with {old}; no API server responds until an administrator replaces it"
+    cause = {
+        faults.CRASH: f"{old} crashes",
+        faults.PAUSE: f"{old} is paused",
+        faults.PARTITION: f"{old} is cut off from the API servers and exits",
+        faults.MACHINE: f"the control-plane node of {old} is lost",
+    }[move.name]
+    return f"{cause}; its Lease expires, and {'it restarts as' if new == old else f'{new} becomes'} leader"
 
-    def _describe_move(self, state: State, move: Move) -> tuple[str, str]:
-        """Return the actor of a move, and its sentence."""
-        assert move.effect is not None
-        process = self._name_process(move.task, move.holder)
-        subject = self._name_actor(move.task, move.holder)
-        writes = [*map(_describe_containers, move.effect.outside)] if move.task.kind == KUBELET else []
-        writes += _describe_writes(move.effect.exchanges)
-        action = compose_sentence(subject, filter(None, writes))
-        match move.name:
-            case steps.BEGIN:
-                assert move.begun is not None
-                opening = f"{action}, and" if any(writes) else subject
-                return process, f"{opening} is about to {_describe_unsent(move.begun.items)}"
-            case steps.ARRIVE if move.holder == NETWORK:
-                return "apiserver", compose_sentence(f"a delayed request of {self._name_role(move.task)}", filter(None, writes))
-            case steps.ARRIVE:
-                return process, compose_sentence(f"{subject} resumes and", filter(None, writes))
-            case steps.STALE:
-                assert move.ended is not None
-                return process, compose_sentence(
-                    f"{subject}, with a stale cache of {_COLLECTIONS[move.ended.collection]},", filter(None, writes)
-                )
-            case steps.CATCH_UP if move.holder == BACKUP:
-                return "etcd", "an administrator takes a new backup of etcd"
-            case steps.CATCH_UP if move.holder == REPLICA:
-                return "apiserver", "the API server that lags catches up"
-            case steps.CATCH_UP:
-                return process, f"the cache of {subject} catches up"
-            case steps.TICK:
-                return "clock", f"the next scheduled time of CronJob {NAME} comes"
-            case work_queue.RESYNC:
-                return process, f"the informers of {process} resync, as they do every 12 to 24 hours"
-            case steps.EXIT:
-                return process, f"{process} fails to renew its Lease, and exits"
-            case steps.DISCONNECT | steps.RECONNECT:
-                ((before, after),) = move.effect.outside
-                node = (after or before).name  # type: ignore[union-attr]
-                verb = "loses" if after else "regains"
-                return f"kubelet-{node}", f"the kubelet on {node} {verb} its connection to the API servers"
-            case faults.CRASH | faults.PAUSE | faults.PARTITION | faults.MACHINE | faults.REPLACE:
-                text = (f"{action}; then " if any(writes) else "") + self._change_leader(move)
-                if move.begun is not None:
-                    unsent = _describe_unsent(move.begun.items)
-                    text += f", lists from an API server that lacks that binding, and is about to {unsent}"
-                return process, text
-            case faults.API_SERVER | faults.ETCD_LEADER:
-                return self._describe_lost_response(move, action if any(writes) else "", state)
-            case faults.RESTORE:
-                return "etcd", f"{self._describe_quorum_loss(state)}; {_describe_restore(move.effect.outside)}"
-        return process, action
 
-    def _describe_quorum_loss(self, state: State) -> str:
-        if self._fault != faults.MACHINE:
-            return "etcd loses its quorum"
-        # The machines are interchangeable, so they have no names.
-        lost = state.past.lost_machines + 1
-        one_of = f"{'one' if lost == 1 else 'another'} of the {self._masters} control-plane nodes"
-        machine = "the only control-plane node" if self._masters == 1 else one_of
-        left = f"{self._masters - lost} of {sentences.format_count(self._masters, 'member')}"
-        return f"{machine} is lost with its member of etcd; with {left}, etcd loses its quorum"
+def _describe_lost_response(names: Names, move: Move, action: str, state: State) -> tuple[str, str]:
+    actor = "apiserver"
+    cause = "an API server is lost, and its clients reconnect to one that may lag"
+    if move.name == faults.ETCD_LEADER:
+        actor = "etcd"
+        cause = "etcd elects a new leader"
+    elif move.after.past.lost_machines > state.past.lost_machines:
+        member = " and its member of etcd" if names.etcd == faults.STACKED else ""
+        cause = f"a control-plane node is lost with its API server{member}"
+    clauses = [cause]
+    if action:
+        clauses.append(f"meanwhile {action}")
+    if move.begun is not None and move.begun.is_in_flight:
+        clauses.append("that request is still in flight")
+    return actor, "; ".join(clauses)
 
-    def _change_leader(self, move: Move) -> str:
-        """Make the next replica leader, and describe why."""
-        kind = move.task.process
-        old = self._name_process(move.task, CURRENT)
-        self._former[kind] = self._terms[kind]
-        self._terms[kind] = (self._terms[kind] + 1) % self._masters
-        new = self._name_process(move.task, CURRENT)
-        if move.name == faults.REPLACE:
-            return f"the last control-plane node is lost with {old}; no API server responds until an administrator replaces it"
-        cause = {
-            faults.CRASH: f"{old} crashes",
-            faults.PAUSE: f"{old} is paused",
-            faults.PARTITION: f"{old} is cut off from the API servers and exits",
-            faults.MACHINE: f"the control-plane node of {old} is lost",
-        }[move.name]
-        return f"{cause}; its Lease expires, and {'it restarts as' if new == old else f'{new} becomes'} leader"
 
-    def _describe_lost_response(self, move: Move, action: str, state: State) -> tuple[str, str]:
-        actor = "apiserver"
-        cause = "an API server is lost, and its clients reconnect to one that may lag"
-        if move.name == faults.ETCD_LEADER:
-            actor = "etcd"
-            cause = "etcd elects a new leader"
-        elif move.after.past.lost_machines > state.past.lost_machines:
-            member = " and its member of etcd" if self._etcd == faults.STACKED else ""
-            cause = f"a control-plane node is lost with its API server{member}"
-        clauses = [cause]
-        if action:
-            clauses.append(f"meanwhile {action}")
-        if move.begun is not None and move.begun.is_in_flight:
-            clauses.append("that request is still in flight")
-        return actor, "; ".join(clauses)
+def _describe_lag(names: Names, delay: Delay) -> str:
+    if delay.holder == BACKUP:
+        return "the latest backup was taken before that"
+    if delay.holder == REPLICA:
+        return "one of the API servers lags, and misses that"
+    return f"{name_actor(names, delay.task, delay.holder)} does not observe the change of {COLLECTIONS[delay.collection]}"
 
-    def _describe_lag(self, delay: Delay) -> str:
-        if delay.holder == BACKUP:
-            return "the latest backup was taken before that"
-        if delay.holder == REPLICA:
-            return "one of the API servers lags, and misses that"
-        return f"{self._name_actor(delay.task, delay.holder)} does not observe the change of {_COLLECTIONS[delay.collection]}"
 
-    def _name_process(self, task: Task, holder: str) -> str:
-        kind = task.process
-        if kind in self._terms:
-            return f"{kind}-{(self._former if holder == FORMER else self._terms)[kind]}"
-        return USER if kind == USER else f"kubelet-{task.node}"
+def name_actor(names: Names, task: Task, holder: str) -> str:
+    """Return who runs a task, as the subject of a sentence."""
+    process = names.name_process(task, holder)
+    if task.process == MANAGER:
+        return f"{name_role(task)} in {process}"
+    return process if task.kind == SCHEDULER else name_role(task)
 
-    def _name_actor(self, task: Task, holder: str) -> str:
-        process = self._name_process(task, holder)
-        if task.process == MANAGER:
-            return f"{self._name_role(task)} in {process}"
-        return process if task.kind == SCHEDULER else self._name_role(task)
 
-    def _name_role(self, task: Task) -> str:
-        if task.kind in COLLECTORS:
-            return "the garbage collector"
-        if task.process == MANAGER:
-            return sentences.name_controller(_CONTROLLERS[task.kind])
-        return {USER: "a user", SCHEDULER: "the scheduler"}.get(task.process, f"the kubelet on {task.node}")
+def name_role(task: Task) -> str:
+    """Return the component that runs a task, whatever its process is."""
+    if task.kind in COLLECTORS:
+        return "the garbage collector"
+    if task.process == MANAGER:
+        return sentences.name_controller(_CONTROLLERS[task.kind])
+    return {USER: "a user", SCHEDULER: "the scheduler"}.get(task.process, f"the kubelet on {task.node}")
+
+
+def list_clauses(kind: str, effect: Effect) -> list[Clause]:
+    """Return what a task of this kind does to containers and objects."""
+    clauses = [*map(_describe_containers, effect.outside)] if kind == KUBELET else []
+    return [*filter(None, [*clauses, *_describe_writes(effect.exchanges)])]
 
 
 def _describe_writes(exchanges: Iterable[Exchange]) -> Iterator[Clause | None]:
@@ -286,12 +260,11 @@ def _describe_containers(change: Change) -> Clause | None:
 
 def _describe_removal(effect: Effect) -> str:
     node = next(item.node for item in effect.named[0])
-    return compose_sentence(
-        f"the kubelet on {node}", filter(None, [*map(_describe_containers, effect.outside), *_describe_writes(effect.exchanges)])
-    )
+    return compose_sentence(f"the kubelet on {node}", list_clauses(KUBELET, effect))
 
 
-def _describe_unsent(requests: Items) -> str:
+def describe_unsent(requests: Items) -> str:
+    """Return what requests would do, as in "bind pod web-1 to node-0"."""
     writes = [write for write in map(sentences.describe_write_request, map(rebuild_request, requests)) if write]
     texts = [f"{write.verb} {write.object} {write.detail}".strip() for write in writes]
     return sentences.join_with_and(

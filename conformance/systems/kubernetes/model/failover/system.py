@@ -21,6 +21,7 @@ from kubeproof.conformance.systems.kubernetes.model.failover.faults import Fault
 from kubeproof.conformance.systems.kubernetes.model.failover.given import Given
 from kubeproof.conformance.systems.kubernetes.model.failover.history import record
 from kubeproof.conformance.systems.kubernetes.model.failover.items import OUTAGES
+from kubeproof.conformance.systems.kubernetes.model.failover.names import Names
 from kubeproof.conformance.systems.kubernetes.model.failover.narration import describe, narrate
 from kubeproof.conformance.systems.kubernetes.model.failover.properties import Properties, list_preventions
 from kubeproof.conformance.systems.kubernetes.model.failover.state import BACKUP, REPLICA, Left, State
@@ -54,7 +55,7 @@ class Cluster:
     """Presents the whole cluster to the explorer as one component. The argument of an event is the index of its move."""
 
     def __init__(self, steps: Steps, faults: Faults, left: Left) -> None:
-        self._steps = steps
+        self.steps = steps
         self._faults = faults
         self._left = left
         self.settings = steps.settings
@@ -67,7 +68,7 @@ class Cluster:
 
     @cached_property
     def _first(self) -> State:
-        return State(self._steps.create_initial_objects(), (), self._left)
+        return State(self.steps.create_initial_objects(), (), self._left)
 
     def initial(self) -> tuple[State]:
         """Return the first state, in which the leaders are elected."""
@@ -79,7 +80,7 @@ class Cluster:
         if state is not last:
             moves = [
                 record(self.settings.workload, move)
-                for move in (*self._steps.generate_moves(state), *self._faults.generate_moves(state))
+                for move in (*self.steps.generate_moves(state), *self._faults.generate_moves(state))
             ]
             if self._queue is not None:
                 moves = [*self._queue.track(state, moves)]
@@ -203,7 +204,7 @@ def model(
         preventions=list_preventions(of_faults.RESTORE if of_faults.RESTORE in kinds else fault, faults, etcd),
         not_guaranteed=properties.list_exceptions(),
         describe=describe,
-        narrate=partial(narrate, cluster.list_moves, masters, etcd, fault),
+        narrate=partial(narrate, cluster.get_move, Names(chosen.name, masters, etcd)),
         is_whole=True,
         classify=cluster.classify,
         omits_interleavings=has_shortcuts,

@@ -7,7 +7,7 @@ real components (`kubeproof replay --real`). docs/run-format.md describes the fi
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
+from collections.abc import Iterable
 from typing import Any, Literal
 
 import msgspec
@@ -16,15 +16,8 @@ from msgspec import Struct
 from kubeproof.conformance.systems.kubernetes.model.failover import faults
 from kubeproof.conformance.systems.kubernetes.model.failover.effects import Effect, Exchange
 from kubeproof.conformance.systems.kubernetes.model.failover.items import TOKEN, Item
-from kubeproof.conformance.systems.kubernetes.model.failover.state import (
-    BACKUP,
-    CURRENT,
-    FORMER,
-    NETWORK,
-    Delay,
-    State,
-    select_stored,
-)
+from kubeproof.conformance.systems.kubernetes.model.failover.names import Names
+from kubeproof.conformance.systems.kubernetes.model.failover.state import BACKUP, State, select_stored
 from kubeproof.conformance.systems.kubernetes.model.failover.steps import Move
 from kubeproof.conformance.systems.kubernetes.model.failover.syncs import KUBELET, NO_RESPONSE, Task
 from kubeproof.conformance.systems.kubernetes.model.failover.workloads import list_running_containers
@@ -96,89 +89,76 @@ class Step(Struct, omit_defaults=True):
     stored: list[Object] = []
 
 
-class Transcript:
-    """Describes the moves of one path. The functions return the current names of a task's process and of a token."""
+def transcribe_move(names: Names, state: State, move: Move, is_first: bool) -> dict[str, Any]:
+    """Return the fields of a move, given the names in the state before it. The first one of a path has the initial objects."""
+    assert move.effect is not None
+    names = names.include(state, move)
+    process = names.name_process(move.task, move.holder)
+    sender = names.name_holder(move.ended) if move.ended and move.ended.is_in_flight else process
+    step = Step([_describe_exchange(names, sender, move.task.kind, exchange) for exchange in move.effect.exchanges])
+    for removal in move.removals:
+        step.requests += _describe_removal(names, removal)
+    if is_first:
+        step.objects = _rename_all(names, select_stored(state.items))
+    if move.name in _CAUSES:
+        step.takeover = Takeover(move.task.process, process, names.name_successor(move), _CAUSES[move.name])
+    _add_state(step, names.follow(state, move), move.after)
+    fields: dict[str, Any] = msgspec.to_builtins(step)
+    return fields
 
-    def __init__(self, name_process: Callable[[Task, str], str], name_token: Callable[[str], str]) -> None:
-        self._name_process = name_process
-        self._name_token = name_token
-        self._is_first = True
-        self._senders: dict[str, str] = {}
-        """The process that has last delayed a request, for each kind of task. It may have exited since."""
 
-    def start_step(self, state: State, move: Move, process: str) -> Step:
-        """Describe what a move of a process does. The tokens have the names of the state before it."""
-        assert move.effect is not None
-        process = self._rename(process)
-        sender = self._senders[move.task.kind] if move.holder == NETWORK else process
-        step = Step([self._describe_exchange(sender, move.task.kind, exchange) for exchange in move.effect.exchanges])
-        for removal in move.removals:
-            step.requests += self._describe_removal(removal)
-        if self._is_first:
-            step.objects = self._rename_all(select_stored(state.items))
-            self._is_first = False
-        if move.name in _CAUSES:
-            step.takeover = Takeover(move.task.process, process, self._name_process(move.task, CURRENT), _CAUSES[move.name])
-        if move.begun is not None and move.begun.is_in_flight:
-            self._senders[move.task.kind] = process
-        return step
+def _add_state(step: Step, names: Names, state: State) -> None:
+    for delay in state.delays:
+        holder = names.name_holder(delay)
+        if delay.is_in_flight:
+            step.in_flight += [_describe_request(names, holder, delay.task.kind, request) for request in delay.items]
+        elif delay.holder == BACKUP:
+            step.stale.append(StaleCache(BACKUP, objects=_rename_all(names, delay.items)))
+        else:
+            step.stale.append(StaleCache(holder, delay.task.kind, delay.collection, _rename_all(names, delay.items)))
+    for pod in _rename_all(names, list_running_containers(state.items)):
+        step.containers.append(Containers(pod["metadata"]["name"], pod["metadata"]["uid"], pod["spec"]["nodeName"]))
+    step.stored = _rename_all(names, select_stored(state.items))
 
-    def finish_step(self, step: Step, after: State) -> dict[str, Any]:
-        """Add the state after a step, whose names the tokens now have, and return the fields."""
-        for delay in after.delays:
-            if delay.is_in_flight:
-                for request in delay.items:
-                    step.in_flight.append(self._describe_request(self._name_holder(delay), delay.task.kind, request))
-            elif delay.holder == BACKUP:
-                step.stale.append(StaleCache(BACKUP, objects=self._rename_all(delay.items)))
-            else:
-                cached = self._rename_all(delay.items)
-                step.stale.append(StaleCache(self._name_holder(delay), delay.task.kind, delay.collection, cached))
-        for pod in self._rename_all(list_running_containers(after.items)):
-            step.containers.append(Containers(pod["metadata"]["name"], pod["metadata"]["uid"], pod["spec"]["nodeName"]))
-        step.stored = self._rename_all(select_stored(after.items))
-        fields: dict[str, Any] = msgspec.to_builtins(step)
-        return fields
 
-    def _name_holder(self, delay: Delay) -> str:
-        if delay.holder in (CURRENT, FORMER):
-            return str(self._rename(self._name_process(delay.task, delay.holder)))
-        return self._senders[delay.task.kind] if delay.holder == NETWORK else delay.holder
+def _describe_removal(names: Names, removal: Effect) -> list[Request]:
+    node = next(item.node for item in removal.named[0])
+    sender = names.name_process(Task(KUBELET, node=node))
+    return [_describe_exchange(names, sender, KUBELET, exchange) for exchange in removal.exchanges]
 
-    def _describe_removal(self, removal: Effect) -> list[Request]:
-        node = next(item.node for item in removal.named[0])
-        sender = self._rename(self._name_process(Task(KUBELET, node=node), CURRENT))
-        return [self._describe_exchange(sender, KUBELET, exchange) for exchange in removal.exchanges]
 
-    def _describe_exchange(self, sender: str, controller: str, exchange: Exchange) -> Request:
-        request = self._describe_request(sender, controller, exchange.request)
-        if exchange.served.body is not NO_RESPONSE.body:
-            request.code = exchange.served.code
-        request.changed = exchange.has_changed
-        if exchange.has_changed and exchange.served.after is not None:
-            request.object = self._rename(exchange.served.after.value)
-        return request
+def _describe_exchange(names: Names, sender: str, controller: str, exchange: Exchange) -> Request:
+    request = _describe_request(names, sender, controller, exchange.request)
+    if exchange.served.body is not NO_RESPONSE.body:
+        request.code = exchange.served.code
+    request.changed = exchange.has_changed
+    if exchange.has_changed and exchange.served.after is not None:
+        request.object = _rename(names, exchange.served.after.value)
+    return request
 
-    def _describe_request(self, sender: str, controller: str, item: Item) -> Request:
-        value = self._rename(item.value)
-        body = value["body"]
-        content_type = {name.lower(): header for name, header in value["headers"].items()}.get("content-type", "")
-        return Request(sender, controller, value["method"], value["url"], content_type, body, _find_preconditions(body))
 
-    def _rename_all(self, items: Iterable[Item]) -> list[Object]:
-        return [self._rename(item.value) for item in items]
+def _describe_request(names: Names, sender: str, controller: str, item: Item) -> Request:
+    value = _rename(names, item.value)
+    body = value["body"]
+    content_type = {name.lower(): header for name, header in value["headers"].items()}.get("content-type", "")
+    return Request(sender, controller, value["method"], value["url"], content_type, body, _find_preconditions(body))
 
-    def _rename(self, value: Any, field: str = "") -> Any:
-        """Replace the tokens in a JSON value. That of a pod is its uid, and also its name if the name is generated."""
-        if isinstance(value, dict):
-            return {self._rename(name, "name"): self._rename(child, name) for name, child in value.items()}
-        if isinstance(value, list):
-            return [self._rename(child, field) for child in value]
-        if not isinstance(value, str):
-            return value
-        if field != "name" and value.startswith("pod-") and TOKEN.fullmatch(value):
-            return f"Pod:{self._name_token(value).rpartition('-')[2]}"
-        return TOKEN.sub(lambda token: self._name_token(token[0]), value)
+
+def _rename_all(names: Names, items: Iterable[Item]) -> list[Object]:
+    return [_rename(names, item.value) for item in items]
+
+
+def _rename(names: Names, value: Any, field: str = "") -> Any:
+    """Replace the tokens in a JSON value. That of a pod is its uid, and also its name if the name is generated."""
+    if isinstance(value, dict):
+        return {_rename(names, name, "name"): _rename(names, child, name) for name, child in value.items()}
+    if isinstance(value, list):
+        return [_rename(names, child, field) for child in value]
+    if not isinstance(value, str):
+        return value
+    if field != "name" and value.startswith("pod-") and TOKEN.fullmatch(value):
+        return f"Pod:{names.name_token(value).rpartition('-')[2]}"
+    return names.replace_tokens(value)
 
 
 def _find_preconditions(body: Any) -> dict[str, str]:

@@ -1,0 +1,152 @@
+"""Gives pods, nodes and leaders names that stay the same along a path of the failover model.
+
+Symmetry reduction renumbers pods and nodes at every step, and a state does not say which replica is leader. A reader needs
+stable names. `Names` has those of one state, and `follow` carries them over a move: it applies the renamings, and counts the
+changes of leader. Replicas are interchangeable, so the next leader is simply the next replica that can be.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+
+from msgspec import Struct
+from msgspec.structs import replace
+
+from kubeproof.conformance.systems.kubernetes.model.failover import faults
+from kubeproof.conformance.systems.kubernetes.model.failover.items import TOKEN
+from kubeproof.conformance.systems.kubernetes.model.failover.state import CURRENT, FORMER, NETWORK, Delay, State
+from kubeproof.conformance.systems.kubernetes.model.failover.steps import EXIT, Move
+from kubeproof.conformance.systems.kubernetes.model.failover.syncs import MANAGER, SCHEDULER, USER, Task
+
+TAKEOVERS = faults.CRASH, faults.PAUSE, faults.PARTITION, faults.MACHINE, faults.REPLACE
+"""The moves in which a leader loses its Lease."""
+
+
+class Names(Struct, frozen=True):
+    """The names in a state of a cluster with this `workload`, so many `masters` and this topology of `etcd`.
+
+    - `tokens` has the name of each pod and node, and `pods` counts the pods that have got one.
+    - `leaders` has the number of the replica that leads each kind of process, and `former` that of the last one to be paused.
+      The kinds in `paused` have a former leader that has not exited.
+    - `senders` has the process that has sent each request on the network. It may have exited since.
+    - `lost` has the numbers of the lost control-plane nodes.
+    """
+
+    workload: str
+    masters: int
+    etcd: str
+    tokens: Mapping[str, str] = {}
+    pods: int = 0
+    leaders: Mapping[str, int] = {}
+    former: Mapping[str, int] = {}
+    paused: frozenset[str] = frozenset()
+    senders: Mapping[tuple[str, int], str] = {}
+    lost: tuple[int, ...] = ()
+    etcd_leader: int = 0
+    elections: int = 0
+    restores: int = 0
+
+    def include(self, state: State, move: Move | None = None) -> Names:
+        """Return the names with new ones for the pods of a state that have none, and for those that its move creates."""
+        tokens = [token for item in state.items for token in item.tokens]
+        if move is not None and move.effect is not None:
+            written = [exchange.served.after for exchange in move.effect.exchanges if exchange.has_changed]
+            tokens += [token for item in written if item is not None for token in item.tokens]
+        return self._add(tokens)
+
+    def follow(self, state: State, move: Move) -> Names:
+        """Return the names in the state after a move."""
+        names = self.include(state, move)._note_senders(state, move)._follow_leaders(move)._follow_machines(state, move)
+        for renaming in filter(None, move.renamings):
+            names = names._add(renaming)
+            names = replace(names, tokens={new: names.tokens[old] for old, new in renaming.items()})
+        return names
+
+    def name_token(self, token: str) -> str:
+        """Return the name of a pod or a node."""
+        return self.tokens.get(token, token)
+
+    def replace_tokens(self, text: str) -> str:
+        """Return a text with the names of the pods and nodes that it mentions."""
+        return TOKEN.sub(lambda found: self.name_token(found[0]), text)
+
+    def name_process(self, task: Task, holder: str = CURRENT) -> str:
+        """Return the process that runs a task."""
+        kind = task.process
+        if kind in (MANAGER, SCHEDULER):
+            replicas = self.former if holder == FORMER else self.leaders
+            return f"{kind}-{replicas.get(kind, 0)}"
+        return USER if kind == USER else f"kubelet-{self.name_token(task.node)}"
+
+    def name_successor(self, move: Move) -> str:
+        """Return the process that takes over in a move of `TAKEOVERS`."""
+        return self._follow_leaders(move).name_process(move.task)
+
+    def name_holder(self, delay: Delay) -> str:
+        """Return the process that a delay belongs to, or else its kind of holder."""
+        if delay.holder in (CURRENT, FORMER):
+            return self.name_process(delay.task, delay.holder)
+        return self.senders[_identify_request(delay)] if delay.holder == NETWORK else delay.holder
+
+    def _add(self, tokens: Iterable[str]) -> Names:
+        new = [token for token in dict.fromkeys(tokens) if token not in self.tokens]
+        if not new:
+            return self
+        names = dict(self.tokens)
+        pods = self.pods
+        for token in new:
+            if token.startswith("node"):
+                names[token] = token
+            else:
+                pods += 1
+                names[token] = f"{self.workload}-{pods}"
+        return replace(self, tokens=names, pods=pods)
+
+    def _note_senders(self, state: State, move: Move) -> Names:
+        """Note who has sent the requests that a move leaves on the network."""
+        sent = []
+        if move.begun is not None and move.begun.holder == NETWORK:
+            sent.append(move.begun)
+        if move.name in TAKEOVERS and move.name not in (faults.CRASH, faults.PAUSE):
+            own = [delay for delay in state.delays if delay.holder == CURRENT and delay.task.process == move.task.process]
+            sent += [delay for delay in own if delay.is_in_flight]
+        if not sent:
+            return self
+        senders = {_identify_request(delay): self.name_process(delay.task) for delay in sent}
+        return replace(self, senders={**self.senders, **senders})
+
+    def _follow_leaders(self, move: Move) -> Names:
+        kind = move.task.process
+        if move.name == faults.RESTORE:
+            return replace(self, paused=frozenset(), restores=self.restores + 1)
+        if move.name == EXIT:
+            return replace(self, paused=self.paused - {kind})
+        if move.name not in TAKEOVERS:
+            return self
+        old = self.leaders.get(kind, 0)
+        new = (old + 1) % self.masters
+        if move.name == faults.PAUSE:
+            former = {**self.former, kind: old}
+            return replace(self, leaders={**self.leaders, kind: new}, former=former, paused=self.paused | {kind})
+        if new == self.former.get(kind) and move.after.past.former:
+            new = (new + 1) % self.masters
+        return replace(self, leaders={**self.leaders, kind: new})
+
+    def _follow_machines(self, state: State, move: Move) -> Names:
+        """Count etcd's elections and the lost machines. A machine that is lost without an election does not have the leader."""
+        lost_members = self.lost if self.etcd == faults.STACKED else ()
+        if move.name == faults.ETCD_LEADER:
+            ring = [(self.etcd_leader + distance) % self.masters for distance in range(1, self.masters + 1)]
+            leader = next(member for member in ring if member not in lost_members)
+            return replace(self, etcd_leader=leader, elections=self.elections + 1)
+        if move.after.past.lost_machines > state.past.lost_machines:
+            followers = [number for number in range(self.masters) if number not in (*self.lost, self.etcd_leader)]
+            return replace(self, lost=(*self.lost, followers[-1]))
+        if self.lost and not move.after.past.lost_machines:
+            return replace(self, lost=())
+        return self
+
+
+def _identify_request(delay: Delay) -> tuple[str, int]:
+    """Return what tells the first request of a delay from others, and stays the same when it is renamed or outdated."""
+    return delay.task.kind, delay.items[0].outdated.shape
