@@ -8,57 +8,37 @@ same levels, and compares whole states instead of hashes. It checks invariants, 
 
 from __future__ import annotations
 
-from array import array
-from collections import Counter, defaultdict
-from collections.abc import Callable, Iterator, Sequence
-from typing import Any, Protocol, cast
+from collections import Counter
+from collections.abc import Callable, Iterator
+from typing import Any, cast
 
 import numpy as np
 
+from kubeproof.conformance.explore.expansion import SOURCE_SHIFT, Expansion, Whole
 from kubeproof.conformance.explore.explorer import Statistics
 from kubeproof.conformance.explore.graph import Way, replay_states
 from kubeproof.conformance.explore.judge import Broken
 from kubeproof.conformance.explore.liveness import Lasso, NotReached
 from kubeproof.conformance.explore.plain import GlobalState, make_initial_state
 from kubeproof.conformance.explore.predicates import evaluate_predicate
-from kubeproof.conformance.explore.system import Costs, Local, Model, Property, Recoverable, Transition, list_budget_names
+from kubeproof.conformance.explore.system import Local, Model, Property, Recoverable, Transition, list_budget_names
+from kubeproof.conformance.explore.whole_workers import Divisible, Workers
 from kubeproof.conformance.run.collector import pause_collector
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.workers.processes import Processes, make_local_executor
 
 CHECK_EVERY = 256
-
-
-class Move(Protocol):
-    """An event with its step."""
-
-    @property
-    def name(self) -> str:
-        """The name of the event."""
-
-    @property
-    def costs(self) -> Costs:
-        """What the event costs."""
-
-    @property
-    def after(self) -> Local:
-        """The state that the step leads to."""
-
-    @property
-    def beyond(self) -> str | None:
-        """The bound that keeps the step from being taken."""
-
-
-class Whole(Protocol):
-    """The extra method that the system of such a model needs. The methods of a `System` would take several calls per step."""
-
-    def list_moves(self, state: Any) -> Sequence[Move]:
-        """Return all events of a state with their steps."""
+PARALLEL_FROM = 30_000
+"""The number of states from which workers are worth their start."""
 
 
 class WholeExploration:
-    """A search that offers the same results as an `Exploration`. `progress` is called after every level."""
+    """A search that offers the same results as an `Exploration`. `progress` is called after every level.
 
-    def __init__(self, model: Model, limits: Limits, progress: Callable[[Any], object] | None = None) -> None:
+    A large search of a system that is `Divisible` has so many `processes` compute its moves.
+    """
+
+    def __init__(self, model: Model, limits: Limits, progress: Callable[[Any], object] | None = None, processes: int = 1) -> None:
         unsupported = (
             model.symmetry or model.eventually or model.may_end or model.joint_events or model.messages_max or model.labels
         )
@@ -70,24 +50,27 @@ class WholeExploration:
         self.applies: dict[str, bool] = {}
         self._limits = limits
         self._progress = progress
-        self._states: list[Local] = []
+        self._processes = processes
+        self._workers: Workers | None = None
+        self._found = Expansion()
         self._numbers: dict[Local, int] = {}
-        self._parents = array("i")
-        self._edges = defaultdict[tuple[str, Costs], "array[int]"](lambda: array("q"))
-        """By the name of an event and what it costs: for each edge, the source in the upper 32 bits and the target."""
         self._expanded = 0
         self._witnesses: dict[str, int] = {}
 
     def run(self) -> None:
         """Explore all states and check all properties. Raises Broken for the first that does not hold, or LimitReached."""
         (first,) = self.model.system.initial()
-        self._states = [first]
-        self._numbers = {first: 0}
-        self._parents = array("i", [0])
+        self._found.states.append(first)
+        self._found.parents.append(0)
+        self._numbers[first] = 0
         with pause_collector():
-            while self._expanded < len(self._states):
-                self._check_level()
-                self._expand_level()
+            try:
+                while self._expanded < len(self._found.states):
+                    self._check_level()
+                    self._expand_level()
+            finally:
+                if self._workers is not None:
+                    self._workers.stop()
             for wanted in self.model.recoverable:
                 self._limits.check()
                 self._check_recoverable(wanted)
@@ -96,9 +79,9 @@ class WholeExploration:
         """Return a shortest path to the state with this number, replayed by the system."""
         chain = [number]
         while chain[-1]:
-            chain.append(self._parents[chain[-1]])
+            chain.append(self._found.parents[chain[-1]])
         budgets = make_initial_state(self.model).budgets
-        return replay_states(self.model, (GlobalState((self._states[state],), (), budgets) for state in reversed(chain)))
+        return replay_states(self.model, (GlobalState((self._found.states[state],), (), budgets) for state in reversed(chain)))
 
     def find_path_to_witness(self, id_: str) -> Way:
         """Return a shortest path to a state in which a situation was `witnessed`."""
@@ -107,14 +90,14 @@ class WholeExploration:
     def coverage(self) -> tuple[Counter[str], Counter[str]]:
         """Return the number of times that each kind of event was taken, and no labels, as moves have none."""
         events = Counter[str]()
-        for (name, _), edges in self._edges.items():
+        for (name, _), edges in self._found.edges.items():
             events[name] += len(edges)
         return events, Counter()
 
     def taken_steps(self) -> Iterator[Transition]:
         """Yield each step that was taken. They are not kept, so the system computes them again."""
         system = self.model.system
-        for state in self._states[: self._expanded]:
+        for state in self._found.states[: self._expanded]:
             for event in system.events(0, state):
                 if (step := system.step(0, state, event)) is not None and step.beyond is None:
                     yield 0, state, event, step
@@ -127,9 +110,9 @@ class WholeExploration:
         """Count the states that the last level has found, and check them."""
         statistics = self.statistics
         model = self.model
-        level = [(state,) for state in self._states[self._expanded :]]
+        level = [(state,) for state in self._found.states[self._expanded :]]
         statistics.levels.append(len(level))
-        statistics.distinct = len(self._states)
+        statistics.distinct = len(self._found.states)
         statistics.depth = len(statistics.levels) - 1
 
         def find_first_state(wanted: Property, result: bool) -> int | None:
@@ -155,45 +138,47 @@ class WholeExploration:
             self._progress(self)
 
     def _expand_level(self) -> None:
-        system = cast(Whole, self.model.system)
-        statistics = self.statistics
-        states = self._states
-        numbers = self._numbers
-        edges = self._edges
-        parents = self._parents
-        for source in range(self._expanded, len(states)):
-            if not source % CHECK_EVERY:
-                self._update_statistics()
+        """Expand the states that the last level has found."""
+        sources = range(self._expanded, len(self._found.states))
+        if self._workers is None and len(self._found.states) >= PARALLEL_FROM:
+            self._start_workers()
+        self._limits.check()
+        for expanded in self._workers.expand(sources) if self._workers else self._expand_here(sources):
+            self._expanded = expanded
+            self._update_statistics()
+            if expanded < sources.stop:
                 self._limits.check()
-            moves = system.list_moves(states[source])
-            for move in moves:
-                if move.beyond is not None:
-                    statistics.dropped[move.beyond] = statistics.dropped.get(move.beyond, 0) + 1
-                    continue
-                new = len(states)
-                target = numbers.setdefault(move.after, new)
-                if target == new:
-                    states.append(move.after)
-                    parents.append(source)
-                edges[move.name, move.costs].append(source << 32 | target)
-            if not moves:
-                statistics.ends += 1
-            self._expanded = source + 1
-        self._update_statistics()
+
+    def _start_workers(self) -> None:
+        pool = make_local_executor(self._processes)
+        if isinstance(pool, Processes) and isinstance(self.model.system, Divisible):
+            self._workers = Workers(pool, self.model.system, self._found, self._numbers, self._limits)
+
+    def _expand_here(self, sources: range) -> Iterator[int]:
+        """Expand the states with these numbers. After each batch, yield the number of the first state that is left."""
+        for start in sources[::CHECK_EVERY]:
+            stop = min(start + CHECK_EVERY, sources.stop)
+            self._found.expand(cast(Whole, self.model.system), self._numbers, enumerate(self._found.states[start:stop], start))
+            yield stop
 
     def _update_statistics(self) -> None:
         statistics = self.statistics
-        statistics.distinct = len(self._states)
-        statistics.outside = sum(statistics.dropped.values())
-        statistics.generated = sum(map(len, self._edges.values()))
+        found = self._found
+        statistics.distinct = len(found.states)
+        statistics.dropped = dict(found.dropped)
+        statistics.outside = sum(found.dropped.values())
+        statistics.generated = sum(map(len, found.edges.values()))
+        statistics.ends = found.ends
 
     def _check_recoverable(self, wanted: Recoverable) -> None:
         """Raise NotReached if there is a state from which the goal is unreachable."""
-        allowed = [edges for (_, costs), edges in self._edges.items() if {*wanted.without}.isdisjoint(list_budget_names(costs))]
+        allowed = [
+            edges for (_, costs), edges in self._found.edges.items() if {*wanted.without}.isdisjoint(list_budget_names(costs))
+        ]
         pairs = np.concatenate([np.empty(0, np.int64), *map(np.asarray, allowed)])
-        source = (pairs >> 32).astype(np.intc)
+        source = (pairs >> SOURCE_SHIFT).astype(np.intc)
         target = pairs.astype(np.intc)
-        states = [(state,) for state in self._states]
+        states = [(state,) for state in self._found.states]
         reaches = np.array(evaluate_predicate(wanted.id, wanted.goal, states))
         is_due = np.array(evaluate_predicate(wanted.id, wanted.when, states))
         # This is a backward search from the goal. An edge is discarded once its source is known to reach the goal.

@@ -280,7 +280,7 @@ def _make_search(name: str, model: Model, limits: Limits, how: How, checkpoint: 
             how.progress(exploration)
 
     if model.is_whole and checkpoint is None and how.cluster is None:
-        return WholeExploration(model, limits, how.progress)
+        return WholeExploration(model, limits, how.progress, how.threads)
     if how.cluster is None:
         return Exploration(model, limits, threads=how.threads, exact=how.exact, progress=finish_level)
     if model.recoverable or model.eventually:
