@@ -13,7 +13,7 @@ from itertools import takewhile
 from kubeproof.conformance.systems.kubernetes.model.failover import reductions
 from kubeproof.conformance.systems.kubernetes.model.failover import state as states
 from kubeproof.conformance.systems.kubernetes.model.failover.effects import Effect, Outcome
-from kubeproof.conformance.systems.kubernetes.model.failover.items import Item, Items, Renaming, intern_value
+from kubeproof.conformance.systems.kubernetes.model.failover.items import Item, Items, Renaming, intern_tuple, intern_value
 from kubeproof.conformance.systems.kubernetes.model.failover.state import BACKUP, Delay, Delays
 from kubeproof.conformance.systems.kubernetes.model.failover.syncs import Syncs, select_relevant
 from kubeproof.conformance.systems.kubernetes.model.programs import LAG
@@ -66,7 +66,7 @@ class DelayCarrier:
             if states.count_missed(copies, current) > self._lag:
                 beyond = LAG
             live.append(delay)
-        return intern_value((tuple(live), beyond))
+        return intern_value((intern_tuple(live), beyond))
 
     def _may_succeed(self, items: Items, request: Item) -> bool:
         return not reductions.is_futile(request, self._syncs.serve(items, request).served.code)

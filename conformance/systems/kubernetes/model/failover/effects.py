@@ -10,9 +10,9 @@ other, `plain` ones are processed and cached separately.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass
-from functools import cache, lru_cache
+from functools import cache
 from itertools import filterfalse
 from typing import NamedTuple
 
@@ -25,6 +25,7 @@ from kubeproof.conformance.systems.kubernetes.model.failover.items import (
     Item,
     Items,
     Renaming,
+    intern_tuple,
     intern_value,
 )
 from kubeproof.conformance.systems.kubernetes.model.failover.server import Served
@@ -85,8 +86,8 @@ def compute_effect(exchanges: tuple[Exchange, ...] = (), outside: tuple[Change, 
             latest[before.key] = None
         if after is not None:
             latest[after.key] = after
-    plain_removed, named_removed = _split(tuple(removed))
-    plain_added, named_added = _split(tuple(filter(None, latest.values())))
+    plain_removed, named_removed = _split(removed)
+    plain_added, named_added = _split(filter(None, latest.values()))
     plain = frozenset(plain_removed), frozenset(plain_added)
     named = frozenset(named_removed), frozenset(named_added)
     breaches = frozenset([breach for exchange in writes for breach in _find_breaches(exchange)])
@@ -132,17 +133,18 @@ class Outcomes:
         self.apply = cache(self._apply)
         """Returns the outcome of an effect."""
         self._plain = cache(apply_difference)
-        self._named = cache(self._apply_and_canonicalize)
-        self._known: dict[Items, Items] = {}
+        self._named = cache(self._apply_to_named)
+        self._canonical = cache(self._canonicalize)
 
     def _apply(self, items: Items, effect: Effect) -> Outcome:
-        plain, named = _split(items)
+        plain, named = _split_state(items)
         found = self._named(named, effect.named)
-        items = self._plain(plain, effect.plain) + found.items
-        return Outcome(self._known.setdefault(items, items), found.renaming, found.same, found.removals)
+        return Outcome(_join(self._plain(plain, effect.plain), found.items), found.renaming, found.same, found.removals)
 
-    def _apply_and_canonicalize(self, named: Items, difference: Difference) -> Outcome:
-        items = apply_difference(named, difference)
+    def _apply_to_named(self, named: Items, difference: Difference) -> Outcome:
+        return self._canonical(apply_difference(named, difference))
+
+    def _canonicalize(self, items: Items) -> Outcome:
         removals = self._removals(items) if self._removals else ()
         for removal in removals:
             items = apply_difference(items, removal.named)
@@ -152,7 +154,8 @@ class Outcomes:
         if self._removals:
             kept = shortcuts.drop_stray_containers(shortcuts.retire_finished_pods(kept))
         items, renaming = canonicalize(kept) if self._has_symmetry else compact(kept)
-        return Outcome(intern_value(items), renaming, find_automorphisms(items) if self._has_symmetry else (), removals)
+        items = intern_tuple(items)
+        return Outcome(items, renaming, find_automorphisms(items) if self._has_symmetry else (), removals)
 
 
 def apply_difference(items: Items, difference: Difference) -> Items:
@@ -161,10 +164,27 @@ def apply_difference(items: Items, difference: Difference) -> Items:
     return tuple(sorted({*items} - removed | added, key=BY_KEY))
 
 
-@lru_cache(1 << 16)
-def _split(items: Items) -> tuple[Items, Items]:
+def _split(items: Iterable[Item]) -> tuple[Items, Items]:
     """Return the objects without tokens, and the others."""
-    return tuple([item for item in items if not item.tokens]), intern_value(tuple([item for item in items if item.tokens]))
+    plain = []
+    named = []
+    for item in items:
+        if item.tokens:
+            named.append(item)
+        else:
+            plain.append(item)
+    return tuple(plain), tuple(named)
+
+
+@cache
+def _split_state(items: Items) -> tuple[Items, Items]:
+    plain, named = _split(items)
+    return intern_tuple(plain), intern_tuple(named)
+
+
+@cache
+def _join(plain: Items, named: Items) -> Items:
+    return intern_tuple(plain + named)
 
 
 def _find_breaches(exchange: Exchange) -> Iterator[str]:

@@ -93,19 +93,16 @@ class Faults:
         self.kinds = kinds
         # A paused leader needs a standby to take over.
         self._possible = [kind for kind in kinds if kind != NODE and (kind != PAUSE or masters > 1)]
+        self._over_budget = [make_dropped_move(kind, FAULTS, kind) for kind in self._possible]
         self._with_stale_list = {kind for kind in kinds if accepts_stale_list(steps.syncs.client_bugs, kind, masters)}
         self._masters = masters
         self._etcd = etcd
 
-    def generate_moves(self, state: State) -> Iterator[Move]:
-        """Yield the faults that can happen in a state."""
-        after = spend_budget(state, FAULTS)
-        for kind in self._possible:
-            if after is None:
-                yield make_dropped_move(kind, FAULTS, kind)
-                continue
-            for move in self._generate_moves_of_kind(kind, state, after):
-                yield replace(move, fault=kind)
+    def generate_moves(self, state: State) -> list[Move]:
+        """Return the faults that can happen in a state."""
+        if not self._possible or (after := spend_budget(state, FAULTS)) is None:
+            return self._over_budget
+        return [replace(move, fault=kind) for kind in self._possible for move in self._generate_moves_of_kind(kind, state, after)]
 
     def _generate_moves_of_kind(self, kind: str, state: State, after: State) -> Iterator[Move]:
         if kind == MACHINE:

@@ -1,18 +1,20 @@
 """History variables of the failover model: facts about earlier steps that properties need.
 
 A property is checked on one state, and some cannot be decided from the objects alone. For example, too few healthy pods violate
-a disruption budget only if an eviction caused it. `record` inspects scalings, evictions and the garbage collector's writes, and
+a disruption budget only if an eviction caused it. `History` inspects scalings, evictions and the garbage collector's writes, and
 notes such facts in the next state: permanently in `past`, or for that state only in `marks`.
 """
 
 from __future__ import annotations
 
+from functools import cache
+
 from msgspec.structs import replace
 
 from kubeproof.conformance.systems.kubernetes.model.failover.controllers import COLLECTORS
-from kubeproof.conformance.systems.kubernetes.model.failover.effects import Exchange
-from kubeproof.conformance.systems.kubernetes.model.failover.items import BUDGETS, Items
-from kubeproof.conformance.systems.kubernetes.model.failover.state import Past
+from kubeproof.conformance.systems.kubernetes.model.failover.effects import Effect
+from kubeproof.conformance.systems.kubernetes.model.failover.items import BUDGETS, Item, Items, intern_value
+from kubeproof.conformance.systems.kubernetes.model.failover.state import Past, State
 from kubeproof.conformance.systems.kubernetes.model.failover.steps import Move
 from kubeproof.conformance.systems.kubernetes.model.failover.users import EVICT, SCALE
 from kubeproof.conformance.systems.kubernetes.model.failover.workloads import Workload, select_collection
@@ -20,38 +22,48 @@ from kubeproof.impl.controllers.pods import is_deleted, is_ready
 
 BUDGET_EXCEEDED, COLLECTED_AFTER_OWNER = "budget exceeded", "collected after its owner"
 """Marks of a state: the last step evicted a pod beyond its budget, or deleted a dependent that had outlived its owner."""
+_RECORDED = frozenset((SCALE, EVICT))
 
 
-def record(workload: Workload, move: Move) -> Move:
-    """Return the move with the past and the marks that its writes lead to."""
-    if move.effect is None or not (move.name in (SCALE, EVICT) or move.task.kind in COLLECTORS):
-        return move
-    after = move.after
-    for write in move.effect.exchanges:
-        if write.has_changed:
-            after = replace(
-                after, past=_extend_past(after.past, workload, move, write), marks=after.marks | _find_marks(move, write)
-            )
-    return replace(move, after=after)
+class History:
+    """Records the history of one workload."""
 
+    def __init__(self, workload: Workload) -> None:
+        self._workload = workload
+        self._note = cache(self._note_writes)
 
-def _extend_past(past: Past, workload: Workload, move: Move, write: Exchange) -> Past:
-    if move.name == SCALE:
-        return past._replace(sizes=(*past.sizes, write.request.value["body"]["spec"][workload.size_field]))
-    assert write.before is not None
-    is_owner_removed = write.before.collection == workload.resource.plural and write.served.after is None
-    if is_owner_removed and any(pod.owner == write.before.uid for pod in select_collection(move.after.items, "pods")):
-        return past._replace(has_left_dependents=True)
-    return past
+    def record(self, moves: list[Move]) -> list[Move]:
+        """Return the moves with the past and the marks that their writes lead to."""
+        return [self._record(move) if move.name in _RECORDED or move.task.kind in COLLECTORS else move for move in moves]
 
+    def _record(self, move: Move) -> Move:
+        if move.effect is None:
+            return move
+        after = move.after
+        past, marks = self._note(move.name, move.task.kind, move.effect, after.items, after.past, after.marks)
+        return replace(move, after=State(after.items, after.delays, after.left, past, marks))
 
-def _find_marks(move: Move, write: Exchange) -> set[str]:
-    assert write.before is not None
-    if move.name == EVICT and is_ready(write.before.value) and _lacks_healthy_pods(move.after.items):
-        return {BUDGET_EXCEEDED}
-    if move.task.kind in COLLECTORS and write.request.value["method"] == "DELETE" and move.after.past.has_left_dependents:
-        return {COLLECTED_AFTER_OWNER}
-    return set()
+    def _note_writes(
+        self, name: str, kind: str, effect: Effect, items: Items, past: Past, marks: frozenset[str]
+    ) -> tuple[Past, frozenset[str]]:
+        """Return the past and the marks after a move of this name and kind of task, which has led to these objects."""
+        for write in effect.exchanges:
+            if not write.has_changed:
+                continue
+            assert write.before is not None
+            if name == EVICT and is_ready(write.before.value) and _lacks_healthy_pods(items):
+                marks |= {BUDGET_EXCEEDED}
+            if kind in COLLECTORS and write.request.value["method"] == "DELETE" and past.has_left_dependents:
+                marks |= {COLLECTED_AFTER_OWNER}
+            if name == SCALE:
+                past = past._replace(sizes=(*past.sizes, write.request.value["body"]["spec"][self._workload.size_field]))
+            elif write.served.after is None and self._has_dependents(write.before, items):
+                past = past._replace(has_left_dependents=True)
+        return intern_value((past, marks))
+
+    def _has_dependents(self, owner: Item, items: Items) -> bool:
+        is_workload = owner.collection == self._workload.resource.plural
+        return is_workload and any(pod.owner == owner.uid for pod in select_collection(items, "pods"))
 
 
 def _lacks_healthy_pods(items: Items) -> bool:

@@ -10,12 +10,13 @@ rename them by text substitution (`symmetry`).
 
 from __future__ import annotations
 
-import json
 import re
 from collections.abc import Callable, Hashable, Iterable, Mapping
 from functools import cache, cached_property
 from typing import Any, ClassVar, TypeVar
 from zlib import crc32
+
+import msgspec
 
 from kubeproof.conformance.systems.kubernetes.model.api import START
 from kubeproof.impl.client.owners import controller_of
@@ -23,7 +24,8 @@ from kubeproof.impl.client.requests import Object
 from kubeproof.impl.client.times import timestamp
 
 Shared = TypeVar("Shared", bound=Hashable)
-TOKEN = re.compile(r"\b(?:pod|node)-\d+\b")
+TOKEN = re.compile(r"(?:p(?<!\wp)od|n(?<!\wn)ode)-\d+\b")
+"""Matches such as `pod-0`. With a leading `\\b`, the search would be several times slower."""
 LATEST, OUTDATED = '"resourceVersion": "2"', '"resourceVersion": "1"'
 """Versions are only compared with the stored one, so there are two."""
 CONTAINERS, OUTAGES, CLOCKS = NOT_STORED = "containers", "outages", "clocks"
@@ -52,7 +54,7 @@ class Item:
         if text not in cls._all:
             item = cls._all[text] = super().__new__(cls)
             item.text = text
-            item.value = json.loads(text)
+            item.value = msgspec.json.decode(text)
             item._renamed = {}
             item.tokens = tuple(dict.fromkeys(TOKEN.findall(text)))
             item.shape = crc32(TOKEN.sub("", text).encode())
@@ -67,11 +69,13 @@ class Item:
     @classmethod
     def intern(cls, value: Object) -> Item:
         """Return the item of a value, without normalizing it."""
-        return cls(json.dumps(value, sort_keys=True))
+        return cls(_encode(value))
 
     def rename(self, renaming: Mapping[str, str]) -> Item:
         """Return the item with its tokens replaced. The renaming must cover all of them."""
         new = tuple([renaming[token] for token in self.tokens])
+        if new == self.tokens:
+            return self
         if new not in self._renamed:
             self._renamed[new] = Item(TOKEN.sub(lambda found: renaming[found[0]], self.text))
         return self._renamed[new]
@@ -117,6 +121,28 @@ class Item:
 Items = tuple[Item, ...]
 
 
+class _Interned(tuple[Any, ...]):
+    """A tuple that exists once for its elements, and so can be hashed by its address."""
+
+    __slots__ = ()
+    __hash__ = object.__hash__
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return intern_tuple, ((*self,),)
+
+
+_intern_tuple = cache(_Interned)
+
+
+def intern_tuple(elements: Iterable[Shared]) -> tuple[Shared, ...]:
+    """Return the same Python object for equal elements. It is hashed in constant time, which makes it a cheap key for memos.
+
+    Its hash is not that of a plain tuple. So the objects and the delays of each state must come from here.
+    """
+    plain = tuple(elements)
+    return plain and _intern_tuple(plain)
+
+
 class Renaming(dict[str, str]):
     """An immutable map from old tokens to new ones. `item` applies it to an item, with memoization."""
 
@@ -156,7 +182,7 @@ def normalize_stored(value: Object, token: str) -> Item:
         metadata.pop("annotations", None)
     metadata |= {"uid": token if kind == "Pod" else f"{kind}:{metadata['name']}", "resourceVersion": "2", "generation": 1}
     status = {"status": _reduce_status(kind, value.get("status") or {}, "ownerReferences" in metadata)} if "spec" in value else {}
-    item = Item(_TIME.sub(timestamp(START), json.dumps(value | {"metadata": metadata} | status, sort_keys=True)))
+    item = Item(_TIME.sub(timestamp(START), _encode(value | {"metadata": metadata} | status)))
     if kind in _KEPT_TIMES and (time := value["status"].get(_KEPT_TIMES[kind])):
         return Item.intern(item.value | {"status": item.value["status"] | {_KEPT_TIMES[kind]: time}})
     return item
@@ -166,6 +192,11 @@ def make_clock(minutes: int) -> Item:
     """Return the clock of a CronJob, so many minutes after its creation."""
     metadata = {"name": "clock", "uid": "clock"}
     return Item.intern({"kind": "Clock", "metadata": metadata, "minutes": minutes, "time": START + 60 * minutes})
+
+
+def _encode(value: Object) -> str:
+    """Return JSON with sorted keys, and with a space after each colon and comma."""
+    return msgspec.json.format(msgspec.json.encode(value, order="sorted"), indent=0).decode()
 
 
 def _reduce_status(kind: str, status: Object, is_owned: bool) -> Object:

@@ -7,19 +7,19 @@ which every component gets all objects.
 
 from __future__ import annotations
 
-from functools import lru_cache
+from functools import cache
 
-from kubeproof.conformance.systems.kubernetes.model.failover.items import CLAIMS, CONTAINERS, OUTAGES, Items
+from kubeproof.conformance.systems.kubernetes.model.failover.items import CLAIMS, CONTAINERS, OUTAGES, Items, intern_tuple
 
 _NODE_COLLECTIONS = frozenset(("nodes", CONTAINERS, OUTAGES))
 
 
-@lru_cache(1 << 16)
+@cache
 def select_for_workloads(items: Items) -> Items:
     """Return the objects that concern the workload controllers. Only that of DaemonSets reads nodes."""
     has_daemons = any(item.collection == "daemonsets" for item in items)
     omitted = _NODE_COLLECTIONS - {"nodes"} if has_daemons else _NODE_COLLECTIONS
-    return tuple([item for item in items if item.collection not in omitted])
+    return intern_tuple([item for item in items if item.collection not in omitted])
 
 
 def select_for_cluster(items: Items) -> Items:

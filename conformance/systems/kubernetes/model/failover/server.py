@@ -7,12 +7,13 @@ the target again. Pods and nodes are renumbered first, so that requests which di
 
 from __future__ import annotations
 
-import json
 from collections import Counter
 from collections.abc import Sequence
 from functools import cache, lru_cache
 from random import Random
 from typing import NamedTuple
+
+import msgspec
 
 from kubeproof.conformance.systems.kubernetes.model.failover import reductions
 from kubeproof.conformance.systems.kubernetes.model.failover.items import LATEST, NOW, Item, normalize_stored
@@ -54,7 +55,7 @@ def intern_request(request: Request) -> Item:
 @lru_cache(1 << 14)
 def _intern_request(method: str, path: str, url: str, headers: tuple[tuple[str, str], ...], content: bytes) -> Item:
     resource, namespace = collection_of(path)
-    body = json.loads(content) if content else None
+    body = msgspec.json.decode(content) if content else None
     if body and method == "PUT" and path.endswith("/status") and resource != CRON_JOBS:
         body = reductions.drop_unread_counts(body)
     name = path.removeprefix(resource.path(namespace)).strip("/").partition("/")[0]
@@ -65,7 +66,7 @@ def _intern_request(method: str, path: str, url: str, headers: tuple[tuple[str, 
 def rebuild_request(item: Item) -> Request:
     """Return the request that an item stands for."""
     value = item.value
-    body = b"" if value["body"] is None else json.dumps(value["body"]).encode()
+    body = b"" if value["body"] is None else msgspec.json.encode(value["body"])
     return Request.to(value["method"], value["url"], value["headers"], body)
 
 
@@ -126,13 +127,15 @@ class Api(Alone):
         """
         for item in objects:
             value = item.value | {"metadata": item.value["metadata"] | {"resourceVersion": ""}}
-            self.access_store(PutRequest(make_storage_key(item).encode(), json.dumps(value).encode()))
+            self.access_store(PutRequest(make_storage_key(item).encode(), msgspec.json.encode(value)))
         self._events.clear()
         version = f'"resourceVersion": "{self.store.store.revision}"'
         response = self.handle(rebuild_request(Item(request.text.replace(LATEST, version))))
         token = objects[-1].uid if objects else NEW_POD_TOKEN
         changed = {
-            event.kv.key.decode(): None if event.type is EventType.DELETE else self._normalize(json.loads(event.kv.value), token)
+            event.kv.key.decode(): None
+            if event.type is EventType.DELETE
+            else self._normalize(msgspec.json.decode(event.kv.value), token)
             for event in self._events
         }
         for key in {*changed, *map(make_storage_key, objects)}:

@@ -23,7 +23,7 @@ from kubeproof.conformance.systems.kubernetes.model.failover.items import (
     Item,
     Items,
     Renaming,
-    intern_value,
+    intern_tuple,
 )
 from kubeproof.conformance.systems.kubernetes.model.failover.symmetry import BY_SHAPE, rename_items
 from kubeproof.conformance.systems.kubernetes.model.failover.syncs import Task
@@ -127,7 +127,7 @@ def _mark_outdated(delays: Delays, changed: frozenset[str]) -> tuple[Delays, boo
     keys = {item.key for delay in delays for item in delay.items}
     collections = {key.partition("/")[0] for key in changed}
     if not keys.isdisjoint(changed):
-        return tuple([_mark_items_outdated(delay, changed) for delay in delays]), True
+        return intern_tuple([_mark_items_outdated(delay, changed) for delay in delays]), True
     return delays, any(delay.holder == BACKUP or delay.collection in collections for delay in delays)
 
 
@@ -137,7 +137,7 @@ def _rename_delays(delays: Delays, renaming: Renaming) -> tuple[Delays, Renaming
     deleted = [token for delay in old for token in _list_tokens(delay) if token not in renaming]
     if deleted:
         renaming = _extend_by_numbering(renaming, tuple(dict.fromkeys(deleted)))
-    return intern_value(tuple([_rename_delay(delay, renaming) for delay in old])), renaming
+    return intern_tuple([_rename_delay(delay, renaming) for delay in old]), renaming
 
 
 @cache
@@ -147,7 +147,7 @@ def canonicalize_delays(delays: Delays, automorphisms: tuple[Renaming, ...]) -> 
     for automorphism in automorphisms:
         deleted = [token for delay in delays for token in _list_tokens(delay) if token not in automorphism]
         renaming = _extend_by_identity(automorphism, tuple(deleted))
-        variants.append((intern_value(tuple([_rename_delay(delay, renaming) for delay in delays])), renaming))
+        variants.append((intern_tuple([_rename_delay(delay, renaming) for delay in delays]), renaming))
     return min(variants, key=lambda variant: [*map(_make_sort_key, variant[0])])
 
 

@@ -20,7 +20,7 @@ from msgspec.structs import replace
 
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.model.cluster import Bugs
-from kubeproof.conformance.systems.kubernetes.model.failover import shortcuts
+from kubeproof.conformance.systems.kubernetes.model.failover import scopes, shortcuts
 from kubeproof.conformance.systems.kubernetes.model.failover import state as states
 from kubeproof.conformance.systems.kubernetes.model.failover.components import CAPACITY
 from kubeproof.conformance.systems.kubernetes.model.failover.controllers import COLLECTORS, OWNERS, name_collector
@@ -155,6 +155,7 @@ class Steps:
         self._has_garbage = isinstance(settings.workload, DeletedReplicaSet)
         self._unblocked = cache(self._select_unblocked)
         self._operations = cache(self._list_operations)
+        self._user_requests = cache(self._send_user_requests)
         self._user_operations = cache(self._charge_operations)
         self._awaited = cache(self.syncs.find_awaited)
 
@@ -338,24 +339,33 @@ class Steps:
 
     def _list_operations(self, items: Items) -> list[tuple[str, str | None, Effect]]:
         """Return what users, the clock and the network of the nodes can do: the name, the budget, and the effect."""
-        operations: list[tuple[str, str | None, Effect]] = []
-        for name, costs, request in self.settings.workload.operate(items, self.settings.replicas):
-            if costs == UPDATES or costs in self.settings.allowed:
-                effect = self.syncs.send(items, request)
-                if effect.changed:  # A budget may refuse an eviction.
-                    operations.append((name, costs, effect))
+        operations = [*self._user_requests(scopes.select_for_workloads(items))]
         clock = next(iter(select_collection(items, CLOCKS)), None)
         if clock is not None and clock.value["minutes"] < SCHEDULED_TIMES:
             operations.append((TICK, UPDATES, compute_effect((), ((clock, make_clock(clock.value["minutes"] + 1)),))))
         if OUTAGES not in self.settings.allowed and not self.settings.has_node_faults:
             return operations
         for node in select_collection(items, "nodes"):
-            outage = Item.intern({"kind": "Outage", "metadata": {"name": node.name}})
+            outage = _make_outage(node.name)
             if outage in items:
                 operations.append((RECONNECT, None, compute_effect((), ((outage, None),))))
             else:
                 operations.append((DISCONNECT, OUTAGES, compute_effect((), ((None, outage),))))
         return operations
+
+    def _send_user_requests(self, items: Items) -> list[tuple[str, str | None, Effect]]:
+        operations: list[tuple[str, str | None, Effect]] = []
+        for name, costs, request in self.settings.workload.operate(items, self.settings.replicas):
+            if costs == UPDATES or costs in self.settings.allowed:
+                effect = self.syncs.send(items, request)
+                if effect.changed:  # A budget may refuse an eviction.
+                    operations.append((name, costs, effect))
+        return operations
+
+
+@cache
+def _make_outage(node: str) -> Item:
+    return Item.intern({"kind": "Outage", "metadata": {"name": node}})
 
 
 @cache

@@ -19,8 +19,8 @@ from kubeproof.conformance.systems.kubernetes.model.cluster import Bugs
 from kubeproof.conformance.systems.kubernetes.model.failover import faults as of_faults
 from kubeproof.conformance.systems.kubernetes.model.failover.faults import Faults
 from kubeproof.conformance.systems.kubernetes.model.failover.given import Given
-from kubeproof.conformance.systems.kubernetes.model.failover.history import record
-from kubeproof.conformance.systems.kubernetes.model.failover.items import OUTAGES
+from kubeproof.conformance.systems.kubernetes.model.failover.history import History
+from kubeproof.conformance.systems.kubernetes.model.failover.items import OUTAGES, Items
 from kubeproof.conformance.systems.kubernetes.model.failover.names import Names
 from kubeproof.conformance.systems.kubernetes.model.failover.narration import describe, narrate
 from kubeproof.conformance.systems.kubernetes.model.failover.properties import Properties, list_preventions
@@ -61,6 +61,7 @@ class Cluster:
         self.settings = steps.settings
         self.kinds = faults.kinds
         self.fault = ",".join(faults.kinds) or of_faults.NONE
+        self._history = History(self.settings.workload)
         self._last: tuple[State | None, list[Move]] = None, []
         # Only with claims does a controller depend on objects that others change, and for which it has no event handler.
         has_claims = isinstance(self.settings.workload, StatefulSetWithClaims)
@@ -78,14 +79,16 @@ class Cluster:
         """Return all moves of a state. The last result is cached, since the explorer requests it once for each event."""
         last, moves = self._last
         if state is not last:
-            moves = [
-                record(self.settings.workload, move)
-                for move in (*self.steps.generate_moves(state), *self._faults.generate_moves(state))
-            ]
+            moves = self.steps.generate_moves(state) + self._faults.generate_moves(state)
+            moves = self._history.record(moves)
             if self._queue is not None:
-                moves = [*self._queue.track(state, moves)]
+                moves = self._queue.track(state, moves)
             self._last = state, moves
         return moves
+
+    def get_locality(self, state: State) -> Items:
+        """Return the objects of a state, by which its syncs are memoized."""
+        return state.items
 
     def get_move(self, state: State, event: Event) -> Move:
         """Return the move of an event."""

@@ -9,14 +9,14 @@ sync until another event, a restart or a periodic resync queues it.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable
 from functools import cache
 
 from msgspec.structs import replace
 
 from kubeproof.conformance.systems.kubernetes.model.failover import faults
-from kubeproof.conformance.systems.kubernetes.model.failover.effects import Effect, compute_effect
-from kubeproof.conformance.systems.kubernetes.model.failover.state import CURRENT, State
+from kubeproof.conformance.systems.kubernetes.model.failover.effects import NO_EFFECT, Effect
+from kubeproof.conformance.systems.kubernetes.model.failover.state import CURRENT, Delays, State
 from kubeproof.conformance.systems.kubernetes.model.failover.steps import Move
 from kubeproof.conformance.systems.kubernetes.model.failover.syncs import MANAGER, Syncs, Task
 from kubeproof.conformance.systems.kubernetes.model.objects import DEFAULT
@@ -36,26 +36,31 @@ class WorkQueue:
         self._watches = {watch.resource.plural: watch for watch in syncs.make_controller(task.kind).watches}
         self._is_queued_by = cache(self._notify)
 
-    def track(self, state: State, moves: Iterable[Move]) -> Iterator[Move]:
-        """Yield the moves of a state, with what they do to the queue."""
-        for move in moves:
-            if move.effect is None:
-                yield move
-            elif self._is_queued_by(move.effect) or _restarts_manager(move):
-                yield _set_idle(move, None) if state.past.idle else move
-            else:
-                # The key may still be in the queue for an earlier event, so both are possible.
-                yield move
-                if not state.past.idle and self._misses_work(state, move.after):
-                    yield _set_idle(move, self._task)
+    def track(self, state: State, moves: Iterable[Move]) -> list[Move]:
+        """Return the moves of a state, with what they do to the queue."""
         if state.past.idle:
-            yield _set_idle(Move(RESYNC, replace(state, marks=frozenset()), self._task, compute_effect()), None)
+            tracked = [_set_idle(move, None) if self._queues(move) else move for move in moves]
+            return [*tracked, _set_idle(Move(RESYNC, replace(state, marks=frozenset()), self._task, NO_EFFECT), None)]
+        if not self._is_done(state):
+            return [*moves]
+        tracked = []
+        for move in moves:
+            tracked.append(move)
+            # The key may still be in the queue for an earlier event, so a move that does not queue it has both outcomes.
+            if move.effect is not None and not self._queues(move) and self._has_work(move.after):
+                tracked.append(_set_idle(move, self._task))
+        return tracked
 
-    def _misses_work(self, before: State, after: State) -> bool:
-        """Whether a sync before a move would have been the last one, although there is work after it."""
-        if any(delay.holder == CURRENT and delay.task == self._task for delay in (*before.delays, *after.delays)):
-            return False
-        return self._syncs.is_done(before.items, self._task) and not self._syncs.is_done(after.items, self._task)
+    def _queues(self, move: Move) -> bool:
+        return move.effect is not None and (self._is_queued_by(move.effect) or _restarts_manager(move))
+
+    def _is_done(self, state: State) -> bool:
+        """Whether a sync in this state would be the last one."""
+        return not _is_delayed(self._task, state.delays) and self._syncs.is_done(state.items, self._task)
+
+    def _has_work(self, state: State) -> bool:
+        """Whether the controller has work in this state, and is not at it."""
+        return not _is_delayed(self._task, state.delays) and not self._syncs.is_done(state.items, self._task)
 
     def _notify(self, effect: Effect) -> bool:
         """Pass the writes of an effect to the event handlers, and return whether they queue the key."""
@@ -67,6 +72,11 @@ class WorkQueue:
             if Key(DEFAULT, self._task.name) in watch.keys(View(), Change(watch.resource, old, new)):
                 return True
         return False
+
+
+@cache
+def _is_delayed(task: Task, delays: Delays) -> bool:
+    return any(delay.holder == CURRENT and delay.task == task for delay in delays)
 
 
 def _restarts_manager(move: Move) -> bool:
