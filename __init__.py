@@ -1,7 +1,7 @@
 """kubeproof: a formal model, a reference and a conformance harness for Kubernetes-style control planes.
 
 Each command with a verdict, such as `check`, `failover` or `verify`, has a function of its name that returns typed results.
-`serve` runs a cluster for tests.
+`serve` runs a cluster for tests, and `step` walks through a model by hand.
 `operator_model` makes a model of an operator, which `explore` takes; `Model`, `Step`, `Event`, `Message` and `Property` make a
 model of any other system. Bad input raises `InvalidInput`.
 
@@ -29,6 +29,7 @@ if TYPE_CHECKING:
         Step,
         Symmetry,
     )
+    from kubeproof.conformance.interactive.stepper import Found, Position
     from kubeproof.conformance.library.conform import conform, conform_apiserver, conform_store
     from kubeproof.conformance.library.failover import failover, failover_time
     from kubeproof.conformance.library.functions import check, explore, manifests, prove, schedule, simulate
@@ -58,6 +59,7 @@ if TYPE_CHECKING:
     from kubeproof.conformance.library.reference import bugs, compare, interaction, replay
     from kubeproof.conformance.library.repository import verify
     from kubeproof.conformance.library.served import serve
+    from kubeproof.conformance.library.stepping import step, step_model
     from kubeproof.conformance.run.verdict import InvalidInput, Verdict
     from kubeproof.conformance.systems.kubernetes.model.operator import operator_model
 
@@ -73,6 +75,7 @@ __all__ = [
     "Evidence",
     "Examined",
     "Explored",
+    "Found",
     "Group",
     "Injected",
     "InvalidInput",
@@ -84,6 +87,7 @@ __all__ = [
     "Outcome",
     "Outcomes",
     "Placed",
+    "Position",
     "Property",
     "Proved",
     "Recoverable",
@@ -115,6 +119,8 @@ __all__ = [
     "schedule",
     "serve",
     "simulate",
+    "step",
+    "step_model",
     "verify",
 ]
 
@@ -129,6 +135,8 @@ _DEFINED_IN = {
     **dict.fromkeys(_OF_MODELS, "conformance.explore.system"),
     **dict.fromkeys(("InvalidInput", "Verdict"), "conformance.run.verdict"),
     "operator": "conformance.library.operators",
+    **dict.fromkeys(("step", "step_model"), "conformance.library.stepping"),
+    **dict.fromkeys(("Found", "Position"), "conformance.interactive.stepper"),
     "serve": "conformance.library.served",
     "operator_model": "conformance.systems.kubernetes.model.operator",
 }

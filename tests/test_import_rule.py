@@ -17,8 +17,8 @@ PACKAGES = ("kubeproof.impl", "kubeproof.conformance", "kubeproof.conformance.sy
 CODE = re.compile(r"conformance(\.\w+)+(:\w+)?")
 MODELS_MAY_IMPORT = {"z3"}
 
-ENGINES = {"run", "explore", "refinement", "proofs", "histories", "workers"}
-ABOVE_SUBJECTS = {"catalogue", "check", "scenarios", "failover", "cli"}
+ENGINES = {"run", "explore", "refinement", "proofs", "histories", "workers", "validation"}
+ABOVE_SUBJECTS = {"catalogue", "check", "scenarios", "failover", "interactive", "cli"}
 SHARED_BY_KUBERNETES = {f"systems/kubernetes/{folder}" for folder in ("objects", "rules", "host", "inputs")}
 
 

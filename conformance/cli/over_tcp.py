@@ -24,13 +24,13 @@ def retake(path: str) -> str:
     Raises InvalidInput if it is not a Run of PySyncObj, or diverges.
     """
     scenario, numbers = recorded.read_header(RunReader[object](path).header)
-    model = scenario.model()
+    model, way = recorded.restore(scenario, numbers, Limits())
     system = model.system
     if not isinstance(system, Cluster) or not isinstance(system.node, PySyncObj):
         raise InvalidInput(path, 1, "options.node: expected a version of PySyncObj")
     if not scenario.size["capacity"]:
         raise InvalidInput(path, 1, "options.size.capacity: expected members that are connected, as over TCP")
-    steps = list(recorded.take(model, numbers, Limits()))
+    steps = list(way)
     system.node.retake([steps], over_tcp=True)
     violated = find_violated_invariant(model, steps[-1][1]) if steps else None
     return f"{system.node.name}: all {len(steps)} steps again over TCP; {f'{violated.id} is broken' if violated else 'all holds'}"

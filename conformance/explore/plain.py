@@ -119,10 +119,10 @@ def generate_successors(model: Model, state: GlobalState) -> Iterator[tuple[Acti
 
 def is_within_bounds(model: Model, state: GlobalState) -> bool:
     """Return whether the number of messages in flight is within the bounds."""
-    return _find_exceeded_bound(model, state) is None
+    return find_exceeded_bound(model, state) is None
 
 
-def _find_exceeded_bound(model: Model, state: GlobalState) -> str | None:
+def find_exceeded_bound(model: Model, state: GlobalState) -> str | None:
     """Return the name of the network's bound that a state exceeds, if any."""
     if len(state.messages) > model.messages_max:
         return MESSAGES
@@ -163,7 +163,7 @@ def attempt(model: Model, state: GlobalState, move: Move) -> Reached | str | Non
     reached = _apply_move(model, state, move)
     if not isinstance(reached, tuple):
         return reached
-    return _find_exceeded_bound(model, reached[1]) or reached
+    return find_exceeded_bound(model, reached[1]) or reached
 
 
 def _apply_move(model: Model, state: GlobalState, move: Move) -> Reached | str | None:

@@ -216,13 +216,29 @@ class Narrated(NamedTuple):
     """A step for people: who takes it, and a sentence with all that it does.
 
     `conflict` names the objects that contradict each other after the step, if any. It follows the message of a violation.
-    `args` describe the step for tools, and are added to its event in a Run.
+    `args` describe the step for tools, and are added to its event in a Run. `headline` is a shorter sentence, for the list of
+    next steps.
     """
 
     actor: str
     sentence: str
     conflict: str = ""
     args: Mapping[str, object] | None = None
+    headline: str = ""
+
+
+class Label(NamedTuple):
+    """A possible next step in one line. Variants of one step share the `headline`, and `variant` says how each differs."""
+
+    actor: str
+    headline: str
+    variant: str = ""
+
+    @property
+    def sentence(self) -> str:
+        """The headline with the variant."""
+        separator = " " if self.variant.startswith("[") else ", "
+        return f"{self.headline}{separator}{self.variant}" if self.variant else self.headline
 
 
 class Default(int):
@@ -299,6 +315,10 @@ class Model:
     """Whether a state may offer only one of the moves that could come next. A fair run then takes it, even if it is a fault."""
     classify: Callable[[Any, Event], Hashable] = lambda _, event: event
     """Returns the fairness class of an event in a local state, for the goals of theorems."""
+    faults: tuple[str, ...] = ()
+    """The events that are faults, by their names or their budgets. When one steps by hand, they are listed apart."""
+    timeouts: tuple[str, ...] = ()
+    """The events that happen only if a component has waited too long. Running on until nothing happens does not take them."""
 
 
 # The network's own events, which are enabled if the model has a budget of that name.

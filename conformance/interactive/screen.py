@@ -13,7 +13,7 @@ class Choice(Struct, frozen=True, kw_only=True):
     """A possible next step. No other choice of its screen has the same `sentence`.
 
     Choices with the same `headline` are variants of one step, and `variant` says how this one differs; it is "" for the plain
-    step. `address` is the path after it. `beyond` names the bounds that would keep a search from taking it.
+    step. `address` is the path after it. `beyond` names the budgets that would keep a search from taking it.
     """
 
     number: int
@@ -52,13 +52,15 @@ class PastStep(Struct, frozen=True, kw_only=True):
 
 
 class Goal(Struct, frozen=True, kw_only=True):
-    """What a search can look for: a `hazard`, the violation of an `invariant`, a `witness`, or a `deadlock`.
+    """What a search can look for: a `hazard`, the violation of an `invariant`, a `witness`, a `deadlock`, or a state
+    from which a `recovery` is impossible.
 
-    The `sentence` of an invariant says what should hold. `detail` names the objects concerned, once the goal is reached.
+    The `sentence` of an invariant or a recovery says what should hold.
+    `detail` names the objects concerned, once the goal is reached.
     """
 
     id: str
-    kind: Literal["hazard", "invariant", "witness", "deadlock"]
+    kind: Literal["hazard", "invariant", "witness", "deadlock", "recovery"]
     sentence: str
     prevention: str = ""
     detail: str = ""
@@ -67,8 +69,8 @@ class Goal(Struct, frozen=True, kw_only=True):
 class Screen(Struct, frozen=True, kw_only=True):
     """A state with the path to it, and the next steps.
 
-    `budgets` has what the path has left of the scenario's budgets, which limit only a search. `hidden` names the bounds of a
-    user's model that cannot be lifted, and that hide a step here.
+    `budgets` has what the path has left of the scenario's budgets, which limit only a search. `hidden` names the bounds that
+    cannot be lifted, and that hide a step. In a state that `is_at_rest`, nothing happens without a fault, a timeout or a user.
     """
 
     title: str
@@ -81,6 +83,7 @@ class Screen(Struct, frozen=True, kw_only=True):
     goals: list[Goal]
     budgets: dict[str, int]
     hidden: list[str]
+    is_at_rest: bool
 
 
 class Frame(Struct, frozen=True):

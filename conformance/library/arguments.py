@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping
+from inspect import getsourcefile
 from typing import Any
 
 from kubeproof.conformance.run.configuration import Decoded, InvalidKey, convert
@@ -30,6 +31,15 @@ def format_path(path: Path | None) -> str | None:
 def format_settings(settings: Mapping[str, Setting]) -> list[str]:
     """Return settings as the arguments of `--set`."""
     return [f"{key}={str(value).lower() if isinstance(value, bool) else value}" for key, value in settings.items()]
+
+
+def locate_function(function: Callable[..., object]) -> str:
+    """Return a function as FILE.py:NAME."""
+    file = getsourcefile(function)
+    name = getattr(function, "__qualname__", "")
+    if file is None or not name.isidentifier():
+        raise InvalidInput(name or repr(function), None, "expected a function at the top of a Python file")
+    return f"{file}:{name}"
 
 
 def make_entry(type_: type[Decoded], function: str, /, **keys: Any) -> Decoded:

@@ -10,7 +10,6 @@ from __future__ import annotations
 import os
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import ExitStack
-from inspect import getsourcefile
 from typing import TYPE_CHECKING, Any
 
 from kubeproof.conformance.library.arguments import (
@@ -21,12 +20,12 @@ from kubeproof.conformance.library.arguments import (
     format_path,
     format_settings,
     list_names,
+    locate_function,
     make_entry,
 )
 from kubeproof.conformance.library.outcomes import Checked, Examined, Explored, Outcomes, Placed, Proved, Simulated, make_outcome
 from kubeproof.conformance.run.limits import Limits, available_processors
 from kubeproof.conformance.run.releases import GivenRelease, read_release
-from kubeproof.conformance.run.verdict import InvalidInput
 
 if TYPE_CHECKING:
     from kubeproof.conformance.explore.system import Model
@@ -95,7 +94,7 @@ def explore(
     from kubeproof.conformance.scenarios.explore import explore as explore_named
     from kubeproof.conformance.scenarios.own_model import import_model
 
-    name = _locate_function(scenario) if callable(scenario) else os.fspath(scenario)
+    name = locate_function(scenario) if callable(scenario) else os.fspath(scenario)
     how = How(
         available_processors(),
         keeps_steps=True,
@@ -115,15 +114,6 @@ def explore(
         else:
             result = explore_named(name, texts, limits, how)
     return make_outcome(Explored, result, format_exploration)
-
-
-def _locate_function(function: Callable[..., Model]) -> str:
-    """Return a function as FILE.py:NAME."""
-    file = getsourcefile(function)
-    name = getattr(function, "__qualname__", "")
-    if file is None or not name.isidentifier():
-        raise InvalidInput(name or repr(function), None, "expected a function at the top of a Python file")
-    return f"{file}:{name}"
 
 
 def manifests(

@@ -181,6 +181,8 @@ def model(
         describe=Describer(cluster).describe,
         bounds={"terms": terms},
         set_by=dict.fromkeys((MESSAGES, LINK), "capacity" if capacity else "messages"),
+        faults=(RESTART, BREAK),
+        timeouts=(CAMPAIGN, HEARTBEAT),
     )
 
 

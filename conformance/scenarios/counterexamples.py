@@ -20,7 +20,7 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.run import SPECIFICATION, Event, Header, RunReader
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
 from kubeproof.conformance.scenarios.own_model import is_own
-from kubeproof.conformance.scenarios.replay import replay
+from kubeproof.conformance.scenarios.replay import REPLAY, replay
 
 ADVICE = "next: change the system or its settings so that these steps cannot happen, and explore or prove it again"
 
@@ -52,6 +52,8 @@ def check_counterexample(path: str, header: Header, limits: Limits, model: str |
     if violation := replayed.reproduced:
         account.findings.append(Finding(violation.property, violation.message))
         details.violations = [structs.replace(violation, evidence=replayed.evidence or [], advice=violation.advice or ADVICE)]
+    elif result.verdict is Verdict.HOLDS:  # It was saved by hand, and each of its states keeps the invariants.
+        account.checked.append(REPLAY)
     return decide(account).make_result(path, "check", details, seconds=result.seconds)
 
 

@@ -22,6 +22,8 @@ SEQUENCES = {
     "recoverable": Recoverable,
     "eventually": Eventually,
     "labels": str,
+    "faults": str,
+    "timeouts": str,
 }
 """Fields of a model that are sequences, with the type of their items."""
 

@@ -1,8 +1,9 @@
 """Saves a counterexample of `kubeproof explore` as a Run (an NDJSON trace), and restores it for `kubeproof replay`.
 
 The header has the explored scenario, and the path as a list of numbers: for each step, the index of the chosen successor in the
-order of explore/plain.py. That suffices to take the path again. The events after the header describe the steps, and
-`describe_steps` words them for the terminal.
+order of explore/plain.py. That suffices to take the path again. A path that was taken by hand may leave the bounds of the search,
+and is a text instead (by_hand.py). The events after the header describe the steps, and `describe_steps` words them for the
+terminal.
 """
 
 from __future__ import annotations
@@ -23,7 +24,7 @@ from kubeproof.conformance.run.run import Event, Header, LineSink, write_run
 from kubeproof.conformance.run.verdict import InvalidInput, Verdict
 from kubeproof.conformance.scenarios.own_model import OwnModel, is_own
 from kubeproof.conformance.scenarios.reading import locate_errors
-from kubeproof.conformance.scenarios.scenario import Scenario, validate_scenario
+from kubeproof.conformance.scenarios.scenario import Scenario, forbid_hazards, validate_scenario
 
 WAY = "way"
 SENTENCE = "sentence"
@@ -43,7 +44,7 @@ class Options(msgspec.Struct, forbid_unknown_fields=True):
     size: dict[str, int]
     options: dict[str, bool | str]
     bugs: list[str] = msgspec.field(name="faults")
-    way: Annotated[list[Annotated[int, msgspec.Meta(ge=0, le=NUMBER_MAX)]], msgspec.Meta(max_length=STEPS_MAX)]
+    way: Annotated[list[Annotated[int, msgspec.Meta(ge=0, le=NUMBER_MAX)]], msgspec.Meta(max_length=STEPS_MAX)] | str
     node: str | None = None
     leaves_out: list[str] = []
     forbid: list[str] | msgspec.UnsetType = msgspec.UNSET
@@ -56,9 +57,11 @@ class Options(msgspec.Struct, forbid_unknown_fields=True):
     invariants: dict[str, Any] | msgspec.UnsetType = msgspec.UNSET
 
 
-def write(file: LineSink, source: str, scenario: Scenario, model: Model, way: Way, refines: Sequence[str] = ()) -> None:
-    """Write the Run: the system's own events if the model has them, else one event per step."""
-    numbers = _number_successors(model, way)
+def write(
+    file: LineSink, source: str, scenario: Scenario, model: Model, way: Way, refines: Sequence[str] = (), turns: str | None = None
+) -> None:
+    """Write the Run: the system's own events if the model has them, else one event per step. A path by hand has its `turns`."""
+    numbers = _number_successors(model, way) if turns is None else turns
     options = Options(scenario.size, scenario.options, scenario.bugs, numbers, scenario.node, scenario.leaves_out)
     options.forbid = scenario.forbid or msgspec.UNSET
     options.node_options = scenario.node_options or msgspec.UNSET
@@ -70,7 +73,7 @@ def write(file: LineSink, source: str, scenario: Scenario, model: Model, way: Wa
     write_run(file, header, _make_events(model, way))
 
 
-def read_header(header: Header, node: str | None = None, own: OwnModel | None = None) -> tuple[Scenario, list[int]]:
+def read_header(header: Header, node: str | None = None, own: OwnModel | None = None) -> tuple[Scenario, list[int] | str]:
     """Read the scenario and the successors taken. InvalidInput if they are missing or cannot be explored.
 
     A Run starts no program and imports no file: the command line must name the `node` or the model that is the user's `own`.
@@ -104,6 +107,17 @@ def read_header(header: Header, node: str | None = None, own: OwnModel | None = 
         invariants=options.invariants or {},
     )
     return validate_scenario("options", scenario), options.way
+
+
+def restore(scenario: Scenario, numbers: Sequence[int] | str, limits: Limits) -> tuple[Model, Way]:
+    """Return the model of a Run and its path, given what `read_header` has read. Raises InvalidInput."""
+    if not isinstance(numbers, str):
+        model = scenario.model()
+        return model, take(model, numbers, limits)
+    from kubeproof.conformance.scenarios.by_hand import Walkway, parse_turns  # It imports the failover model.
+
+    walkway = Walkway(scenario)
+    return forbid_hazards(walkway.model, scenario.forbid), walkway.take_all(parse_turns(numbers), limits)
 
 
 def take(model: Model, numbers: Sequence[int], limits: Limits) -> Way:
@@ -161,20 +175,18 @@ def _make_event(model: Model, action: Action, state: GlobalState) -> Event:
     )
 
 
-def describe_steps(model: Model, way: Way) -> list[str]:
-    """Describe each step for people, numbered, with the changed states. A line marks where a final loop begins."""
+def describe_steps(model: Model, way: Way, *, marks_loop: bool = True) -> list[str]:
+    """Describe each step for people, numbered, with the changed states. A line may mark where a final loop begins."""
     states = [make_initial_state(model), *(state for _, state in way)]
     texts = [step.sentence for step in narrate_path(model, way)]
-    texts = texts or [
-        _describe_action(model, action, before, after) for (action, after), before in zip(way, states, strict=False)
-    ]
+    texts = texts or [describe_action(model, action, before, after) for (action, after), before in zip(way, states, strict=False)]
     lines = [f"{number}. {text}" for number, text in enumerate(texts, 1)]
-    if states.index(states[-1]) < len(way):
+    if marks_loop and states.index(states[-1]) < len(way):
         lines.insert(states.index(states[-1]), LOOP)
     return lines
 
 
-def _describe_action(model: Model, action: Action, before: GlobalState, after: GlobalState) -> str:
+def describe_action(model: Model, action: Action, before: GlobalState, after: GlobalState) -> str:
     """Describe an action and the local state that it leads to, or all changed states if several components have changed."""
     message = "" if action.message is None else f" {model.describe(action.message.body)}"
     names = model.component_names

@@ -2,7 +2,8 @@
 
 The header of such a Run contains everything that it depends on: the seed and the options, or the scenario and the path. The
 simulator or the model writes its events to a `Comparison` instead of a file, and the first difference ends the replay. A
-counterexample must also still violate a property, but its wording may have changed (reproduced.py).
+counterexample must also still violate a property, but its wording may have changed (reproduced.py). A path that was
+saved by hand need not violate one, unless it did when it was saved.
 
 A recording of live clients and servers cannot be repeated. Its requests are replayed on the model, as `kubeproof check` does.
 """
@@ -92,8 +93,7 @@ def restore_path(path: str) -> tuple[Model, recorded.Way] | None:
     try:
         run = RunReader[Event](path)
         scenario, numbers = recorded.read_header(run.header)
-        model = scenario.model()
-        way = recorded.take(model, numbers, Limits())
+        model, way = recorded.restore(scenario, numbers, Limits())
         _compare_path(Comparison(run), scenario, model, way)
     except (InvalidInput, ReplayMismatch):
         return None
@@ -216,25 +216,28 @@ def _simulate(simulated: Callable[[Limits, Comparison], object], limits: Limits,
 
 def _make_counterexample_replayer(header: Header, limits: Limits, node: str | None, own: OwnModel | None) -> Replayer:
     scenario, numbers = recorded.read_header(header, node, own)
-    model = scenario.model()
-    way = recorded.take(model, numbers, limits)
+    model, way = recorded.restore(scenario, numbers, limits)
+    is_by_hand = isinstance(numbers, str)
 
     def make(comparison: Comparison) -> AnyFinding | None:
         last = _compare_path(comparison, scenario, model, way)
         if _has_custom_mapping(header):
             return None
-        finding = reproduced.find_violation(model, way, scenario.refines, limits)
-        if finding is None:
+        if is_by_hand:
+            finding = reproduced.find_violation_on_path(model, way, scenario.forbid)
+        else:
+            finding = reproduced.find_violation(model, way, scenario.refines, limits)
+        if finding is None and (scenario.forbid or not is_by_hand):
             raise ReplayMismatch(last, "property", "a violation after this step", "none")
         return finding
 
-    return Replayer(make, len(way), recorded.describe_steps(model, way))
+    return Replayer(make, len(way), recorded.describe_steps(model, way, marks_loop=not is_by_hand))
 
 
 def _compare_path(comparison: Comparison, scenario: Scenario, model: Model, way: recorded.Way) -> int:
     """Compare the events of a path with the recorded ones, and return the line of the last."""
     comparison.have_descriptions = model.record is None
-    recorded.write(comparison, "", scenario, model, way)
+    recorded.write(comparison, "", scenario, model, way, turns="")  # The header is not compared.
     last = comparison.line
     comparison.end()
     return last

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Sequence
+from dataclasses import replace
 from typing import Any
 
 import msgspec
@@ -74,6 +75,17 @@ def find_violation(model: Model, way: Way, refines: Sequence[str], limits: Limit
             return _make_finding(model, way, goal, list_theorems(mapping)[goal].sentence)
     if violated := _find_violated_property(model, way, limits):
         return _make_finding(model, way, violated.id, violated.sentence)
+    return None
+
+
+def find_violation_on_path(model: Model, way: Way, expected: Sequence[str]) -> AnyFinding | None:
+    """Return what a path by hand violates: one of the `expected` properties at its end, or without any, the first invariant."""
+    states = [plain.make_initial_state(model), *(state for _, state in way)]
+    if expected:
+        model = replace(model, always=tuple([invariant for invariant in model.always if invariant.id in expected]))
+    for steps in [len(way)] if expected else range(len(states)):
+        if violated := plain.find_violated_invariant(model, states[steps]):
+            return _make_finding(model, way[:steps], violated.id, violated.sentence)
     return None
 
 

@@ -150,7 +150,7 @@ class Scenario(msgspec.Struct, forbid_unknown_fields=True):
         }
         model = self.maker()(**self.size, **self.options, **{name: value for name, value in others.items() if value})
         hazards = _omit_goals(self.forbid)
-        return _forbid_hazards(model, hazards) if hazards else model
+        return forbid_hazards(model, hazards) if hazards else model
 
     def code(self) -> list[Path]:
         """Return the files with the function that builds the model. Local steps depend on them, and on what they import."""
@@ -199,7 +199,7 @@ def _split(control: Mapping[str, bool | int | str]) -> tuple[dict[str, bool | in
     return {key: value for key, value in control.items() if not key.startswith(OF_NODE)}, of_node
 
 
-def _forbid_hazards(model: Model, hazards: Sequence[str]) -> Model:
+def forbid_hazards(model: Model, hazards: Sequence[str]) -> Model:
     """Return the model in which these observable situations are violations."""
     known = [hazard.id for hazard in model.observable]
     hazards = [translate_id(name, known) for name in hazards]

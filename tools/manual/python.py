@@ -42,7 +42,11 @@ SECTIONS: dict[str, dict[str, str | None]] = {
 """The modules of each table of the page, and their public names. None stands for `__all__`."""
 
 METHODS = {
-    "kubeproof": {"Outcome": "require", "Outcomes": "require"},
+    "kubeproof": {
+        "Outcome": "require",
+        "Outcomes": "require",
+        "Position": "take back open run_on find search make_screen list_frames save",
+    },
     "kubeproof.conformance.serve.background": {"Cluster": "environment"},
     "kubeproof.spec": language.METHODS,
     "kubeproof.impl.scheduler.framework": {

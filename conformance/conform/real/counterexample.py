@@ -60,8 +60,7 @@ def read_counterexample(path: str, limits: Limits) -> Counterexample:
         raise InvalidInput(path, 1, f"system: expected {SYSTEM}, whose Runs --real can replay, got {run.header.system}")
     try:
         scenario, numbers = recorded.read_header(run.header)
-        model = scenario.model()
-        way = recorded.take(model, numbers, limits)
+        model, way = recorded.restore(scenario, numbers, limits)
     except InvalidInput as error:
         raise InvalidInput(path, 1, str(error)) from error
     narrated = recorded.narrate_path(model, way)

@@ -12,6 +12,7 @@ from msgspec import Struct
 from msgspec.structs import replace
 
 Change = Literal["", "added", "changed", "removed"]
+Role = Literal["follower", "pre-candidate", "candidate", "leader", "stopped", "panicked"]
 Viewed = TypeVar("Viewed", bound=Struct)
 
 
@@ -135,12 +136,12 @@ class Entry(Part, frozen=True, kw_only=True):
 class Member(Part, frozen=True, kw_only=True):
     """A Raft node. `vote` and `leader` are names of members, or "". Entries up to `compacted` are in a snapshot."""
 
-    role: Literal["follower", "pre-candidate", "candidate", "leader", "stopped", "panicked"]
+    role: Role
     term: int = 0
     vote: str = ""
     leader: str = ""
     commit: int = 0
-    applied: int = 0
+    applied: int | None = None
     compacted: int = 0
     log: list[Entry] = []
     notes: list[str] = []

@@ -55,6 +55,7 @@ def model(
         ("cluster",),
         messages_max=0,
         bounds={"restores": restores},
+        faults=(DISCONNECTS, "restore"),
         budgets={WRITES: writes, COMPACTIONS: compactions, DISCONNECTS: disconnects, SAVES: saves},
         always=properties.list_invariants(options, leaves_out),
         sometimes=(properties.TOLD, properties.GOES_ON),

@@ -268,6 +268,7 @@ def model(
         labels=tuple(labels),
         describe=Describe(relative=not writes),
         bounds={"writes": writes},
+        faults=(CRASHES, FAILURES, PAUSES),
     )
     longest = max(lease_duration, request_timeout, drain, recovery_deadline, last_lease_duration, last_renew_deadline)
     if longest <= BY_TICKS_MAX or slow_clocks or keeps_wall_clocks or recovery or progress:

@@ -16,6 +16,7 @@ from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.etcd.model import labels, properties
 from kubeproof.conformance.systems.etcd.model.client import ALL, PROPOSALS, READS, Client, ClientComponent, Waiting
 from kubeproof.conformance.systems.etcd.model.member import (
+    CAMPAIGN,
     CANONICAL_SETUP,
     CRASHES,
     DEFRAGMENTS,
@@ -26,6 +27,7 @@ from kubeproof.conformance.systems.etcd.model.member import (
     MemberComponent,
     Running,
 )
+from kubeproof.conformance.systems.etcd.model.narration import narrate
 from kubeproof.conformance.systems.etcd.model.prepare import bootstrap_cluster
 from kubeproof.conformance.systems.raft.model.canonical import canonicalize_node
 from kubeproof.conformance.systems.raft.model.model import describe as describe_raft
@@ -171,8 +173,11 @@ def model(
         sometimes=tuple(witnesses),
         labels=tuple(expected_labels),
         describe=describe,
+        narrate=narrate,
         bounds={"terms": terms},
         set_by={MESSAGES: "messages"},
+        faults=(CRASHES, REPORTS),
+        timeouts=(CAMPAIGN.name,),
     )
 
 

@@ -104,6 +104,7 @@ def model(
         narrate=partial(narrate, system),
         bounds={LAG: min([lag for each in definition.programs.values() for lag in _find_lag_bounds(each)], default=0)},
         set_by={"lost answers": "lost_answers"},
+        faults=("crashes", "breaks", "lost answers", "pauses", LATE, RESTORES, REPEATED),
         not_guaranteed={definition.promise.id: f"kept here, but the release has the bug {without}"} if without else {},
         **_convert_property(server, system.names, definition, tuple(name for name in budgets if name != "time")),
     )

@@ -77,7 +77,7 @@ class Executions:
     def step(self, _component: int, state: Any, event: Event) -> system.Step:
         """Take the next step, or a fault."""
         faults = (*state.faults, event.argument) if event.argument else state.faults
-        if len(faults) > self._faults_max:
+        if event.argument and len(faults) > self._faults_max:
             return system.Step(state, beyond=FAULTS)
         step = self.execute(faults)[state.steps]
         return system.Step(Position(faults, state.steps + 1, step.kept, step.violated))
@@ -140,6 +140,7 @@ def model(
         describe=executions.describe,
         narrate=executions.narrate,
         bounds={FAULTS: faults},
+        faults=tuple(chosen),
         omits_interleavings=True,
     )
 

@@ -199,6 +199,7 @@ def model(
         tuple(names),
         messages_max=0,
         bounds={KEEPALIVES: keepalives},
+        faults=("crashes",),
         budgets={
             TERMS: terms,
             CRASHES: crashes,

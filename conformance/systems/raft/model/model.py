@@ -14,7 +14,16 @@ from typing import ParamSpec
 from kubeproof.conformance.explore import system
 from kubeproof.conformance.explore.system import Model
 from kubeproof.conformance.systems.raft.model.labels import list_possible_labels
-from kubeproof.conformance.systems.raft.model.member import CAMPAIGN, Members, would_campaign
+from kubeproof.conformance.systems.raft.model.member import (
+    CAMPAIGN,
+    CUT_OFF,
+    FORGET_LEADER,
+    HEARTBEAT,
+    RESTART,
+    STOP,
+    Members,
+    would_campaign,
+)
 from kubeproof.conformance.systems.raft.model.narration import narrate
 from kubeproof.conformance.systems.raft.model.prepare import prepare_initial_state
 from kubeproof.conformance.systems.raft.model.properties import list_invariants, list_witnesses
@@ -74,6 +83,8 @@ def build_raft_model(setup: Setup) -> Model:
         record=lambda actions: record(setup, actions),
         bounds={TERMS: setup.terms},
         set_by={system.MESSAGES: "messages"},
+        faults=(RESTART, STOP, CUT_OFF),
+        timeouts=(CAMPAIGN, HEARTBEAT, FORGET_LEADER),
     )
 
 

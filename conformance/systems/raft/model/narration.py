@@ -17,7 +17,7 @@ from kubeproof.conformance.systems.raft.model.state import Panicked, Running
 from kubeproof.impl.raft.confchange import ConfChange, ConfChangeV2
 from kubeproof.impl.raft.types import Message, MessageType, StateType
 
-_ROLES = {
+ROLES = {
     StateType.StateFollower: "follower",
     StateType.StatePreCandidate: "pre-candidate",
     StateType.StateCandidate: "candidate",
@@ -65,14 +65,19 @@ def _narrate_action(states: tuple[Local, ...], action: Action) -> Narrated:
         assert action.message is not None
         body = action.message.body
         assert isinstance(body, Message)
-        verb = "drops" if action.name == system.DROP else "duplicates"
-        return Narrated("network", f"the network {verb} {_describe_message(body)} to member {body.to}")
+        verb = f"{action.name}s"
+        return Narrated("network", f"the network {verb} {describe_message(body)} to member {body.to}")
     reached = [part.step.state for part in action.taken]
     contradictions = dict.fromkeys(state.how for state in reached if isinstance(state, client.Contradicted))
     # The client's own steps only send a read, or take note of what a member has done.
     [taken] = [part for part in action.taken if not isinstance(states[part.component], client.Client | client.Contradicted)]
     actor = f"member {taken.component + 1}"
-    return Narrated(actor, "; ".join([f"{actor} {_describe_step(states[taken.component], taken)}", *contradictions]))
+    headline = f"{actor} {_describe_step(states[taken.component], taken)}"
+    after = taken.step.state
+    summary = ""
+    if isinstance(after, Running):
+        summary = f" ({str(after).replace(after.role.name, f'{ROLES[after.role]},', 1)})"
+    return Narrated(actor, "; ".join([headline + summary, *contradictions]), headline=headline)
 
 
 def _describe_step(before: Local, taken: Taken) -> str:
@@ -86,7 +91,7 @@ def _describe_step(before: Local, taken: Taken) -> str:
     if not isinstance(after, Running):
         return cause
     sent = [message.body for message in taken.step.sends]
-    responses = [*filter(None, map(_describe_response, sent))]
+    responses = [*filter(None, map(describe_response, sent))]
     received = taken.cause.body if isinstance(taken.cause, system.Message) else None
     if responses and isinstance(received, Message) and received.type in (MessageType.MsgVote, MessageType.MsgPreVote):
         clauses = responses  # they name the candidate and the term
@@ -95,8 +100,7 @@ def _describe_step(before: Local, taken: Taken) -> str:
     else:
         clauses = [cause, *_describe_changes(before, after), *responses]
     *first, last = clauses
-    state = str(after).replace(after.role.name, f"{_ROLES[after.role]},", 1)
-    return f"{', '.join(first)}{', and ' if first else ''}{last} ({state})"
+    return f"{', '.join(first)}{', and ' if first else ''}{last}"
 
 
 def _describe_cause(cause: system.Event | system.Message) -> str:
@@ -104,7 +108,7 @@ def _describe_cause(cause: system.Event | system.Message) -> str:
         if isinstance(cause.body, client.Ask):
             return f"receives read {cause.body.read} from a client{' again' if cause.body.again else ''}"
         assert isinstance(cause.body, Message)
-        return f"receives {_describe_message(cause.body)}"
+        return f"receives {describe_message(cause.body)}"
     argument: Any = cause.argument
     match cause.name:
         case member.CHANGE:
@@ -123,7 +127,7 @@ def _describe_conf_change(change: ConfChange | ConfChangeV2) -> str:
     return " and ".join(_CHANGES[single.type].format(single.node_id) for single in singles)
 
 
-def _describe_message(body: Message) -> str:
+def describe_message(body: Message) -> str:
     """Return a message as a noun, with its term and its sender."""
     if body.type in _VOTES:
         what = f"a {'rejected ' if body.reject else ''}{_VOTES[body.type]}"
@@ -146,14 +150,14 @@ def _describe_message(body: Message) -> str:
 
 def _describe_changes(before: Running, after: Running) -> Iterator[str]:
     if after.role is not before.role or after.term != before.term:
-        yield f"becomes {_ROLES[after.role]} in term {after.term}"
+        yield f"becomes {ROLES[after.role]} in term {after.term}"
     if after.commit > before.commit:
         yield f"commits up to index {after.commit}"
     if after.config.voters != before.config.voters:
         yield f"changes its voters to {after.config.voters}"
 
 
-def _describe_response(body: object) -> str | None:
+def describe_response(body: object) -> str | None:
     """Return what a member decides by sending a message, if that is a decision."""
     if isinstance(body, client.Served):
         return f"serves read {body.read} at index {body.index}"

@@ -66,11 +66,7 @@ class Running(NamedTuple):
     @property
     def log(self) -> tuple[Entry, ...]:
         """The member's view of its log, stored or not. The first entry represents the compacted prefix, and has no payload."""
-        unstable = self.node.raft.log.unstable
-        if unstable.snapshot is not None:
-            return (Entry(unstable.snapshot.term, unstable.snapshot.index), *unstable.entries)
-        stored = self.storage.entries
-        return (*stored[: unstable.offset - stored[0].index], *unstable.entries) if unstable.entries else stored
+        return merge_log(self.node, self.storage)
 
     @property
     def changes(self) -> Iterator[Entry]:
@@ -83,16 +79,26 @@ class Running(NamedTuple):
         text = f"{self.role.name} term {self.term} commit {self.commit} log [{compacted}{' '.join(map(_format_entry, log))}]"
         if self.config.is_joint:
             text += f" voters {self.config.voters}"
-        for queue, what in self._list_queues():
+        for queue, what in self.list_queues():
             if queue:
                 text += f", {len(queue)} {what}"
         if self.cut_off:
             text += ", cut off"
         return text
 
-    def _list_queues(self) -> tuple[tuple[tuple[object, ...], str], ...]:
+    def list_queues(self) -> tuple[tuple[tuple[object, ...], str], ...]:
+        """Return the pending work of the application, each queue with the words for it."""
         writes = self.writes if self.ready is None else (self.ready,)
         return (writes, "to write"), (self.answers, "responses"), (self.applies, "to apply"), (self.reads, "reads to serve")
+
+
+def merge_log(node: NodeState, storage: StorageState) -> tuple[Entry, ...]:
+    """Return the stored entries of a node, followed or replaced by those that are not stored yet."""
+    unstable = node.raft.log.unstable
+    if unstable.snapshot is not None:
+        return (Entry(unstable.snapshot.term, unstable.snapshot.index), *unstable.entries)
+    stored = storage.entries
+    return (*stored[: unstable.offset - stored[0].index], *unstable.entries) if unstable.entries else stored
 
 
 def _format_entry(entry: Entry) -> str:

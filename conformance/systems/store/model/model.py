@@ -138,6 +138,7 @@ def model(
         (*(f"member {number}" for number in range(members)), "log"),
         messages_max=0,
         budgets={PROPOSALS: proposals, COMPACTIONS: compactions, CRASHES: crashes},
+        faults=(CRASHES,),
         always=tuple(invariant for id_, invariant in invariants.items() if not omitted.get(id_)),
         sometimes=tuple(witnesses),
         labels=tuple(expected_labels),

@@ -156,6 +156,7 @@ def model(
         (*(f"member {number}" for number in range(members)), *(f"client {number}" for number in range(clients)), "log"),
         messages_max=0,
         budgets={**budgets, PROGRESS: None if any_progress else progress},
+        faults=(CRASHES, BREAKS),
         always=properties.list_invariants(requests),
         recoverable=tuple(recoverable),
         sometimes=tuple(witness for is_possible, witness in witnesses if is_possible),

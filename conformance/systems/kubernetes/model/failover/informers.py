@@ -110,6 +110,7 @@ def model(
         narrate=partial(narrate, system),
         preventions=PREVENTIONS,
         bounds={LAG: lag},
+        faults=("crashes", "pauses", LATE),
         set_by={"pauses" if fault == "pause" else "crashes": "faults"},
     )
 

@@ -7,7 +7,8 @@ real components (`kubeproof replay --real`). docs/run-format.md describes the fi
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
+from functools import lru_cache
 from typing import Any, Literal
 
 import msgspec
@@ -133,22 +134,32 @@ def _describe_exchange(names: Names, sender: str, controller: str, exchange: Exc
         request.code = exchange.served.code
     request.changed = exchange.has_changed
     if exchange.has_changed and exchange.served.after is not None:
-        request.object = _rename(names, exchange.served.after.value)
+        request.object = _rename_item(names, exchange.served.after)
     return request
 
 
 def _describe_request(names: Names, sender: str, controller: str, item: Item) -> Request:
-    value = _rename(names, item.value)
+    value = _rename_item(names, item)
     body = value["body"]
     content_type = {name.lower(): header for name, header in value["headers"].items()}.get("content-type", "")
     return Request(sender, controller, value["method"], value["url"], content_type, body, _find_preconditions(body))
 
 
 def _rename_all(names: Names, items: Iterable[Item]) -> list[Object]:
-    return [_rename(names, item.value) for item in items]
+    return [_rename_item(names, item) for item in items]
 
 
-def _rename(names: Names, value: Any, field: str = "") -> Any:
+def _rename_item(names: Names, item: Item) -> Any:
+    return _apply_names(item, tuple(map(names.name_token, item.tokens)))
+
+
+@lru_cache(1 << 12)
+def _apply_names(item: Item, names: tuple[str, ...]) -> Any:
+    """Return the value of an item whose tokens have these names. Most objects are the same in each step of a path."""
+    return _rename(dict(zip(item.tokens, names, strict=True)), item.value)
+
+
+def _rename(names: Mapping[str, str], value: Any, field: str = "") -> Any:
     """Replace the tokens in a JSON value. That of a pod is its uid, and also its name if the name is generated."""
     if isinstance(value, dict):
         return {_rename(names, name, "name"): _rename(names, child, name) for name, child in value.items()}
@@ -157,8 +168,8 @@ def _rename(names: Names, value: Any, field: str = "") -> Any:
     if not isinstance(value, str):
         return value
     if field != "name" and value.startswith("pod-") and TOKEN.fullmatch(value):
-        return f"Pod:{names.name_token(value).rpartition('-')[2]}"
-    return names.replace_tokens(value)
+        return f"Pod:{names[value].rpartition('-')[2]}"
+    return TOKEN.sub(lambda token: names.get(token[0], token[0]), value)
 
 
 def _find_preconditions(body: Any) -> dict[str, str]:

@@ -78,6 +78,7 @@ def operator_model(
         chain_max=CHAIN_MAX + replicas,
         budgets={LATE: pauses},
         set_by={LATE: "pauses"},
+        faults=(LATE,),
         joint_events=tuple(system.generate_joint_events()),
         always=invariants,
         recoverable=goals,

@@ -1,0 +1,60 @@
+"""Turns the steps that are enabled into choices for a person: each with a sentence of its own, and in groups."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterable, Sequence
+
+from kubeproof.conformance.explore.system import Label
+from kubeproof.conformance.interactive.presenter import LINE_LENGTH, Option, Place, Presenter
+from kubeproof.conformance.interactive.screen import Actor, Choice, Variants
+from kubeproof.conformance.interactive.views.tree import shorten
+
+CONTEXT_WORDS = 2
+"""So many words precede the first one in which two long sentences differ."""
+
+
+def label_outcomes(presenter: Presenter, place: Place, options: Sequence[Option]) -> list[tuple[Option, Label]]:
+    """Return the steps with labels that tell them apart. Of steps with the same label and outcome, only the first is kept."""
+    alike = defaultdict[str, list[tuple[Option, Label]]](list)
+    for option, label in zip(options, presenter.label(place, options), strict=True):
+        if all(option.reached[1] != other.reached[1] for other, _ in alike[label.sentence]):
+            alike[label.sentence].append((option, label))
+    labelled = []
+    for group in alike.values():
+        if len(group) == 1:
+            labelled += group
+            continue
+        hints = (
+            _find_differences([presenter.narrate(place, option).sentence for option, _ in group])
+            or _find_differences([presenter.describe_outcome(place, option) for option, _ in group])
+            or [f"[outcome {number}]" for number in range(1, len(group) + 1)]
+        )
+        for (option, label), hint in zip(group, hints, strict=True):
+            labelled.append((option, label._replace(variant=f"{label.variant} {hint}".strip())))
+    return sorted(labelled, key=lambda pair: pair[0].turn)
+
+
+def _find_differences(sentences: Sequence[str]) -> list[str]:
+    """Return for each sentence the words from where they differ on, or nothing if these do not tell all apart."""
+    words = [sentence.split() for sentence in sentences]
+    shared = min(map(len, words))
+    for position, column in enumerate(zip(*words, strict=False)):
+        if len({*column}) > 1:
+            shared = position
+            break
+    start = max(0, shared - CONTEXT_WORDS)
+    hints = [shorten(" ".join(own[start:]), LINE_LENGTH // 3) for own in words]
+    return [f"[... {hint}]" for hint in hints] if len({*hints}) == len(hints) else []
+
+
+def group_choices(choices: Iterable[Choice]) -> list[Actor]:
+    """Return the choices by actor, and by the step of which they are variants."""
+    actors = defaultdict[str, dict[str, list[Choice]]](dict)
+    for choice in choices:
+        actors[choice.actor].setdefault(choice.headline, []).append(choice)
+    groups = []
+    for actor, steps in actors.items():
+        variants = [Variants(headline, sorted(own, key=lambda choice: bool(choice.variant))) for headline, own in steps.items()]
+        groups.append(Actor(actor, variants))
+    return groups

@@ -1,0 +1,165 @@
+"""Puts the steps and states of a model into words and views. `failover` has the same for the failover model."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping, Sequence
+from typing import NamedTuple
+
+from kubeproof.conformance.explore import plain
+from kubeproof.conformance.explore.plain import GlobalState, Reached
+from kubeproof.conformance.explore.system import (
+    DROP,
+    DUPLICATE,
+    LINK,
+    MESSAGES,
+    Action,
+    Label,
+    Local,
+    Model,
+    Narrated,
+    list_budget_names,
+)
+from kubeproof.conformance.interactive.conditions import compile_tree_condition, make_example
+from kubeproof.conformance.interactive.spaces import Space, build_plain_space
+from kubeproof.conformance.interactive.views.parts import View
+from kubeproof.conformance.interactive.views.raft import is_raft, make_raft_view
+from kubeproof.conformance.interactive.views.tree import Trees, shorten
+from kubeproof.conformance.scenarios import recorded
+from kubeproof.conformance.scenarios.by_hand import Turn, Walkway
+from kubeproof.conformance.scenarios.own_model import is_own
+from kubeproof.conformance.systems.kubernetes.model.failover.names import Names
+
+LINE_LENGTH = 160
+NETWORK = "network"
+
+
+class Place(NamedTuple):
+    """A state, with what the path to it has `used` and has left of the `budgets`, and what the next sentence depends on."""
+
+    state: GlobalState
+    budgets: Mapping[str, int]
+    names: Names | None = None
+    used: frozenset[str] = frozenset()
+    history: tuple[tuple[tuple[Local, ...], Action], ...] = ()
+
+
+class Option(NamedTuple):
+    """A move that is enabled, with its action and the state that it leads to."""
+
+    turn: Turn
+    move: plain.Move
+    reached: Reached
+
+
+class Presenter:
+    """Presents any model."""
+
+    def __init__(self, walkway: Walkway) -> None:
+        self._walkway = walkway
+        self._model = walkway.model
+        self._trees = Trees(walkway.model)
+
+    def start(self) -> Place:
+        """Return the first state. A budget that only stepping by hand has is 0."""
+        limits = {name: self._walkway.bounded.budgets.get(name, 0) for name in self._model.budgets}
+        return Place(plain.make_initial_state(self._model), {name: left for name, left in limits.items() if left is not None})
+
+    def follow(self, place: Place, option: Option) -> Place:
+        """Return the place after a step."""
+        action, state = option.reached
+        costs = list_budget_names(option.move.costs)
+        budgets = {name: max(0, left - costs.count(name)) for name, left in place.budgets.items()}
+        # A user's `narrate` may depend on the whole path. The shipped ones do not.
+        history = (*place.history, (place.state.locals, action)) if is_own(self._walkway.scenario.system) else ()
+        return Place(state, budgets, used=place.used.union(costs), history=history)
+
+    def make_view(self, place: Place) -> View:
+        """Return the view of a state."""
+        if is_raft(self._model):
+            return make_raft_view(self._model, self._trees, place.state)
+        return self._trees.make_view(place.state)
+
+    def narrate(self, place: Place, option: Option) -> Narrated:
+        """Return the whole sentence of a step."""
+        model = self._model
+        action, _ = option.reached
+        if model.narrate is not None:
+            return model.narrate([*place.history, (place.state.locals, action)])[-1]
+        return Narrated(model.component_names[action.component], self.describe_outcome(place, option))
+
+    def label(self, place: Place, options: Sequence[Option]) -> list[Label]:
+        """Return a line for each step."""
+        labels = []
+        for option in options:
+            if self._model.narrate is None:
+                actor, headline = self._word_move(option)
+            else:
+                narrated = self.narrate(place, option)
+                actor = narrated.actor
+                headline = narrated.headline or narrated.sentence
+            labels.append(Label(actor, shorten(headline, LINE_LENGTH)))
+        return labels
+
+    def _word_move(self, option: Option) -> tuple[str, str]:
+        """Return the actor and the words for a step of a model without sentences."""
+        move = option.move
+        actor = self._model.component_names[option.reached[0].component]
+        if move.under_way is not None:
+            body = self._model.describe(move.under_way.message.body)
+            if move.name == plain.RECEIVE:
+                return actor, f"{actor} receives {body}"
+            return NETWORK, f"the network {move.name}s {body} to {actor}"
+        if len(move.events) > 1:
+            actors = [self._model.component_names[component] for component, _ in move.events]
+            actor = "all" if len(actors) == len(self._model.component_names) else ", ".join(actors)
+            return actor, f"{actor}: {move.name}"
+        argument = move.events[0][1].argument
+        return actor, f"{actor}: {move.name}" if argument is None else f"{actor}: {move.name} {argument}"
+
+    def is_fault(self, option: Option) -> bool:
+        """Whether a step is a fault of the network, or one that the model names."""
+        names = (option.move.name, *list_budget_names(option.move.costs))
+        return any(name in (DROP, DUPLICATE, *self._model.faults) for name in names)
+
+    def happens_by_itself(self, option: Option) -> bool:
+        """Whether a step is neither a fault nor a timeout, and takes from no budget."""
+        return not (option.move.costs or option.move.name in self._model.timeouts or self.is_fault(option))
+
+    def list_exceeded(self, place: Place, option: Option) -> list[str]:
+        """Return the budgets and the limits on messages that would keep a search from taking a step."""
+        bounded = self._walkway.bounded
+        exceeded = [name for name in list_budget_names(option.move.costs) if place.budgets.get(name) == 0]
+        if (bound := plain.find_exceeded_bound(bounded, option.reached[1])) in (MESSAGES, LINK):
+            exceeded.append(bounded.set_by.get(bound, bound))
+        return exceeded
+
+    def identify(self, option: Option) -> str:
+        """Return what kind of step this is, in words that stay the same when its sentence is reworded."""
+        action, _ = option.reached
+        return f"{action.name} {action.component}"
+
+    def recognize_step(self, model: Model, before: GlobalState, after: GlobalState) -> Callable[[Option], bool]:
+        """Return whether a step is the one between two states of a search's model, which may keep less data in them."""
+        moves = []
+        for move in [*plain.generate_moves(model, before)]:
+            reached = plain.take(model, before, move)
+            if reached is not None and reached[1] == after:
+                moves.append(move)
+        return lambda option: option.move in moves
+
+    def describe_outcome(self, place: Place, option: Option) -> str:
+        """Return a step in the model's own terms, with the states after it."""
+        action, after = option.reached
+        return recorded.describe_action(self._model, action, place.state, after)
+
+    def compile_condition(self, expression: str) -> Callable[[GlobalState], bool]:
+        """Return whether a CEL expression is true in a state. Raises InvalidInput, and so does the returned function."""
+        return compile_tree_condition(expression, self._model, self._trees)
+
+    def make_example(self) -> str:
+        """Return a condition that shows what conditions can read."""
+        return make_example(self._model, self._trees)
+
+    def build_space(self, place: Place, budgets: Mapping[str, int]) -> Space:
+        """Return what a search from a place visits, within these budgets."""
+        return build_plain_space(self._walkway, place.state, budgets, place.used)

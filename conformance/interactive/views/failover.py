@@ -1,0 +1,232 @@
+"""Shows a state of the failover model: the control plane, what lags behind the store, and the nodes with their pods."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterable, Iterator
+from typing import TypeVar
+
+from msgspec.structs import replace
+
+from kubeproof.conformance.interactive.views.parts import (
+    Cache,
+    Difference,
+    Etcd,
+    FailoverView,
+    Lease,
+    Machine,
+    Node,
+    Part,
+    Pod,
+    Process,
+    Request,
+    StoredObject,
+)
+from kubeproof.conformance.systems.kubernetes.model.failover import faults
+from kubeproof.conformance.systems.kubernetes.model.failover.items import OUTAGES, Item, Items
+from kubeproof.conformance.systems.kubernetes.model.failover.labels import describe_requests
+from kubeproof.conformance.systems.kubernetes.model.failover.names import Names
+from kubeproof.conformance.systems.kubernetes.model.failover.narration import COLLECTIONS, name_role
+from kubeproof.conformance.systems.kubernetes.model.failover.state import (
+    BACKUP,
+    FORMER,
+    NETWORK,
+    REPLICA,
+    Delay,
+    State,
+    select_stored,
+)
+from kubeproof.conformance.systems.kubernetes.model.failover.syncs import Task, select_relevant
+from kubeproof.conformance.systems.kubernetes.model.failover.workloads import list_running_containers, select_collection
+from kubeproof.conformance.systems.kubernetes.objects import fields
+from kubeproof.impl.client.requests import Object
+from kubeproof.impl.controllers.pods import is_deleted, is_ready
+
+Named = TypeVar("Named", bound=Part)
+_SPEC = ("replicas", "parallelism", "completions", "minAvailable", "maxUnavailable", "concurrencyPolicy")
+_STATUS = ("succeeded", "failed", "currentHealthy", "disruptionsAllowed")
+"""The fields that the summary of an object has, if they are set."""
+
+
+def make_failover_view(names: Names, state: State) -> FailoverView:
+    """Return the view of a state that has these names."""
+    names = names.include(state)
+    others = [item for item in select_stored(state.items) if item.collection not in ("nodes", "pods")]
+    pods = _list_pods(names, state.items)
+    nodes = [_show_node(names, state.items, node, pods.pop(node.name, [])) for node in select_collection(state.items, "nodes")]
+    lagging = [delay for delay in state.delays if not delay.is_in_flight]
+    return FailoverView(
+        machines=[Machine(name=f"master-{number}", is_lost=number in names.lost) for number in range(names.masters)],
+        etcd=_show_etcd(names),
+        leases=[_show_lease(names, state, task) for task in faults.LEADERS.values()],
+        objects=[
+            StoredObject(name=_name_object(names, item), kind=item.value["kind"], summary=_summarize(names, item))
+            for item in others
+        ],
+        caches=_number_repeats([_show_cache(names, state.items, delay) for delay in lagging]),
+        requests=_number_repeats([request for delay in state.delays for request in _show_requests(names, delay)]),
+        nodes=sorted(nodes, key=_order_by_name),
+        # A finished pod whose node the search has forgotten is among them, too.
+        unscheduled=sorted([pod for others in pods.values() for pod in others], key=_order_by_name),
+    )
+
+
+def _show_etcd(names: Names) -> Etcd:
+    lost = names.lost if names.etcd == faults.STACKED else ()
+    return Etcd(
+        name="etcd",
+        topology=names.etcd,
+        members=[f"etcd-{number}" for number in range(names.masters)],
+        lost=[f"etcd-{number}" for number in lost],
+        leader=f"etcd-{names.etcd_leader}",
+        elections=names.elections,
+        restores=names.restores,
+    )
+
+
+def _show_lease(names: Names, state: State, task: Task) -> Lease:
+    kind = task.process
+    holder = names.name_process(task)
+    believers = [holder]
+    has_work = any(delay.holder == FORMER and delay.task.process == kind for delay in state.delays)
+    if kind in names.paused or has_work:
+        believers.append(names.name_process(task, FORMER))
+    processes = []
+    for number in range(names.masters):
+        name = f"{kind}-{number}"
+        if name == holder:
+            processes.append(Process(name=name, role="leader"))
+        else:
+            processes.append(Process(name=name, role="paused" if name in believers else "standby"))
+    return Lease(name=kind, holder=holder, believers=believers, processes=processes)
+
+
+def _show_cache(names: Names, items: Items, delay: Delay) -> Cache:
+    if delay.holder == BACKUP:
+        objects = _compare(names, delay.items, select_stored(items))
+        return Cache(name="the latest backup", kind="backup", holder=BACKUP, controller="", collection="", objects=objects)
+    holder = "an API server" if delay.holder == REPLICA else names.name_holder(delay)
+    controller = name_role(delay.task)
+    collection = COLLECTIONS[delay.collection]
+    return Cache(
+        name=f"{collection} of {delay.task.name} in {holder}",
+        kind="apiserver" if delay.holder == REPLICA else "informer",
+        holder=holder,
+        controller=controller,
+        collection=collection,
+        objects=_compare(names, delay.items, select_relevant(items, delay.task, delay.collection)),
+    )
+
+
+def _compare(names: Names, cached: Items, stored: Items) -> list[Difference]:
+    old = {item.key: item for item in cached}
+    new = {item.key: item for item in stored}
+    differences = []
+    for key, item in (old | new).items():
+        in_cache = _summarize(names, old[key]) if key in old else None
+        in_store = _summarize(names, new[key]) if key in new else None
+        is_stale = old.get(key) is not new.get(key)
+        if is_stale and in_cache == in_store:
+            in_cache = f"{in_cache} ({'an older version' if old[key].uid == new[key].uid else 'an earlier pod of this name'})"
+        differences.append(Difference(name=_name_object(names, item), cached=in_cache, stored=in_store, is_stale=is_stale))
+    return sorted(differences, key=_order_by_name)
+
+
+def _show_requests(names: Names, delay: Delay) -> Iterator[Request]:
+    if not delay.is_in_flight:
+        return
+    sender = names.name_holder(delay)
+    controller = names.replace_tokens(name_role(delay.task))
+    for summary in map(names.replace_tokens, describe_requests(delay)):
+        is_sent = delay.holder == NETWORK
+        yield Request(name=f"{sender}: {summary}", sender=sender, controller=controller, summary=summary, is_sent=is_sent)
+
+
+def _show_node(names: Names, items: Items, node: Item, pods: list[Pod]) -> Node:
+    return Node(
+        name=names.name_token(node.name),
+        is_ready=fields.has(node.value, "Ready"),
+        is_connected=all(outage.name != node.name for outage in select_collection(items, OUTAGES)),
+        taints=[f"{taint['key']}:{taint['effect']}" for taint in node.value.get("spec", {}).get("taints") or ()],
+        pods=_number_repeats(sorted(pods, key=_order_by_name)),
+    )
+
+
+def _list_pods(names: Names, items: Items) -> dict[str, list[Pod]]:
+    """Return the stored pods, and the containers that run without one, by the token of their node."""
+    running = {(containers.uid, containers.node): containers for containers in list_running_containers(items)}
+    pods: dict[str, list[Pod]] = {}
+    for item in select_collection(items, "pods"):
+        pod = Pod(
+            name=names.replace_tokens(item.name),
+            status=_format_status(item.value),
+            owner=item.owner.replace(":", " ", 1),
+            image=fields.image(item.value),
+            is_ready=is_ready(item.value),
+            is_running=running.pop((item.uid, item.node), None) is not None,
+        )
+        pods.setdefault(item.node, []).append(pod)
+    for item in running.values():
+        name = names.replace_tokens(item.name)
+        stray = Pod(name=name, status="", owner="", image=fields.image(item.value), is_ready=False, is_running=True)
+        pods.setdefault(item.node, []).append(stray)
+    return pods
+
+
+def _format_status(pod: Object) -> str:
+    status = pod["status"]
+    if is_deleted(pod):
+        return "Terminating"
+    return str(status.get("reason") or {"Succeeded": "Completed"}.get(status["phase"], status["phase"]))
+
+
+def _name_object(names: Names, item: Item) -> str:
+    return f"{item.value['kind']} {names.replace_tokens(item.name)}"
+
+
+def _summarize(names: Names, item: Item) -> str:
+    return names.replace_tokens(", ".join(_list_facts(item)) or "exists")
+
+
+def _list_facts(item: Item) -> Iterator[str]:
+    value = item.value
+    spec = value.get("spec") or {}
+    status = value.get("status") or {}
+    if item.collection == "pods":
+        yield f"{_format_status(value)} on {item.node}" if item.node else _format_status(value)
+        if is_ready(value):
+            yield "ready"
+        return
+    if item.collection == "nodes":
+        yield "ready" if fields.has(value, "Ready") else "not ready"
+        return
+    if is_deleted(value):
+        yield "being deleted"
+    yield from (f"{name} {spec[name]}" for name in _SPEC if name in spec)
+    if "template" in spec:
+        yield f"image {fields.image(spec['template'])}"
+    if item.collection == "replicasets" and item.owner:
+        yield f"available {status.get('availableReplicas', 0)}"
+    yield from (f"{name} {status[name]}" for name in _STATUS if name in status)
+    for outcome, uids in status.get("uncountedTerminatedPods", {}).items():
+        yield f"uncounted {outcome} {len(uids)}"
+    yield from (condition["type"] for condition in status.get("conditions", ()) if condition["status"] == "True")
+    if item.collection == "cronjobs":
+        yield f"active [{', '.join(job['name'] for job in status.get('active', ()))}]"
+    for owner in value["metadata"].get("ownerReferences", ()):
+        yield f"owned by {owner['kind']} {owner['name']}"
+
+
+def _number_repeats(parts: Iterable[Named]) -> list[Named]:
+    """Return the parts with a number after each name that has occurred before."""
+    seen = Counter[str]()
+    numbered = []
+    for part in parts:
+        seen[part.name] += 1
+        numbered.append(part if seen[part.name] == 1 else replace(part, name=f"{part.name} ({seen[part.name]})"))
+    return numbered
+
+
+def _order_by_name(part: Part) -> tuple[int, str]:
+    """Sort web-9 before web-10."""
+    return len(part.name), part.name

@@ -1,0 +1,196 @@
+"""Words the possible next steps of a failover in one line each, for someone who chooses among them.
+
+Many moves are variants of one step: a sync, the same sync with a delayed write, and the same sync of which a cache misses the
+result. They share a headline, and each has a few words on how it differs. `narration` has the whole sentence of a step.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from functools import cache
+
+from kubeproof.conformance.explore.system import Label
+from kubeproof.conformance.systems.kubernetes.model.failover import faults, steps
+from kubeproof.conformance.systems.kubernetes.model.failover.controllers import OWNERS
+from kubeproof.conformance.systems.kubernetes.model.failover.effects import Effect
+from kubeproof.conformance.systems.kubernetes.model.failover.names import TAKEOVERS, Names
+from kubeproof.conformance.systems.kubernetes.model.failover.narration import (
+    COLLECTIONS,
+    list_clauses,
+    name_role,
+    narrate_move,
+)
+from kubeproof.conformance.systems.kubernetes.model.failover.server import rebuild_request
+from kubeproof.conformance.systems.kubernetes.model.failover.state import BACKUP, FORMER, NETWORK, REPLICA, Delay, State
+from kubeproof.conformance.systems.kubernetes.model.failover.steps import Move
+from kubeproof.conformance.systems.kubernetes.model.failover.syncs import NO_RESPONSE, SCHEDULER, Task
+from kubeproof.conformance.systems.kubernetes.objects.sentences import Clause, compose_sentence, describe_write_request
+
+WRITES_LENGTH = 70
+"""The writes of a step are abridged if they take more characters."""
+MACHINES = "control plane"
+
+
+def label_moves(names: Names, state: State, moves: Sequence[Move]) -> Iterator[Label]:
+    """Yield a label for each move. A sync comes before the moves that delay it, which take its headline."""
+    syncs: dict[Task, Label] = {}
+    names = names.include(state)
+    for move in moves:
+        during = names.include(state, move)
+        label = _label_move(during, state, move)
+        if move.name == steps.SYNC:
+            syncs[move.task] = label
+        elif move.name == steps.BEGIN:
+            label = label._replace(headline=syncs.get(move.task, label).headline)
+        yield label
+
+
+def _label_move(names: Names, state: State, move: Move) -> Label:
+    actor, headline, variant = _word_fault(names, move) if _strikes_control_plane(move) else _word_step(names, state, move)
+    variants = [variant] if variant else []
+    if move.begun is not None and not move.begun.is_in_flight:
+        variants.append(f"but {_describe_miss(names, move, move.begun)}")
+    if move.after.past.idle and not state.past.idle:
+        variants.append(f"and no event requeues {move.after.past.idle.name}")
+    return Label(actor, names.replace_tokens(headline), names.replace_tokens(", ".join(variants)))
+
+
+def _strikes_control_plane(move: Move) -> bool:
+    return move.fault not in (None, faults.NODE)
+
+
+def _word_step(names: Names, state: State, move: Move) -> Label:
+    assert move.effect is not None
+    process = names.name_process(move.task, move.holder)
+    subject = _name_subject(names, move.task, move.holder)
+    writes = _abridge(move.task.kind, move.effect)
+    if move.name == steps.BEGIN:
+        assert move.begun is not None
+        written = sum(exchange.has_changed for exchange in move.effect.exchanges)
+        unsent = describe_requests(move.begun)[0]
+        if written:
+            return Label(process, f"{subject} {writes}", f"but is delayed after write {written}, before it can {unsent}")
+        return Label(process, f"{subject} decides to {unsent}", "but is delayed before it writes")
+    if move.name == steps.ARRIVE and move.holder == NETWORK:
+        assert move.ended is not None
+        return Label("network", f"a late request of {names.name_holder(move.ended)} {writes}")
+    if move.name == steps.ARRIVE:
+        return Label(process, f"{subject} resumes and {writes}")
+    if move.name == steps.STALE:
+        assert move.ended is not None
+        return Label(process, f"{subject}, with stale {COLLECTIONS[move.ended.collection]}, {writes}")
+    if move.name == steps.CATCH_UP and move.holder not in (BACKUP, REPLICA):
+        assert move.ended is not None
+        return Label(process, f"{subject} catches up on {COLLECTIONS[move.ended.collection]}")
+    if move.name == steps.SYNC or move.effect.exchanges:
+        return Label(process, f"{subject} {writes}")
+    narrated = narrate_move(names, state, move)
+    return Label(narrated.actor, narrated.sentence.partition(";")[0])
+
+
+def _word_fault(names: Names, move: Move) -> Label:
+    if move.name in TAKEOVERS:
+        return _word_takeover(names, move)
+    if move.name == faults.RESTORE:
+        backup = "an old backup" if move.ended else "an up-to-date backup"
+        if move.fault == faults.MACHINE:
+            return Label(MACHINES, f"a control-plane node is lost; etcd loses its quorum, and is restored from {backup}")
+        return Label("etcd", f"etcd loses its quorum, and is restored from {backup}")
+    variant = _describe_lost_response(names, move)
+    if move.name == faults.ETCD_LEADER:
+        return Label("etcd", "etcd elects a new leader", variant)
+    if move.fault == faults.MACHINE:
+        return Label(MACHINES, "a control-plane node without a leader is lost", variant)
+    return Label(MACHINES, "an API server is lost", variant)
+
+
+def _word_takeover(names: Names, move: Move) -> Label:
+    assert move.effect is not None
+    old = names.name_process(move.task)
+    new = names.name_successor(move)
+    cause = {
+        faults.CRASH: f"{old} crashes",
+        faults.PAUSE: f"{old} is paused",
+        faults.PARTITION: f"{old} is cut off",
+        faults.MACHINE: f"the node of {old} is lost",
+        faults.REPLACE: f"the last node is lost with {old}",
+    }[move.name]
+    variants = []
+    if move.effect.exchanges:
+        variants.append(f"just after {_name_role(names, move.task)} {_abridge(move.task.kind, move.effect)}")
+    if move.begun is not None:
+        variants.append(f"from a stale list is about to {describe_requests(move.begun)[0]}")
+    return Label(old, f"{cause}, and {'restarts' if new == old else f'{new} takes over'}", ", and ".join(variants))
+
+
+def _describe_lost_response(names: Names, move: Move) -> str:
+    assert move.effect is not None
+    exchanges = move.effect.exchanges
+    lost = next((exchange for exchange in exchanges if exchange.served.code == NO_RESPONSE.code), None)
+    if lost is None:
+        return ""
+    write = describe_write_request(rebuild_request(lost.request))
+    assert write is not None
+    earlier = sum(exchange.has_changed for exchange in exchanges[: exchanges.index(lost)])
+    request = ("request", "second request", "third request")[earlier] if earlier < 3 else f"request {earlier + 1}"
+    fate = "applied" if lost.has_changed else "lost"
+    if move.begun is not None and move.begun.is_in_flight:
+        fate = "still in flight"
+    return f"and the {request} of {_name_role(names, move.task)} to {_format_write(write)} times out ({fate})"
+
+
+@cache
+def describe_requests(delay: Delay) -> list[str]:
+    """Return what each write of a delayed sync would do, as in "bind pod pod-0 to node-1"."""
+    writes = filter(None, map(describe_write_request, map(rebuild_request, delay.items)))
+    return [*map(_format_write, writes)]
+
+
+def _format_write(write: Clause) -> str:
+    what = "a pod" if write.object.endswith("*") else write.object
+    return f"{write.verb} {what} {write.detail}".strip()
+
+
+def _describe_miss(names: Names, move: Move, delay: Delay) -> str:
+    if delay.holder == BACKUP:
+        return "the latest backup lacks that"
+    if delay.holder == REPLICA:
+        return f"an API server lags on the {COLLECTIONS[delay.collection]} of {delay.task.name}"
+    if (delay.task, delay.holder) == (move.task, move.holder):
+        return f"its cache of {COLLECTIONS[delay.collection]} stays stale"
+    subject = _name_subject(names, delay.task, delay.holder)
+    return f"{subject} keeps stale {COLLECTIONS[delay.collection]}"
+
+
+def _name_subject(names: Names, task: Task, holder: str) -> str:
+    """Return who acts. The process goes without saying, unless it is a former leader."""
+    process = names.name_process(task, holder)
+    if task.kind == SCHEDULER:
+        return f"the former leader {process}" if holder == FORMER else process
+    role = _name_role(names, task)
+    return f"{role} in the former leader" if holder == FORMER else role
+
+
+def _name_role(names: Names, task: Task) -> str:
+    """Return the component of a task. A Deployment has several ReplicaSets and a CronJob several Jobs, so these are named."""
+    if task.kind in OWNERS and task.name != names.workload:
+        return f"the controller of {COLLECTIONS[task.kind].removesuffix('s')} {task.name}"
+    return name_role(task)
+
+
+@cache
+def _abridge(kind: str, effect: Effect) -> str:
+    """Return the writes of an effect without their subject. What matters least is left out until they fit in a line."""
+    clauses = [*map(_shorten_rejection, list_clauses(kind, effect))]
+    without_fields = [clause._replace(detail=clause.detail.partition("(")[0].strip()) for clause in clauses]
+    without_status = [clause for clause in without_fields if not clause.object.startswith("the status")] or without_fields
+    for version in (clauses, without_fields, without_status):
+        text = compose_sentence("", version).strip()
+        if len(text) <= WRITES_LENGTH:
+            return text
+    first = compose_sentence("", without_status[:1]).strip()
+    return f"{first}, and more" if without_status[1:] else first
+
+
+def _shorten_rejection(clause: Clause) -> Clause:
+    return Clause("fail", f"to {clause.verb} {clause.object}", clause.detail) if clause.rejection else clause

@@ -1,0 +1,127 @@
+"""The moves of the failover model for stepping by hand: all kinds of fault, whatever is left of the budgets.
+
+A search omits moves for three reasons: its budgets, its kinds of fault, and the `shortcuts`. `Unbounded` lists the moves of a
+cluster that has none of these limits. A state still counts down the budgets of the scenario, but never below 0, so that a search
+can go on from it.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+from typing import NamedTuple
+
+from msgspec.structs import replace
+
+from kubeproof.conformance.explore.system import Event, Message, Step
+from kubeproof.conformance.systems.kubernetes.model.failover import faults
+from kubeproof.conformance.systems.kubernetes.model.failover.items import OUTAGES
+from kubeproof.conformance.systems.kubernetes.model.failover.names import Names
+from kubeproof.conformance.systems.kubernetes.model.failover.state import BACKUP, REPLICA, Left, State
+from kubeproof.conformance.systems.kubernetes.model.failover.steps import CATCH_UP, DELAYS, DISCONNECT, FAULTS, Move
+from kubeproof.conformance.systems.kubernetes.model.failover.system import Cluster
+from kubeproof.conformance.systems.kubernetes.model.failover.work_queue import RESYNC
+
+PLENTY = Left(2, 2, 2, 2, 2)
+"""Budgets that no single move uses up. The model drops data from a state once a budget is 0."""
+KINDS = "fault"
+"""The setting that limits the kinds of fault in a search."""
+
+
+class Moves(NamedTuple):
+    """A system whose events have their moves as arguments, so that a path can mix the moves of several such systems."""
+
+    first: State
+    list_moves: Callable[[State], Sequence[Move]]
+
+    def initial(self) -> tuple[State]:
+        """Return the first state."""
+        return (self.first,)
+
+    def events(self, _component: int, state: State) -> list[Event]:
+        """Return an event for each move."""
+        return [Event(move.name, move) for move in self.list_moves(state)]
+
+    def step(self, _component: int, state: State, event: Event) -> Step:
+        """Take a move."""
+        move = get_move(state, event)
+        return Step(move.after, beyond=move.beyond)
+
+    def receive(self, _component: int, _state: State, _message: Message) -> None:
+        """Accept no message, as there are none."""
+
+
+def get_move(_state: State, event: Event) -> Move:
+    """Return the move of an event of `Moves`."""
+    assert isinstance(event.argument, Move)
+    return event.argument
+
+
+class Unbounded:
+    """Lists the moves of the `full` cluster, which has all kinds of fault, and charges them as the `bounded` one would.
+
+    `names` are those of the first state.
+    """
+
+    def __init__(self, bounded: Cluster, full: Cluster, names: Names) -> None:
+        self.bounded = bounded
+        self._full = full
+        self.names = names
+        self._with_own_faults = Cluster(full.steps, faults.Faults(full.steps, bounded.kinds, names.masters, names.etcd), PLENTY)
+        self._without_faults = Cluster(full.steps, faults.Faults(full.steps, (), names.masters, names.etcd), PLENTY)
+
+    def list_moves(self, state: State) -> list[Move]:
+        """Return all moves of a state."""
+        moves = self._full.list_moves(replace(state, left=PLENTY))
+        return [replace(move, after=self._charge(state, move)) for move in moves]
+
+    def generate_within_bounds(self, state: State) -> Iterator[tuple[Move, State]]:
+        """Yield the moves that the budgets and the kinds of fault allow, each with the state that `list_moves` gives it."""
+        cluster = self._with_own_faults if state.left.faults else self._without_faults
+        left = PLENTY if state.left.delays else PLENTY._replace(delays=0)
+        for move in cluster.list_moves(replace(state, left=left)):
+            if move.beyond is None and not self.list_exceeded(state, move):
+                yield move, self._charge(state, move)
+
+    def list_exceeded(self, state: State, move: Move) -> list[str]:
+        """Return the budgets and settings that keep a search from taking a move."""
+        exceeded = [budget for budget in self._list_costs(state, move) if not getattr(state.left, budget)]
+        is_other_kind = move.fault is not None and move.name != DISCONNECT and move.fault not in self.bounded.kinds
+        if is_other_kind or (move.begun is not None and not self._may_matter(state, move.begun.holder)):
+            exceeded.append(KINDS)
+        return exceeded
+
+    def _may_matter(self, state: State, holder: str) -> bool:
+        """Whether a fault of the search can still bring back what this holder keeps."""
+        kinds = self.bounded.kinds
+        if holder == REPLICA:
+            return state.left.faults > 0 and REPLICA in self.bounded.settings.keepers
+        if holder == BACKUP:
+            lost = state.past.lost_machines + state.left.faults
+            may_lose_quorum = faults.loses_quorum(self.names.masters, lost, self.names.etcd)
+            return state.left.faults > 0 and (faults.RESTORE in kinds or (faults.MACHINE in kinds and may_lose_quorum))
+        return True
+
+    def _list_costs(self, state: State, move: Move) -> list[str]:
+        costs = [move.costs] if move.costs in Left._fields else []
+        if move.costs == OUTAGES and not state.left.outages and self.bounded.settings.has_node_faults:
+            costs = [FAULTS]
+        if move.begun is not None:
+            costs.append(DELAYS)
+        return costs
+
+    def _charge(self, state: State, move: Move) -> State:
+        """Return the state after a move, with the budgets of the state before less its costs."""
+        left = state.left
+        for budget in self._list_costs(state, move):
+            left = left._replace(**{budget: max(0, getattr(left, budget) - 1)})
+        past = move.after.past
+        if past.former:  # Without a delay left, the model forgets their kinds.
+            paused = [move.task.process] if move.name == faults.PAUSE else []
+            past = past._replace(former=tuple(sorted({*state.past.former, *paused})))
+        return replace(move.after, left=left, past=past)
+
+
+def happens_by_itself(move: Move) -> bool:
+    """Whether a move happens soon without a fault, a delay or a user. A resync and a new backup take hours."""
+    is_new_backup = move.name == CATCH_UP and move.holder == BACKUP
+    return move.costs is None and move.begun is None and move.name != RESYNC and not is_new_backup
