@@ -121,7 +121,7 @@ def check_file(
             return row.name, partial(chosen.judge, path, blocks, limits, **keywords)
         return row.name, lambda: _open_trace(row._replace(open=partial(row.open, **keywords)), path, first, blocks, limits)
 
-    return _check(path, format_, detect, limits, all_violations=all_violations)
+    return check_input(path, format_, detect, limits, all_violations=all_violations)
 
 
 def _check_folder(row: FolderFormat, folder: Path, limits: Limits, keywords: Mapping[str, Any]) -> CheckedTrace:
@@ -215,7 +215,7 @@ def check_merged(
     places: list[Callable[[int], tuple[str, int]]] = []
 
     def detect() -> tuple[str, Open]:
-        found = [(path, *_recognise_merged(path, format_, limits)) for path in paths]
+        found = [(path, *recognise_merged(path, format_, limits)) for path in paths]
         row = found[0][1]
         for path, other, _, _ in found:
             if other.merge is None or other is not row:
@@ -238,7 +238,7 @@ def check_merged(
             places.append(merged.place)
         return row.name, lambda: merged
 
-    result = _check(" ".join(paths), format_, detect, limits)
+    result = check_input(" ".join(paths), format_, detect, limits)
     if not places:  # The evidence already names its files.
         return result
     # A streaming checker knows only positions in the merged stream. Translate them back to files and lines.
@@ -250,7 +250,7 @@ def check_merged(
     return replace(result, details=result.details | CheckDetails(line=None, evidence=evidence))
 
 
-def _check(
+def check_input(
     subject: str,
     format_: str | None,
     detect: Callable[[], tuple[str, Open]],
@@ -418,7 +418,7 @@ def _recognise_file(path: str, format_: str | None, limits: Limits) -> Recognise
     return None
 
 
-def _recognise_merged(path: str, format_: str | None, limits: Limits) -> Recognised:
+def recognise_merged(path: str, format_: str | None, limits: Limits) -> Recognised:
     if recognised := _recognise_file(path, format_, limits):
         return recognised
     for row in load_formats():

@@ -22,7 +22,7 @@ from kubeproof.conformance.cli.durations import Seconds
 from kubeproof.conformance.cli.options import OneOf, add_engine_options, cluster_option, jobs_option, make_release_option
 from kubeproof.conformance.cli.output import Report
 from kubeproof.conformance.jobs.job import CheckInput
-from kubeproof.conformance.report.results import format_check_result
+from kubeproof.conformance.report.results import ResultFormatter, format_check_result
 from kubeproof.conformance.run.limits import Limits, available_processors
 from kubeproof.conformance.run.verdict import Result
 from kubeproof.impl.release import Release
@@ -36,6 +36,11 @@ _OPTIONS = (
     click.argument("paths", metavar="PATH...", nargs=-1, required=True),
     click.option(
         "--format", "format_", type=OneOf(lambda: FORMAT_NAMES), help="The format. By default it is recognised by content."
+    ),
+    click.option(
+        "--spec",
+        metavar="NAME|FILE.py[:NAME]",
+        help="Check that some run of this specification explains the trace, which is in JSON Lines or ITF.",
     ),
     click.option("--merge", is_flag=True, help="Check the files of several servers as one trace."),
     click.option("--clock-skew", type=Seconds(), help="With --merge: how far clocks may differ."),
@@ -110,6 +115,7 @@ def check(**options: Any) -> int:
       kubectl logs etcd-0 | kubeproof check -
       kubeproof check audit.log snapshot.yaml
       kubeproof check --merge server-1.log server-2.log server-3.log
+      kubeproof check trace.ndjson --spec commit.py
       kubectl get pods -A -w -o json | kubeproof check -
     """
     return check_paths(format_check_result, **options)
@@ -119,6 +125,7 @@ def check_paths(
     format_result: Callable[..., list[str]],
     paths: tuple[str, ...],
     format_: str | None,
+    spec: str | None,
     merge: bool,
     clock_skew: float | None,
     rules: str | None,
@@ -142,6 +149,19 @@ def check_paths(
 
     atexit.register(gc.freeze)  # otherwise Python traverses and frees the whole history before it exits
     lines = partial(format_result, all_violations=all_violations)
+    if spec is not None:
+        others: dict[str, object] = {
+            "--rules": rules,
+            "--model": model,
+            "--always": always,
+            "--eventually": eventually,
+            "--release": release,
+        }
+        others |= {"--clock-skew": clock_skew, "--cache-lag": cache_lag_s, "--ray": cluster, "--all": all_violations or None}
+        others |= {"--scheduler-profile": profiles, "--custom-controller": custom_controllers}
+        if given := [option for option, value in others.items() if value not in (None, ())]:
+            raise click.UsageError(f"expected no {given[0]} with --spec")
+        return _check_against(spec, paths, format_, report, lines, merge=merge)
     if cluster is not None and (merge or "-" in paths):
         raise click.UsageError("expected files, and no --merge, with --ray: each file is checked by itself, on any machine")
     if merge and rules is not None:
@@ -168,6 +188,15 @@ def check_paths(
     with open_history_model(model) as chosen:
         judge = partial(_check, chosen=chosen, jobs=jobs, **options)
         return report.check_all("check", paths, extend(judge), lines)
+
+
+def _check_against(
+    spec: str, paths: Sequence[str], format_: str | None, report: Report, lines: ResultFormatter, *, merge: bool
+) -> int:
+    from kubeproof.conformance.check.specification import check_against
+
+    runs = {" ".join(paths): paths} if merge else {path: [path] for path in paths}
+    return report.check_all("check", [*runs], lambda subject, limits: check_against(spec, runs[subject], format_, limits), lines)
 
 
 def _parse_invariants(always: Sequence[str], eventually: Sequence[str]) -> tuple[object, ...]:

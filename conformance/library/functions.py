@@ -34,6 +34,7 @@ if TYPE_CHECKING:
 def check(
     *paths: Path,
     format_: str | None = None,
+    spec: Path | None = None,
     rules: str | None = None,
     release: GivenRelease = None,
     clock_skew_s: float | None = None,
@@ -49,6 +50,7 @@ def check(
     "raft" or "etcd", for a Run of Raft. `clock_skew_s` says how far the clocks in the facts of Raft nodes may differ.
     For logs of Kubernetes, `cache_lag_s` says how stale caches may be, and `scheduler_profiles` names those of kube-scheduler.
     The writes of `custom_controllers` are checked by the rules only, and not compared with the reference.
+    With `spec`, which is the name of one that ships or FILE.py[:NAME], some run of that specification must explain the trace.
     """
     from kubeproof.conformance.check import check_file, check_merged
 
@@ -61,6 +63,12 @@ def check(
         "scheduler_profiles": list_names(scheduler_profiles),
         "custom_controllers": list_names(custom_controllers),
     }
+    if spec is not None:
+        from kubeproof.conformance.check.specification import check_against
+
+        if any(value not in (None, [], ()) for value in (rules, release, clock_skew_s, *assumed.values())):
+            raise TypeError("check() takes only a format and limits with a spec")
+        return make_outcome(Checked, check_against(os.fspath(spec), names, format_, limits))
     jobs = available_processors()
     if len(names) == 1 and clock_skew_s is None:
         assumed["release"] = None if release is None else read_release(release)

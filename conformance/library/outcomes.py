@@ -86,10 +86,12 @@ class Checked(Outcome, frozen=True, kw_only=True):
     """A checked recording: its format, and the number of events.
 
     `line` (from 1) has the first event that violates a property; None for folders and merged files, whose evidence names them.
+    With a specification, `actions` has the number of steps of each action in the run that explains the trace.
     """
 
     format: str | None = None
     events: int = 0
+    actions: dict[str, int] = {}
     line: int | None = None
     evidence: list[Evidence] = []
 

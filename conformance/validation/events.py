@@ -1,4 +1,4 @@
-"""Defines the headers and events of a trace, in the names of a specification, and the readers that produce them.
+"""Defines the headers and events of a trace, in the names of a specification.
 
 Values are written as in JSON (docs/reference/specification-traces.md). So a reader of a real format needs no object of the
 specification, and whatever it produces can also be saved as a file.
@@ -6,12 +6,9 @@ specification, and whatever it produces can also be saved as a file.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from types import MappingProxyType
 from typing import Any, NamedTuple
-
-from kubeproof.conformance.run.format import Recording
-from kubeproof.conformance.run.limits import Limits
 
 Named = Mapping[str, Any]
 """Values by the name of a symbol, a parameter or a sort. Numbers are int or Fraction."""
@@ -32,6 +29,8 @@ class Header(NamedTuple):
     """The actions that may happen without an event."""
     gap: int | None = None
     """The most hidden steps before each event."""
+    label: str = ""
+    """What messages call the header besides its line."""
 
 
 class Event(NamedTuple):
@@ -50,18 +49,16 @@ class Event(NamedTuple):
     """Symbols that keep their values. True stands for all that the event does not name, except ghosts."""
     label: str = ""
     """What messages call the event besides its line, such as "state 2" or "resourceVersion 216"."""
+    step: bool = True
+    """False says that no step happens, so `state` is about the current state."""
+
+
+class Step(NamedTuple):
+    """An action with all its arguments."""
+
+    action: str
+    args: dict[str, Any]
 
 
 Log = Iterable[Header | Event]
 """The events of one node or of a whole system, in their order. Iterating may raise InvalidInput and LimitReached."""
-
-
-class TraceReader(NamedTuple):
-    """Turns files of a real format into logs of one specification."""
-
-    format: str
-    """The name of the format in results."""
-    recognises: Callable[[bytes], bool]
-    """Whether a line near the start of a file has this format."""
-    read: Callable[[Sequence[Recording], Limits], Sequence[Log]]
-    """Reads one file, or all files of `--merge`. Only the order within each returned log is known."""

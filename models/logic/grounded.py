@@ -137,10 +137,11 @@ class Grounding:
             here = {**values, **{each: [(at, True)] for each, at in zip(update.parameters, place, strict=True)}}
             self._atoms[symbol, place, state + 1] = self._expression(update.body, here, state)
 
-    def is_same(self, symbol: Symbol, one: int, other: int) -> Condition:
-        """Return the condition that the symbol has the same values in two states."""
-        pairs = ((self._atom(symbol, at, one), self._atom(symbol, at, other)) for at in self._places(symbol))
-        return _and(_agree(left, right) for left, right in pairs if left is not right)
+    def is_same(self, symbol: Symbol, one: int, other: int, places: Iterable[tuple[Any, ...]] | None = None) -> Condition:
+        """Return the condition that the symbol has the same values in two states, at these places or else at all."""
+        places = self._places(symbol) if places is None else places
+        pairs = ((self._atom(symbol, at, one), self._atom(symbol, at, other)) for at in places)
+        return all_of(_agree(left, right) for left, right in pairs if left is not right)
 
     # ---- reading the model
 
@@ -151,7 +152,7 @@ class Grounding:
         for symbol in self.spec.symbols:
             places = self._places(symbol)
             if isinstance(symbol, Relation):
-                relations[symbol] = {at for at in places if _is_true(model, self._atom(symbol, at, state))}
+                relations[symbol] = {at for at in places if is_true_in(model, self._atom(symbol, at, state))}
             elif isinstance(symbol, Function):
                 values[symbol] = {at: self.chosen(model, self._atom(symbol, at, state)) for at in places}
         return Structure.known(self.universes, relations, values)
@@ -160,7 +161,7 @@ class Grounding:
         """Return the element or the number that a value has in the model."""
         if isinstance(cases, list):
             # a value that occurs in no condition is not in the model: any element is correct
-            return next((element for element, condition in cases if _is_true(model, condition)), cases[0][0])
+            return next((element for element, condition in cases if is_true_in(model, condition)), cases[0][0])
         return _fraction(model.eval(cases, model_completion=True))
 
     # ---- translation
@@ -178,7 +179,7 @@ class Grounding:
             cases = [(element, z3_terms.proposition(f"{name} = {element}")) for element in self.universes[sort]]
             self.assume(either([condition for _, condition in cases]))
             for (_, one), (_, other) in combinations(cases, 2):
-                self.assume(either([_not(one), _not(other)]))
+                self.assume(either([negate(one), negate(other)]))
             self._choices[name] = cases
         return self._choices[name]
 
@@ -209,7 +210,7 @@ class Grounding:
     ) -> list[tuple[tuple[Any, ...], Condition]]:
         """Return all possible tuples of arguments, each with its condition."""
         cases = product(*(self._term(each, values, state) for each in arguments))
-        return [(tuple(element for element, _ in each), _and([condition for _, condition in each])) for each in cases]
+        return [(tuple(element for element, _ in each), all_of([condition for _, condition in each])) for each in cases]
 
     def _term(self, term: Expression, values: Values, state: int) -> Any:
         """Translate a term to Cases, or to a Z3 term for Real."""
@@ -225,7 +226,7 @@ class Grounding:
                 condition = self._formula(term.condition, values, state)
                 options = [
                     (condition, self._term(term.yes, values, state)),
-                    (_not(condition), self._term(term.no, values, state)),
+                    (negate(condition), self._term(term.no, values, state)),
                 ]
                 return _merged(term.sort, options)
             case Count():
@@ -261,13 +262,13 @@ class Grounding:
         match formula:
             case Holds():
                 arguments = self._combinations(formula.arguments, values, state)
-                return either([_and([condition, self._atom(formula.symbol, at, state)]) for at, condition in arguments])
+                return either([all_of([condition, self._atom(formula.symbol, at, state)]) for at, condition in arguments])
             case Equal() | LessOrEqual():
                 return self._compared(formula, values, state)
             case Not():
-                return _not(self._formula(formula.part, values, state))
+                return negate(self._formula(formula.part, values, state))
             case And():
-                return _and(self._formula(each, values, state) for each in formula.parts)
+                return all_of(self._formula(each, values, state) for each in formula.parts)
             case Or():
                 return either(self._formula(each, values, state) for each in formula.parts)
             case Quantified():
@@ -284,7 +285,7 @@ class Grounding:
             return left == right if isinstance(formula, Equal) else left <= right
         pairs = product(left, right)
         agree = [(c, d) for (a, c), (b, d) in pairs if (a == b if isinstance(formula, Equal) else a <= b)]
-        return either([_and(each) for each in agree])
+        return either([all_of(each) for each in agree])
 
     def _written_out(self, formula: Quantified, values: Values, state: int) -> Condition:
         reals = {each: z3.FreshReal() for each in formula.variables if each.sort is Real}
@@ -293,7 +294,7 @@ class Grounding:
             {**values, **reals, **{each: [(element, True)] for each, element in zip(finite, elements, strict=True)}}
             for elements in product(*(self.universes[each.sort] for each in finite))
         )
-        together = _and if formula.universal else either
+        together = all_of if formula.universal else either
         body = together(self._formula(formula.body, each, state) for each in instances)
         if not reals or isinstance(body, bool):
             return body
@@ -315,7 +316,7 @@ def _element(cases: Any) -> Any | None:
 def _agree(left: Any, right: Any) -> Condition:
     """Return the condition that two conditions, two Cases or two reals are equal."""
     if isinstance(left, list):
-        return either(_and([one, other]) for (a, one), (b, other) in product(left, right) if a == b)
+        return either(all_of([one, other]) for (a, one), (b, other) in product(left, right) if a == b)
     return left == right
 
 
@@ -329,11 +330,12 @@ def _merged(sort: Sort, options: list[tuple[Condition, Any]]) -> Any:
     merged: dict[Any, list[Condition]] = {}
     for condition, cases in options:
         for element, when in cases:
-            merged.setdefault(element, []).append(_and([condition, when]))
+            merged.setdefault(element, []).append(all_of([condition, when]))
     return [(element, either(conditions)) for element, conditions in merged.items()]
 
 
-def _and(conditions: Iterable[Condition]) -> Condition:
+def all_of(conditions: Iterable[Condition]) -> Condition:
+    """Return the conjunction of the conditions."""
     found = []
     for condition in conditions:
         if condition is False:
@@ -354,11 +356,13 @@ def either(conditions: Iterable[Condition]) -> Condition:
     return False if not found else found[0] if len(found) == 1 else z3_terms.disjunction(found)
 
 
-def _not(condition: Condition) -> Condition:
+def negate(condition: Condition) -> Condition:
+    """Return the negation of the condition."""
     return not condition if isinstance(condition, bool) else z3_terms.negation(condition)
 
 
-def _is_true(model: Any, condition: Condition) -> bool:
+def is_true_in(model: Any, condition: Condition) -> bool:
+    """Return whether the condition is true in a model."""
     return condition if isinstance(condition, bool) else z3.is_true(model.eval(condition, model_completion=True))
 
 

@@ -15,7 +15,7 @@ from kubeproof.models.logic.counterexamples import ReadersDisagree
 from kubeproof.models.logic.deadline import solve_within
 from kubeproof.models.logic.evaluator import evaluate
 from kubeproof.models.logic.formulas import Expression, Formula, Function, Quantified, Real, Symbol, Variable, name_of
-from kubeproof.models.logic.grounded import Condition, Grounding, Values, _and, _is_true, _merged, _not, either
+from kubeproof.models.logic.grounded import Condition, Grounding, Values, _merged, all_of, either, is_true_in, negate
 from kubeproof.models.logic.rewriting import children
 from kubeproof.models.logic.satisfiable import Run, replay
 from kubeproof.models.logic.specification import Kind, Property, Specification
@@ -81,12 +81,12 @@ class Unrolling(Grounding):
         for action in actions:
             is_taken = z3_terms.proposition(f"{action.name} at {state}")
             values = {each: self.choose(each, f"argument {place} at {state}") for place, each in enumerate(action.parameters)}
-            self.assume(either([_not(is_taken), self.formula(action.guard(), values, state)]))
+            self.assume(either([negate(is_taken), self.formula(action.guard(), values, state)]))
             options.append((action, is_taken, values))
         if not is_optional:
             self.assume(either(is_taken for _, is_taken, _ in options))
         for (_, one, _), (_, other, _) in combinations(options, 2):
-            self.assume(either([_not(one), _not(other)]))
+            self.assume(either([negate(one), negate(other)]))
         self._steps.append(options)
         for symbol in self.spec.symbols:
             self._since[symbol, state + 1] = self._since.get((symbol, state), 0)
@@ -101,26 +101,26 @@ class Unrolling(Grounding):
             if (update := action.updates.get(symbol)) is not None:
                 here = {each: [(element, True)] for each, element in zip(update.parameters, place, strict=True)}
                 options.append((is_taken, self._expression(update.body, {**values, **here}, state)))
-        options.append((_not(either(is_taken for is_taken, _ in options)), self._atom(symbol, place, state)))
+        options.append((negate(either(is_taken for is_taken, _ in options)), self._atom(symbol, place, state)))
         if isinstance(symbol, Function):
             return _merged(symbol.result, options)
-        return either(_and(option) for option in options)
+        return either(all_of(option) for option in options)
 
     def takes(self, action: Action, formula: Formula, values: Values, state: int) -> Condition:
         """Return the condition that the step from a state is this action, with arguments that satisfy the formula."""
         is_taken, arguments = next((is_taken, arguments) for each, is_taken, arguments in self._steps[state] if each is action)
-        return _and([is_taken, self.formula(formula, {**arguments, **values}, state)])
+        return all_of([is_taken, self.formula(formula, {**arguments, **values}, state)])
 
     def violates(self, target: Property) -> Condition:
         """Return the condition that the last state violates the property, or the last step if it is a property of steps."""
         values, is_first = self._choose_first(target.variables)
         if target.kind is not Kind.STEP:
-            return _and([is_first, self.formula(~target.holds(), values, self.length)])
+            return all_of([is_first, self.formula(~target.holds(), values, self.length)])
         if not self._steps:
             return False
         actions = self.spec.actions.values()
         steps = [self.takes(action, ~target.across(action.updates), values, self.length - 1) for action in actions]
-        return _and([is_first, either(steps)])
+        return all_of([is_first, either(steps)])
 
     def _choose_first(self, variables: Sequence[Variable]) -> tuple[Values, Condition]:
         """Return unknown values, and the condition that the nth variable of a sort without order is among its first n elements.
@@ -134,10 +134,23 @@ class Unrolling(Grounding):
                 earlier = sum(other.sort is each.sort for other in variables[:place])
                 values[each] = values[each][: earlier + 1]
                 conditions.append(either(condition for _, condition in values[each]))
-        return values, _and(conditions)
+        return values, all_of(conditions)
 
     def find(self, conditions: Sequence[Condition], budget_s: float) -> Run | None:
         """Return a run that satisfies the conditions, replayed by the evaluator; None if there is none. Raises TimeoutError."""
+        model = self.find_model(conditions, budget_s)
+        if model is None:
+            return None
+        calls = [
+            (action.name, {each: self.chosen(model, cases) for each, cases in values.items()})
+            for options in self._steps
+            for action, is_taken, values in options
+            if is_true_in(model, is_taken)
+        ]
+        return replay(self.spec, self._read_start(model), calls)
+
+    def find_model(self, conditions: Sequence[Condition], budget_s: float) -> Any | None:
+        """Return Z3's model of the run and the conditions; None if there is none. Raises TimeoutError."""
         switches = [self._make_switch(condition) for condition in conditions]
         self._solver.add(*self._conditions)
         self._conditions.clear()
@@ -145,16 +158,7 @@ class Unrolling(Grounding):
         outcome = solve_within(self._solver, 3 * budget_s, switches)
         if outcome == z3.unknown:
             raise TimeoutError(f"no result for {self.length} steps with {self.described()}")
-        if outcome == z3.unsat:
-            return None
-        model = self._solver.model()
-        calls = [
-            (action.name, {each: self.chosen(model, cases) for each, cases in values.items()})
-            for options in self._steps
-            for action, is_taken, values in options
-            if _is_true(model, is_taken)
-        ]
-        return replay(self.spec, self._read_start(model), calls)
+        return self._solver.model() if outcome == z3.sat else None
 
     def _make_switch(self, condition: Condition) -> Any:
         """Return a proposition that implies the condition. A solver forgets assumptions, but nothing that it was told."""
@@ -162,7 +166,7 @@ class Unrolling(Grounding):
             condition = z3.BoolVal(condition)
         if condition.get_id() not in self._switches:
             switch = z3_terms.proposition(f"condition #{len(self._switches)}")
-            self.assume(either([_not(switch), condition]))
+            self.assume(either([negate(switch), condition]))
             self._switches[condition.get_id()] = switch, condition
         return self._switches[condition.get_id()][0]
 

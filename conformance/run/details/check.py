@@ -7,6 +7,7 @@ from collections.abc import Sequence
 from msgspec import UNSET, Struct, UnsetType
 
 from kubeproof.conformance.run.details.evidence import PropertyViolation, RejectionDetails
+from kubeproof.conformance.run.details.proof import SpecificationState
 
 
 class ClientOperation(Struct):
@@ -158,6 +159,19 @@ class UnexplainedWrite(Struct):
     """Why it proves no violation; null if it does."""
 
 
+class RunAssumptions(Struct):
+    """What a run of a specification has that its trace does not say."""
+
+    hidden_steps: int
+    """The steps without an event."""
+    actions: int
+    """The steps whose event names no action."""
+    arguments: int
+    """The arguments that events omit."""
+    initial_values: int
+    """The constants and initial values that were open, and were read."""
+
+
 class CheckDetails(RejectionDetails):
     """The result of `kubeproof check` for a trace, a log or a folder."""
 
@@ -205,3 +219,11 @@ class CheckDetails(RejectionDetails):
     """In `verify`, the command that checks this input alone."""
     release: str | UnsetType = UNSET
     """The release of Kubernetes that the reference has stood in for."""
+    spec: str | UnsetType = UNSET
+    """With `--spec`, the name of the specification."""
+    actions: dict[str, int] | UnsetType = UNSET
+    """For each of its actions, the number of steps in the run that explains the trace."""
+    assumed: RunAssumptions | UnsetType = UNSET
+    """The parts of `assumptions` in that run."""
+    states: list[SpecificationState] | UnsetType = UNSET
+    """The last states before a rejected event, with the values at fault and those that have changed."""

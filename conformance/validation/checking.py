@@ -1,0 +1,135 @@
+"""Checks logs against a specification, and reports what a run had to assume, or why no run explains them."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Sequence
+from contextlib import suppress
+from dataclasses import replace
+from itertools import chain
+
+from msgspec.structs import astuple
+
+from kubeproof.conformance.run.collector import pause_collector, throttle_collector
+from kubeproof.conformance.run.decision import Account
+from kubeproof.conformance.run.details.check import CheckDetails, RunAssumptions
+from kubeproof.conformance.run.format import CheckedTrace, cite_finding
+from kubeproof.conformance.run.gaps import Gap, GapKind
+from kubeproof.conformance.run.limits import LimitReached, Limits
+from kubeproof.conformance.run.verdict import shortened
+from kubeproof.conformance.validation.deciding import Decider
+from kubeproof.conformance.validation.events import Log
+from kubeproof.conformance.validation.matching import Run
+from kubeproof.conformance.validation.rejection import FOLLOWS, Unexplained, explain_rejection
+from kubeproof.conformance.validation.search import Outcome
+from kubeproof.conformance.validation.trace import Trace, resolve_trace
+from kubeproof.models.logic.deadline import limit_time
+from kubeproof.models.logic.specification import Property, Specification
+
+ACTIONS_SHOWN = 12
+
+
+def check_logs(
+    spec: Specification, logs: Sequence[Log], limits: Limits, properties: Sequence[Property] | None = None
+) -> CheckedTrace:
+    """Check whether some run explains the logs and has the properties, by default all. Raises InvalidInput and LimitReached."""
+    if properties is None:
+        properties = [*spec.properties.values()]
+    with pause_collector():
+        trace = resolve_trace(spec, logs)
+    decider = Decider(trace, properties, limits)
+    reason = "the search was given up; --time-limit lets it run longer"
+    try:
+        with limit_time(limits.check_time), throttle_collector():
+            outcome = decider.decide()
+    except LimitReached as limit:
+        reason = str(limit)
+        outcome = replace(decider.best, is_exhaustive=False)
+    names = [claim.name for claim in properties]
+    if outcome.run:
+        checked = _describe_run(trace, outcome.run, names)
+    elif outcome.is_exhaustive:
+        checked = _describe_rejection(trace, outcome, properties)
+    else:
+        checked = _describe_doubt(trace, outcome, properties, reason)
+    checked.account.outside |= dict.fromkeys(spec.theorems, "a finite trace cannot violate a property of liveness")
+    return checked._replace(details=checked.details | CheckDetails(spec=spec.name))
+
+
+def _describe_run(trace: Trace, run: Run, properties: Sequence[str]) -> CheckedTrace:
+    moves = run.list_moves()
+    counts = Counter(move.action for move in moves)
+    actions = {name: counts[action] for name, action in trace.spec.actions.items()}
+    logged = [move for move in moves if move.observation]
+    assumed = RunAssumptions(
+        hidden_steps=len(moves) - len(logged),
+        actions=sum(move.action is not move.observation.action for move in logged if move.observation),
+        arguments=sum(len(move.arguments) - len(move.observation.given) for move in logged if move.observation),
+        initial_values=len(run.initial),
+    )
+    details = CheckDetails(actions=actions, assumed=assumed)
+    if not _is_constraining(trace, has_properties=bool(properties)):
+        gap = Gap(
+            GapKind.UNCHECKED, "the trace constrains nothing: no event has an action with a guard, or a value that can change"
+        )
+        return CheckedTrace(trace.length, Account(gaps=[gap]), details=details)
+    remarks = [
+        f"a run of {trace.spec.name} explains the trace",
+        _list_actions(actions),
+        _list_assumptions(assumed, len(trace.logs)),
+    ]
+    return CheckedTrace(trace.length, Account([FOLLOWS, *properties]), sum(astuple(assumed)), remarks, details)
+
+
+def _is_constraining(trace: Trace, *, has_properties: bool) -> bool:
+    """Return whether any event could have been rejected."""
+    for observation in chain(*trace.logs):
+        if observation.facts.values or observation.facts.sets:
+            return True
+        if observation.action and (observation.action.guards or observation.framed or has_properties):
+            return True
+    return False
+
+
+def _list_actions(actions: dict[str, int]) -> str:
+    taken = sorted((name for name in actions if actions[name]), key=lambda name: -actions[name])
+    missing = [name for name in actions if not actions[name]]
+    parts = [f"steps: {_abridge([f'{actions[name]:,} {name}' for name in taken]) or 'none'}"]
+    if missing and taken:
+        parts.append(f"never: {_abridge(missing)}")
+    return "; ".join(parts)
+
+
+def _abridge(items: Sequence[str]) -> str:
+    rest = len(items) - ACTIONS_SHOWN
+    return ", ".join(items[:ACTIONS_SHOWN]) + (f" and {rest} more" if rest > 0 else "")
+
+
+def _list_assumptions(assumed: RunAssumptions, logs: int) -> str:
+    nouns = ("hidden step", "action", "argument", "initial value")
+    parts = [f"{count:,} {noun}{'s' if count > 1 else ''}" for count, noun in zip(astuple(assumed), nouns, strict=True) if count]
+    if logs > 1:
+        parts.append(f"an order of the {logs} logs")
+    return f"assumed: {', '.join(parts) or 'nothing'}"
+
+
+def _describe_rejection(trace: Trace, outcome: Outcome, properties: Sequence[Property]) -> CheckedTrace:
+    finding, details = explain_rejection(trace, outcome, properties)
+    others = tuple(name for name in (FOLLOWS, *[claim.name for claim in properties]) if name != finding.property)
+    gaps = [Gap(GapKind.STOPPED, "the check has stopped at the rejected event", others)] if others else []
+    return CheckedTrace(trace.length, Account(findings=[finding], gaps=gaps), details=details)
+
+
+def _describe_doubt(trace: Trace, outcome: Outcome, properties: Sequence[Property], reason: str) -> CheckedTrace:
+    reason += f"; the best run explains {max(outcome.events, 0):,} of {trace.length:,} events"
+    if outcome.furthest:
+        with suppress(Unexplained):
+            finding, _ = explain_rejection(trace, outcome, properties)
+            reason += f", and stops at {cite_finding(finding)}"
+    advice = (
+        "log more arguments and values, or bound the hidden steps with `gap`" if trace.hidden else "log more arguments and values"
+    )
+    gap = Gap(GapKind.LIMIT, shortened(reason), (FOLLOWS, *[claim.name for claim in properties]))
+    return CheckedTrace(
+        trace.length, Account(gaps=[gap]), remarks=[advice], details=CheckDetails(accepted=max(outcome.events, 0))
+    )

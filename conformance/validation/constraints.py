@@ -1,0 +1,100 @@
+"""Encodes the first state of a trace for Z3, which tells what axioms and initial conditions allow for its open values."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
+from typing import Any
+
+import z3
+
+from kubeproof.conformance.validation.compiler import simplify_number
+from kubeproof.conformance.validation.tables import OPEN, Cell, Place
+from kubeproof.conformance.validation.trace import InitialValues, Trace
+from kubeproof.models.logic.formulas import Formula, Function, Real, Sort, Symbol
+from kubeproof.models.logic.grounded import Cases, Condition, either, negate
+from kubeproof.models.logic.rewriting import symbols_of
+from kubeproof.models.logic.unrolling import Unrolling
+from kubeproof.models.logic.z3_terms import proposition
+
+BUDGET_S = 10.0
+"""The work of Z3 for one question about the first state, in seconds of a usual machine."""
+
+
+class TraceEncoding(Unrolling):
+    """A run over the elements of a trace, in whose first state the given values are constants and the others unknowns."""
+
+    def __init__(self, trace: Trace, given: InitialValues, *, is_short: bool) -> None:
+        super().__init__(replace(trace.spec, axioms={}, examples={}), {}, is_short=is_short)
+        self.trace = trace
+        self.universes = {sort: tuple(elements) for sort, elements in trace.universes.items()}
+        self.given = given
+        self.unknowns: dict[Cell, Any] = {}
+
+    def _atom(self, symbol: Symbol, place: Place, state: int) -> Any:
+        key = (symbol, place, self._since.get((symbol, state), 0))
+        if key not in self._atoms:
+            value = self.given.get(symbol, place)
+            if value is OPEN:
+                value = self.unknowns[symbol, place] = self._unknown(symbol, f"open value {len(self.unknowns)}")
+            elif isinstance(symbol, Function):
+                value = encode_element(symbol.result, value)
+            self._atoms[key] = value
+        return self._atoms[key]
+
+    def _one_of(self, name: str, sort: Sort) -> Cases:
+        return self._choose_among(name, self.universes[sort])
+
+    def _choose_among(self, name: str, options: Sequence[Any]) -> Cases:
+        """Name the propositions by numbers, since elements are any text, and avoid a condition for each pair of them."""
+        cases = [(option, proposition(f"{name} = {number}")) for number, option in enumerate(options)]
+        self.assume(either(condition for _, condition in cases))
+        self.assume(z3.AtMost(*[condition for _, condition in cases], 1))
+        return cases
+
+    def has_value(self, symbol: Symbol, place: Place, value: Any, state: int) -> Condition:
+        """Return the condition that a cell has a value in a state."""
+        atom = self._atom(symbol, place, state)
+        if isinstance(symbol, Function):
+            return equal_element(atom, value)
+        return atom if value else negate(atom)
+
+    def read_element(self, model: Any, encoded: Any) -> Any:
+        """Return the element or the number that a term has in a model."""
+        value = self.chosen(model, encoded)
+        return value if isinstance(encoded, list) else simplify_number(value)
+
+
+def encode_element(sort: Sort, element: Any) -> Any:
+    """Return an element or a number as the value of a term."""
+    return z3.RealVal(str(element)) if sort is Real else [(element, True)]
+
+
+def equal_element(encoded: Any, element: Any) -> Condition:
+    """Return the condition that a term has this value."""
+    if isinstance(encoded, list):
+        return dict(encoded).get(element, False)
+    return encoded == encode_element(Real, element)
+
+
+class Constraints(TraceEncoding):
+    """Formulas about the first state. Its methods raise TimeoutError if Z3 cannot decide."""
+
+    def __init__(self, trace: Trace, given: InitialValues, formulas: Sequence[Formula]) -> None:
+        super().__init__(trace, given, is_short=True)
+        self.symbols = {symbol for formula in formulas for symbol in symbols_of(formula)}
+        for formula in formulas:
+            self.assume(self.formula(formula))
+
+    def allow(self, decisions: Mapping[Any, Any]) -> bool:
+        """Return whether the formulas can hold with these values."""
+        return self._find_model(decisions) is not None
+
+    def find_number(self, symbol: Symbol, place: Place, decisions: Mapping[Any, Any]) -> Any:
+        """Return a value for a real besides decisions that the formulas allow."""
+        atom = self._atom(symbol, place, 0)
+        return self.read_element(self._find_model(decisions), atom)
+
+    def _find_model(self, decisions: Mapping[Any, Any]) -> Any:
+        values = [self.has_value(*cell, value, 0) for cell, value in decisions.items() if cell[0] in self.symbols]
+        return self.find_model(values, BUDGET_S)

@@ -1,0 +1,127 @@
+"""Decides whether a run explains a trace, by attempts of growing size: the search first, and Z3 for what that cannot decide.
+
+Budgets count work instead of time, so a trace gets the same result on every machine.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from contextlib import suppress
+from dataclasses import replace
+from itertools import count
+from math import inf
+
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.validation.matching import Run
+from kubeproof.conformance.validation.search import Outcome, Strategy, search
+from kubeproof.conformance.validation.solving import Solver
+from kubeproof.conformance.validation.trace import Trace
+from kubeproof.models.logic.counterexamples import ReadersDisagree
+from kubeproof.models.logic.specification import Property
+
+WORK_PER_EVENT = 20
+WORK_MIN = 3000
+SOLVER_S = 0.25
+"""The first budget of Z3. Each round doubles all budgets."""
+ROUNDS = 7
+"""Without a time limit, the result is unknown after so many rounds."""
+
+
+class Decider:
+    """Decides one trace. Its methods raise LimitReached, after which `best` has the furthest runs."""
+
+    def __init__(self, trace: Trace, properties: Sequence[Property], limits: Limits) -> None:
+        self._trace = trace
+        self._properties = properties
+        self._limits = limits
+        self._attempts: list[Outcome] = []
+
+    @property
+    def best(self) -> Outcome:
+        """The attempt that has explained most events."""
+        return max(self._attempts, key=lambda outcome: outcome.events, default=Outcome())
+
+    def decide(self) -> Outcome:
+        """Return a run that explains the trace and has the properties, or else the runs that show best why there is none."""
+        trace = self._trace
+        first = self._search(trace, self._properties, Strategy(_get_work(trace), depth=2))
+        if first.run or (first.is_exhaustive and first.violation_after in (None, first.events)):
+            return first
+        # Most reductions are sound only without properties, and most specifications have their properties in every run.
+        plain = self._alternate(())
+        if not plain.run:
+            return plain
+        replayed = self.replay(plain.run)
+        if replayed.run:
+            return replayed
+        if first.is_exhaustive:
+            return replace(replayed, is_exhaustive=True)
+        self._attempts = [replayed]
+        last = self._alternate(self._properties)
+        return last if last.run else replace(replayed, is_exhaustive=last.is_exhaustive)
+
+    def replay(self, run: Run) -> Outcome:
+        """Search for the run itself, with all symbols and the properties. That also confirms the runs of Z3."""
+        moves = run.list_moves()
+        script = [move.pin(self._trace) for move in moves]
+        pinned = replace(self._trace, initial=self._trace.initial.extend(run.initial), logs=[script], hidden=(), gap=None)
+        outcome = Outcome()
+        search(pinned, self._properties, Strategy(_get_work(pinned)), self._limits, outcome)
+        if outcome.run:
+            return Outcome(run)
+        if outcome.is_exhaustive and outcome.violation_after is None:
+            raise ReadersDisagree(f"{self._trace.spec.name}: the evaluator rejects a run after {outcome.events} steps")
+        runs = [
+            Run(run.initial | found.initial, moves[outcome.events - 1] if outcome.events else None) for found in outcome.furthest
+        ]
+        events = sum(move.observation is not None for move in moves[: max(outcome.events, 0)])
+        return Outcome(None, False, events, runs[:1], blocked=moves[max(outcome.events, 0)])
+
+    def _alternate(self, properties: Sequence[Property]) -> Outcome:
+        trace = self._trace
+        solver = None
+        for round_ in count() if self._limits.has_time_limit else range(ROUNDS):
+            for strategy in _list_strategies(trace, round_, is_reduced=not properties):
+                outcome = self._search(trace, properties, strategy)
+                if outcome.run or outcome.is_exhaustive:
+                    return outcome
+            depth = _choose_depth(trace, round_)
+            if solver is None or solver.depth != depth:
+                solver = Solver(trace, properties, depth)
+            outcome = Outcome()
+            self._attempts.append(outcome)
+            with suppress(TimeoutError):
+                solver.solve(SOLVER_S * 2**round_, outcome)
+            if outcome.run:
+                return outcome
+            if outcome.is_exhaustive:
+                return replace(outcome, furthest=self.best.furthest) if self.best.events == outcome.events else outcome
+        return self.best
+
+    def _search(self, trace: Trace, properties: Sequence[Property], strategy: Strategy) -> Outcome:
+        outcome = Outcome()
+        self._attempts.append(outcome)
+        search(trace, properties, strategy, self._limits, outcome)
+        return outcome
+
+
+def _get_work(trace: Trace) -> int:
+    return WORK_MIN + WORK_PER_EVENT * trace.length
+
+
+def _list_strategies(trace: Trace, round_: int, *, is_reduced: bool) -> Iterator[Strategy]:
+    """Yield a systematic attempt, which can reject, and short ones in random orders, which escape from a bad early choice."""
+    work = _get_work(trace)
+    if trace.hidden:
+        yield Strategy(work * 2**round_, depth=round_ + 1, is_reduced=is_reduced)
+    yield Strategy(2 * work * 2**round_, depth=inf, is_reduced=is_reduced)
+    for seed in range(2**round_ // 2, 2**round_):
+        yield Strategy(work, depth=1 + seed % 3, is_reduced=is_reduced, seed=seed)
+
+
+def _choose_depth(trace: Trace, round_: int) -> int:
+    """Return the number of hidden steps before each event for Z3."""
+    if not trace.hidden:
+        return 0
+    depth: int = 2 ** (round_ // 2)
+    return depth if trace.gap is None else min(trace.gap, 2 * depth)

@@ -1,0 +1,150 @@
+"""Executes a specification step by step over given elements, for those who generate runs instead of checking one."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from operator import itemgetter
+from typing import Any
+
+from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.validation.events import Header, Named, Step
+from kubeproof.conformance.validation.explaining import describe_difference, explain_guards, explain_property
+from kubeproof.conformance.validation.initial import list_starts
+from kubeproof.conformance.validation.matching import Matcher
+from kubeproof.conformance.validation.rejection import explain_missing_start
+from kubeproof.conformance.validation.tables import OPEN, MapTable, Place
+from kubeproof.conformance.validation.trace import resolve_facts, resolve_trace
+from kubeproof.conformance.validation.transitions import Transition
+from kubeproof.models.logic.actions import Action
+from kubeproof.models.logic.formulas import Relation, name_of
+from kubeproof.models.logic.specification import Specification
+
+Choose = Callable[[Sequence[Any]], Any]
+
+
+class Interpreter:
+    """One state of a specification, at first an initial one. Steps change it in place.
+
+    `choose` picks each value that the header, the axioms and `init` leave open. Raises InvalidInput without an initial state.
+    """
+
+    def __init__(self, spec: Specification, header: Header, choose: Choose = itemgetter(0)) -> None:
+        trace = resolve_trace(spec, [[header]], takes_any_action=True)
+        starts = list_starts(trace, lambda values: _draw_all([*values], choose))
+        start = next((start for start in starts if not start.broken), None)
+        if start is None:
+            raise InvalidInput(header.file, header.line, explain_missing_start(trace))
+        self.spec = spec
+        self._start = start
+        self._state = start.state
+        self._matcher = Matcher(start, [*spec.properties.values()])
+        self._symbols = {symbol.name: symbol for symbol in spec.symbols}
+        self._variants: dict[tuple[str, str], Transition] = {}
+        self._guards: dict[str, dict[str, Callable[..., bool]]] = {}
+        self._decide_open_values(choose)
+        open_ = {symbol for symbol, _ in self._state.decisions}
+        initial = {
+            name: self.read(name)
+            for name, symbol in self._symbols.items()
+            if symbol.rigid or symbol in open_ or name in header.initial
+        }
+        sorts = {name_of(sort): [*elements] for sort, elements in trace.universes.items()}
+        self._header = Header(header.file, header.line, sorts, initial)
+        self.violations = {claim.name: explain_property(start, claim).reason for claim in self._matcher.monitor.check_state()}
+        """The properties that the last step has made false, or that the initial state violates, each with its values."""
+
+    def _decide_open_values(self, choose: Choose) -> None:
+        """The rigid symbols come first, since the initial values of the others may be defined by them."""
+        for symbol, table in self._state.tables.items():
+            if isinstance(table, MapTable):
+                for place in self._state.list_places(symbol):
+                    if table.peek(place) is OPEN:
+                        self._state.decide(symbol, place, choose([*self._start.list_values(symbol, place)]))
+
+    def header(self) -> Header:
+        """Return the first line of a trace from this initial state: all elements, constants and chosen values."""
+        return self._header
+
+    def list_steps(self, action: str, without: str | None = None) -> list[Step]:
+        """Return the enabled steps of an action, or those that only the guard `without` forbids. Reals get some examples."""
+        declared = self.spec.actions[action]
+        transition = self._matcher.transitions[declared] if without is None else self._negate_guard(declared, without)
+        names = [parameter.name for parameter in declared.parameters]
+        return [Step(action, dict(zip(names, values, strict=True))) for values in sorted(transition.list_arguments((), ()))]
+
+    def _negate_guard(self, action: Action, guard: str) -> Transition:
+        if (action.name, guard) not in self._variants:
+            variant = action.without_guard(guard)
+            variant.require(~action.guards[guard], guard)
+            self._variants[action.name, guard] = Transition(variant, self._start.compiler, ())
+        return self._variants[action.name, guard]
+
+    def list_false_guards(self, step: Step) -> list[str]:
+        """Return the names of the guards that forbid a step."""
+        action, arguments = self._resolve(step)
+        if action.name not in self._guards:
+            compile_ = self._start.compiler.compile_value
+            self._guards[action.name] = {name: compile_(guard, action.parameters) for name, guard in action.guards.items()}
+        return [name for name, holds in self._guards[action.name].items() if not holds(*arguments)]
+
+    def explain(self, step: Step) -> str:
+        """Return the first guard that forbids a step, with its values, or "" if the step is enabled."""
+        action, arguments = self._resolve(step)
+        obstacle = explain_guards(self._start, action, dict(zip(action.parameters, arguments, strict=True)))
+        return obstacle.reason if obstacle else ""
+
+    def apply(self, step: Step) -> dict[str, Any]:
+        """Take a step, whether or not it is enabled. Return what it has changed, like the `changed` of an event."""
+        action, arguments = self._resolve(step)
+        monitor = self._matcher.monitor
+        writes = self._matcher.transitions[action].list_writes(*arguments)
+        of_step = monitor.check_step(action, arguments, writes)
+        self.violations = {claim.name: explain_property(self._start, claim, action, arguments).reason for claim in of_step}
+        mark = self.mark()
+        self._state.write(writes)
+        self.violations |= {claim.name: explain_property(self._start, claim).reason for claim in monitor.check_changes(mark)}
+        return _nest(((table.symbol.name, *place), new) for table, place, _, new in self._state.trail[mark:])
+
+    def read(self, symbol: str) -> Any:
+        """Return the whole value of a symbol, as in the `state` of an event."""
+        declared = self._symbols[symbol]
+        if isinstance(declared, Relation) and declared.sorts:
+            return [[*row] if len(row) > 1 else row[0] for row in sorted(self._state.list_true(declared))]
+        table = self._state.tables[declared]
+        return _nest(((symbol, *place), table[place]) for place in self._state.list_places(declared))[symbol]
+
+    def compare(self, state: Named) -> str | None:
+        """Return the first value that differs from the current state, in words. Raises ValueError for values that do not fit."""
+        facts = resolve_facts(self.spec, state, self._state.universes)
+        difference = next(self._matcher.list_differences(facts), None)
+        return None if difference is None else describe_difference(self._start, difference)
+
+    def mark(self) -> int:
+        """Return a mark of the current state, for `undo`."""
+        return len(self._state.trail)
+
+    def undo(self, mark: int) -> None:
+        """Return to an earlier state."""
+        self._state.undo(mark)
+        self.violations = {}
+
+    def _resolve(self, step: Step) -> tuple[Action, Place]:
+        action = self.spec.actions[step.action]
+        return action, tuple(step.args[parameter.name] for parameter in action.parameters)
+
+
+def _draw_all(values: list[Any], choose: Choose) -> Iterator[Any]:
+    while values:
+        value = choose(values)
+        yield value
+        values = [other for other in values if other != value]
+
+
+def _nest(cells: Iterable[tuple[Place, Any]]) -> dict[str, Any]:
+    nested: dict[Any, Any] = {}
+    for (*outer, last), value in cells:
+        target = nested
+        for key in outer:
+            target = target.setdefault(key, {})
+        target[last] = value
+    return nested

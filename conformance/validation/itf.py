@@ -1,0 +1,317 @@
+"""Reads and writes the Informal Trace Format of Quint and Apalache (https://apalache-mc.org/docs/adr/015adr-trace.html).
+
+ITF has nested values, and a specification has flat relations and functions. So the symbol decides how a value is read: maps and
+sequences supply its arguments, and sets its tuples. A variable that is no symbol is split into the fields of its records, or
+into the tags of its variants.
+"""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from typing import Any, NamedTuple
+
+from kubeproof.conformance.run.names import explain_unknown_value
+from kubeproof.conformance.run.verdict import InvalidInput, shortened
+from kubeproof.conformance.validation.events import Event, Header, Named, Step
+from kubeproof.models.logic.formulas import Function, Relation, Sort, Symbol, name_of
+from kubeproof.models.logic.specification import Specification
+
+ACTION = "mbt::actionTaken"
+PICKS = "mbt::nondetPicks"
+UNNAMED_ACTIONS = ("", "step", "next", "init")
+"""What Quint records for a step that is in no action of its own."""
+_ITF_START = re.compile(rb'\s*\{\s*"(#meta|vars|params|states|loop)"\s*:')
+
+
+class _Set(NamedTuple):
+    items: list[Any]
+
+
+class _Map(NamedTuple):
+    pairs: list[tuple[Any, Any]]
+
+
+class _Variant(NamedTuple):
+    tag: str
+    payload: Any
+
+
+class _Tuple(NamedTuple):
+    items: list[Any]
+
+
+def is_itf(start: bytes) -> bool:
+    """Return whether a file that starts so is ITF. No line of the other format starts with one of its keys."""
+    return _ITF_START.match(start) is not None
+
+
+def read_itf(spec: Specification, path: str, text: bytes) -> Iterator[Header | Event]:
+    """Yield the first state as a header, and each further one as an event. Raises InvalidInput."""
+    try:
+        document = json.loads(text)
+    except (ValueError, RecursionError) as error:
+        raise InvalidInput(
+            path, getattr(error, "lineno", None), f"expected ITF, which is JSON: {getattr(error, 'msg', error)}"
+        ) from None
+    states = document.get("states") if isinstance(document, dict) else None
+    if not isinstance(states, list) or not all(isinstance(state, dict) for state in states):
+        raise InvalidInput(path, None, "states: expected a list of objects")
+    meta = document.get("#meta") if isinstance(document.get("#meta"), dict) else {}
+    reader = _Reader(spec, first_index=0 if str(meta.get("source", "")).endswith(".qnt") else 1)
+    sorts = meta["sorts"] if isinstance(meta.get("sorts"), dict) else {}
+    for index, state in enumerate(states):
+        label = f"state {index}"
+        try:
+            values = reader.read_state(state)
+            if index == 0:
+                yield Header(path, None, sorts, values, label=label)
+            else:
+                yield Event(path, None, *reader.read_step(state), values, label=label)
+        except ValueError as error:
+            raise InvalidInput(path, None, f"{label}: {shortened(str(error))}") from None
+        except RecursionError:
+            raise InvalidInput(path, None, f"{label}: expected values that are nested less deeply") from None
+
+
+class _Reader:
+    """Its methods raise ValueError."""
+
+    def __init__(self, spec: Specification, first_index: int) -> None:
+        self._spec = spec
+        self._first_index = first_index
+        self._symbols = {symbol.name: symbol for symbol in spec.symbols}
+        self._tags: dict[str, dict[str, Symbol]] = {}
+
+    def read_step(self, state: Mapping[str, Any]) -> tuple[str | None, Named]:
+        """Return the action and its arguments. Quint lists the picks of all actions in each state."""
+        taken = state.get(ACTION, "")
+        if not isinstance(taken, str):
+            raise ValueError(f"{ACTION}: expected a string")
+        name = _match_name(taken, self._spec.actions)
+        if name is None:
+            if taken.rpartition("::")[2].lower() in UNNAMED_ACTIONS:
+                return None, {}
+            raise ValueError(f"{ACTION}: {explain_unknown_value(taken, self._spec.actions)}")
+        picks = _decode(state.get(PICKS, {}))
+        if not isinstance(picks, dict):
+            raise ValueError(f"{PICKS}: expected a record")
+        parameters = [parameter.name for parameter in self._spec.actions[name].parameters]
+        arguments = {}
+        for pick, value in picks.items():
+            if (parameter := _match_name(pick, parameters)) and (chosen := _unwrap_option(value)):
+                arguments[parameter] = _name_element(chosen[0])
+        return name, arguments
+
+    def read_state(self, state: Mapping[str, Any]) -> dict[str, Any]:
+        values: dict[str, Any] = {}
+        for name, value in state.items():
+            if not name.startswith(("#", "mbt::")):
+                self._read_variable([name], _decode(value), values)
+        return values
+
+    def _read_variable(self, path: list[str], value: Any, values: dict[str, Any]) -> None:
+        """`path` is the variable and the fields that lead to the value."""
+        symbol = self._find_symbol(path)
+        if symbol is not None:
+            values[symbol.name] = self._read_values(symbol, symbol.sorts, value)
+        elif (fields := _split_records(value)) is not None:
+            for name, inner in fields.items():
+                self._read_variable([*path, name], inner, values)
+        elif isinstance(value, _Set) and all(isinstance(item, _Variant) for item in value.items):
+            self._read_variants(path, value.items, values)
+        elif value != _Map([]):
+            raise ValueError(f"{'.'.join(path)}: {explain_unknown_value(path[-1].rpartition('::')[2], self._symbols)}")
+
+    def _find_symbol(self, path: list[str]) -> Symbol | None:
+        for start in range(len(path)):
+            if name := _match_name("_".join(path[start:]), self._symbols):
+                return self._symbols[name]
+        return None
+
+    def _read_variants(self, path: list[str], variants: Sequence[_Variant], values: dict[str, Any]) -> None:
+        """Read a set of messages as a relation for each tag. A tag that has occurred before and is absent now has no tuples."""
+        symbols = self._tags.setdefault(".".join(path), {})
+        for variant in variants:
+            symbol = self._find_symbol([*path, variant.tag])
+            if not isinstance(symbol, Relation):
+                raise ValueError(f"{'.'.join(path)}: {explain_unknown_value(variant.tag, self._symbols)}")
+            symbols[variant.tag] = symbol
+        for tag, symbol in symbols.items():
+            payloads = [variant.payload for variant in variants if variant.tag == tag]
+            values[symbol.name] = self._read_values(symbol, symbol.sorts, _Set(payloads)) if symbol.sorts else bool(payloads)
+
+    def _read_values(self, symbol: Symbol, sorts: Sequence[Sort], value: Any) -> Any:
+        """Return what the other format has for a symbol with these remaining arguments."""
+        if not sorts:
+            return _name_element(value) if isinstance(symbol, Function) else value
+        if isinstance(value, list):
+            value = _Map([*enumerate(value, self._first_index)])
+        elif isinstance(value, dict) and len(value) != len(sorts):
+            value = _Map([*value.items()])
+        if isinstance(symbol, Relation) and not _is_truth_table(value):
+            return [*self._list_rows(symbol, sorts, value)]
+        if not isinstance(value, _Map):
+            raise ValueError(f"{symbol.name}: expected a map from {name_of(sorts[0])}, got {_name_element(value)}")
+        result: dict[Any, Any] = {}
+        for key, inner in value.pairs:
+            *outer, last = place = _split_key(key, sorts)
+            target = result
+            for element in outer:
+                target = target.setdefault(element, {})
+            target[last] = self._read_values(symbol, sorts[len(place) :], inner)
+        return result
+
+    def _list_rows(self, symbol: Symbol, sorts: Sequence[Sort], value: Any) -> Iterator[list[Any]]:
+        """Yield the tuples of a relation. A map is the set of its pairs, and an option is a set of at most one."""
+        if isinstance(value, list):
+            value = _Map([*enumerate(value, self._first_index)])
+        if isinstance(value, _Map) and len(sorts) > 1:
+            for key, inner in value.pairs:
+                prefix = _split_key(key, sorts[:-1])
+                yield from (prefix + rest for rest in self._list_rows(symbol, sorts[len(prefix) :], inner))
+            return
+        for item in value.items if isinstance(value, _Set) else _unwrap_option(value):
+            row = _split_key(item, sorts)
+            if len(row) != len(sorts):
+                raise ValueError(f"{symbol.name}: expected tuples of {', '.join(map(name_of, sorts))}, got {_name_element(item)}")
+            yield row
+
+
+def _decode(value: Any) -> Any:
+    """Return sequences as lists, records as dicts, and the other kinds as their classes."""
+    match value:
+        case {"#bigint": str(digits)}:
+            return int(digits)
+        case {"#set": list(items)}:
+            return _Set([*map(_decode, items)])
+        case {"#tup": list(items)}:
+            return _Tuple([*map(_decode, items)])
+        case {"#map": list(pairs)} if all(isinstance(pair, list) and len(pair) == 2 for pair in pairs):
+            return _Map([(_decode(key), _decode(inner)) for key, inner in pairs])
+        case {"tag": str(tag), "value": payload} if len(value) == 2:
+            return _Variant(tag, _decode(payload))
+        case dict() if not any(key.startswith("#") for key in value):
+            return {key: _decode(inner) for key, inner in value.items()}
+        case list():
+            return [*map(_decode, value)]
+        case str() | int() | float():
+            return value
+    raise ValueError(f"expected a value of ITF, got {json.dumps(value)}")
+
+
+def _match_name(name: str, known: Iterable[str]) -> str | None:
+    """Return the known name that differs at most by a module, by case and by underscores, as decideCommit from decide_commit."""
+    name = name.rpartition("::")[2]
+    if name in known:
+        return name
+    folded = name.replace("_", "").lower()
+    return next((other for other in known if other.replace("_", "").lower() == folded), None)
+
+
+def _split_records(value: Any) -> dict[str, Any] | None:
+    """Return the fields of a record. A map to records becomes a map for each field."""
+    if isinstance(value, dict):
+        return value
+    if not isinstance(value, _Map) or not value.pairs:
+        return None
+    fields: dict[str, Any] = {}
+    for key, inner in value.pairs:
+        if (record := _split_records(inner)) is None:
+            return None
+        for name, field in record.items():
+            fields.setdefault(name, _Map([])).pairs.append((key, field))
+    return fields
+
+
+def _is_truth_table(value: Any) -> bool:
+    """Return whether a value is a map to truth values or sets. Read key by key, it names its elements even where it is empty."""
+    if not isinstance(value, _Map) or not value.pairs:
+        return False
+    return all(isinstance(inner, bool | _Set | _Map | _Variant | list) for _, inner in value.pairs)
+
+
+def _unwrap_option(value: Any) -> list[Any]:
+    if isinstance(value, _Variant) and value.tag in ("Some", "None"):
+        return [value.payload] if value.tag == "Some" else []
+    return [value]
+
+
+def _split_key(key: Any, sorts: Sequence[Sort]) -> list[Any]:
+    """Return a tuple or a record as several arguments if the symbol has enough of them, and else as one element."""
+    if isinstance(key, _Tuple) and 1 < len(key.items) <= len(sorts):
+        return [*map(_name_element, key.items)]
+    if isinstance(key, dict) and 0 < len(key) <= len(sorts):
+        names = [_match_name(name_of(sort), key) for sort in sorts[: len(key)]]
+        order = names if {*names} == key.keys() else sorted(key)
+        return [_name_element(key[name]) for name in order]
+    return [_name_element(key)]
+
+
+def _name_element(value: Any) -> Any:
+    """Return a value as an element: a variant without a payload is its tag, and a structure is its text."""
+
+    def join(items: Iterable[Any]) -> str:
+        return ", ".join(json.dumps(item) if isinstance(item, bool) else str(_name_element(item)) for item in items)
+
+    match value:
+        case _Variant(tag, _Tuple([]) | {"tag": "UNIT"} | "U_OF_UNIT"):
+            return tag
+        case _Variant(tag, payload):
+            return f"{tag}({join(payload.items if isinstance(payload, _Tuple) else [payload])})"
+        case _Tuple(items):
+            return f"({join(items)})"
+        case _Set(items):
+            return f"{{{join(sorted(join([item]) for item in items))}}}"
+        case _Map(pairs):
+            return f"{{{join(sorted(f'{join([key])}: {join([inner])}' for key, inner in pairs))}}}"
+        case dict():
+            return _name_element(_Map([*value.items()]))
+        case list():
+            return f"[{join(value)}]"
+    return value
+
+
+# ---- writing
+
+
+def format_itf(spec: Specification, header: Header, steps: Sequence[Step], states: Sequence[Named]) -> str:
+    """Return a run as ITF. `states` has one more item than `steps`, each with whole values as in the `state` of an event."""
+    symbols = {symbol.name: symbol for symbol in spec.symbols}
+    constants = {name: value for name, value in header.initial.items() if symbols[name].rigid}
+    parameters = dict.fromkeys(parameter.name for action in spec.actions.values() for parameter in action.parameters)
+    written = []
+    for index, (step, state) in enumerate(zip([Step("init", {}), *steps], states, strict=True)):
+        values = {name: _encode_values(symbols[name].sorts, value) for name, value in {**constants, **state}.items()}
+        picks = {name: _encode_pick(step.args, name) for name in parameters}
+        written.append({"#meta": {"index": index}, **values, ACTION: step.action, PICKS: picks})
+    meta = {"format": "ITF", "source": spec.name, "sorts": dict(header.sorts)}
+    variables = [name for name in states[0] if name not in constants]
+    return json.dumps({"#meta": meta, "params": [*constants], "vars": [*variables, ACTION, PICKS], "states": written})
+
+
+def _encode_values(sorts: Sequence[Sort], value: Any) -> Any:
+    if isinstance(value, Mapping):
+        keys = [int(key) if sorts[0].ordered else key for key in value]
+        return {
+            "#map": [
+                [_encode_element(key), _encode_values(sorts[1:], inner)] for key, inner in zip(keys, value.values(), strict=True)
+            ]
+        }
+    if isinstance(value, list):
+        return {"#set": [{"#tup": [*map(_encode_element, row)]} if len(sorts) > 1 else _encode_element(row) for row in value]}
+    return _encode_element(value)
+
+
+def _encode_pick(arguments: Named, name: str) -> dict[str, Any]:
+    if name in arguments:
+        return {"tag": "Some", "value": _encode_element(arguments[name])}
+    return {"tag": "None", "value": {"#tup": []}}
+
+
+def _encode_element(element: Any) -> Any:
+    """ITF has no fractions, so they are written as text, such as "1/3"."""
+    if isinstance(element, bool):
+        return element
+    return {"#bigint": str(element)} if isinstance(element, int) else str(element)

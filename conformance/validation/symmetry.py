@@ -1,0 +1,116 @@
+"""Omits steps that differ from an earlier one only by elements that neither the state nor the remaining events tell apart."""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Hashable, Iterable, Iterator
+from functools import cached_property
+from typing import Any
+
+from kubeproof.conformance.validation.initial import Start
+from kubeproof.conformance.validation.matching import Candidate
+from kubeproof.conformance.validation.reductions import Positions
+from kubeproof.conformance.validation.tables import Place, SetTable
+from kubeproof.conformance.validation.trace import Observation
+from kubeproof.models.logic.formulas import Function, Sort, Symbol
+
+Member = tuple[Sort, Any]
+"""An element with its sort, since two sorts may have the same names."""
+
+CELLS_MAX = 2000
+"""In a larger state, comparing elements would cost more than it saves."""
+
+
+class Symmetry:
+    """The symmetry reduction for the state of one start."""
+
+    def __init__(self, start: Start) -> None:
+        self._start = start
+
+    def omit_equivalent(self, steps: Iterable[Candidate], positions: Positions) -> Iterator[Candidate]:
+        """Yield one step of each class. The state must be the same whenever the next one is taken."""
+        steps = iter(steps)
+        if (first := next(steps, None)) is None:
+            return
+        yield first
+        classes: dict[Member, int] | None = None
+        seen: set[Hashable] = set()
+        for step in steps:
+            if classes is None:
+                classes = self._classify(positions)
+                seen.add(_make_key(first, classes))
+            if not classes:
+                yield step
+            elif (key := _make_key(step, classes)) not in seen:
+                seen.add(key)
+                yield step
+
+    def _classify(self, positions: Positions) -> dict[Member, int]:
+        """Return the same number for elements that can be exchanged."""
+        state = self._start.state
+        sizes = [len(table.rows if isinstance(table, SetTable) else table) for table in state.tables.values()]
+        if sum(sizes) + sum(map(len, state.universes.values())) > CELLS_MAX:
+            return {}
+        roles: dict[Member, set[Hashable]] = {
+            member: set()
+            for member, lasts in self._last_events.items()
+            if all(last < positions[log] for log, last in lasts.items())
+        }
+        if len(roles) < 2:
+            return {}
+        for kind, symbol, place, value in self._list_cells():
+            members = _list_members(symbol, place, value)
+            for member in members:
+                if member in roles:
+                    others = tuple(None if other == member else other for other in members)
+                    roles[member].add((kind, symbol, others, value is True))
+        keys = {member: (member[0], frozenset(role)) for member, role in roles.items()}
+        counts = Counter(keys.values())
+        numbers = {key: number for number, key in enumerate(counts)}
+        return {member: numbers[key] for member, key in keys.items() if counts[key] > 1}
+
+    def _list_cells(self) -> Iterator[tuple[str, Symbol, Place, Any]]:
+        """Yield what tells elements apart. Initial values count, since open values are tied to them."""
+        start = self._start
+        for symbol, table in start.state.tables.items():
+            yield from (("now", symbol, *cell) for cell in table.list_cells())
+            yield from (("initial", symbol, *cell) for cell in start.given.values[symbol].items())
+            yield from (("closed", symbol, prefix, True) for prefix in start.given.closed[symbol])
+        yield from (("initial", *cell, value) for cell, value in start.state.decisions.items())
+
+    @cached_property
+    def _last_events(self) -> dict[Member, dict[int, int]]:
+        """For each element of a sort without order, the last event of each log that names it."""
+        trace = self._start.trace
+        lasts: dict[Member, dict[int, int]] = defaultdict(dict)
+        for number, log in enumerate(trace.logs):
+            for position, observation in enumerate(log):
+                for member in _list_named(observation):
+                    lasts[member][number] = position
+        members = [(sort, element) for sort, elements in trace.universes.items() if not sort.ordered for element in elements]
+        return {member: lasts[member] for member in members}
+
+
+def _list_members(symbol: Symbol, place: Place, value: Any) -> list[Member]:
+    members = [*zip(symbol.sorts, place, strict=False)]  # A prefix is shorter.
+    return [*members, (symbol.result, value)] if isinstance(symbol, Function) else members
+
+
+def _list_named(observation: Observation) -> Iterator[Member]:
+    if observation.action:
+        sorts = [observation.action.parameters[position].sort for position in observation.given]
+        yield from zip(sorts, observation.arguments, strict=True)
+    for (symbol, place), value in observation.facts.values.items():
+        yield from _list_members(symbol, place, value)
+    for (symbol, prefix), rows in observation.facts.sets.items():
+        for place in (prefix, *rows):
+            yield from _list_members(symbol, place, True)
+
+
+def _make_key(step: Candidate, classes: dict[Member, int]) -> Hashable:
+    """Replace each exchangeable argument by its class, and by the first position at which it occurs."""
+    action, arguments = step
+    if action is None:
+        return None
+    members = [(parameter.sort, argument) for parameter, argument in zip(action.parameters, arguments, strict=True)]
+    return action, *[(classes[member], members.index(member)) if member in classes else member for member in members]
