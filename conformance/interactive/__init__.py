@@ -3,7 +3,9 @@
 stepper      a position in a model, with all that one can do from it
 screen       what a position shows, as data
 views        the picture of a state, as data
-choices      the next steps in words
-search       the shortest way from a position to a goal
+presenter    steps and states in words and views; `failover` has those of that model
+choices      the next steps, told apart and in groups
+goals        hazards and properties; `conditions` evaluates CEL
+search       the shortest way to a goal, through the states of `spaces`
 documented   the hazards of the manual, each with a path to it
 """

@@ -137,7 +137,7 @@ def _show_requests(names: Names, delay: Delay) -> Iterator[Request]:
         return
     sender = names.name_holder(delay)
     controller = names.replace_tokens(name_role(delay.task))
-    for summary in map(names.replace_tokens, describe_requests(delay)):
+    for summary in map(names.replace_tokens, describe_requests(names, delay)):
         is_sent = delay.holder == NETWORK
         yield Request(name=f"{sender}: {summary}", sender=sender, controller=controller, summary=summary, is_sent=is_sent)
 

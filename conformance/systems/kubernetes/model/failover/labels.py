@@ -26,9 +26,10 @@ from kubeproof.conformance.systems.kubernetes.model.failover.steps import Move
 from kubeproof.conformance.systems.kubernetes.model.failover.syncs import NO_RESPONSE, SCHEDULER, Task
 from kubeproof.conformance.systems.kubernetes.objects.sentences import Clause, compose_sentence, describe_write_request
 
-WRITES_LENGTH = 70
+WRITES_LENGTH = 80
 """The writes of a step are abridged if they take more characters."""
 MACHINES = "control plane"
+_MAJOR_VERBS = frozenset(("create", "delete", "remove", "evict", "bind", "scale", "start", "stop", "observe"))
 
 
 def label_moves(names: Names, state: State, moves: Sequence[Move]) -> Iterator[Label]:
@@ -67,7 +68,7 @@ def _word_step(names: Names, state: State, move: Move) -> Label:
     if move.name == steps.BEGIN:
         assert move.begun is not None
         written = sum(exchange.has_changed for exchange in move.effect.exchanges)
-        unsent = describe_requests(move.begun)[0]
+        unsent = describe_requests(names, move.begun)[0]
         if written:
             return Label(process, f"{subject} {writes}", f"but is delayed after write {written}, before it can {unsent}")
         return Label(process, f"{subject} decides to {unsent}", "but is delayed before it writes")
@@ -119,7 +120,7 @@ def _word_takeover(names: Names, move: Move) -> Label:
     if move.effect.exchanges:
         variants.append(f"just after {_name_role(names, move.task)} {_abridge(move.task.kind, move.effect)}")
     if move.begun is not None:
-        variants.append(f"from a stale list is about to {describe_requests(move.begun)[0]}")
+        variants.append(f"from a stale list is about to {describe_requests(names, move.begun)[0]}")
     return Label(old, f"{cause}, and {'restarts' if new == old else f'{new} takes over'}", ", and ".join(variants))
 
 
@@ -136,18 +137,20 @@ def _describe_lost_response(names: Names, move: Move) -> str:
     fate = "applied" if lost.has_changed else "lost"
     if move.begun is not None and move.begun.is_in_flight:
         fate = "still in flight"
-    return f"and the {request} of {_name_role(names, move.task)} to {_format_write(write)} times out ({fate})"
+    return f"and {name_role(move.task)}'s {request} to {_format_write(write, names.workload)} times out ({fate})"
 
 
-@cache
-def describe_requests(delay: Delay) -> list[str]:
+def describe_requests(names: Names, delay: Delay) -> list[str]:
     """Return what each write of a delayed sync would do, as in "bind pod pod-0 to node-1"."""
     writes = filter(None, map(describe_write_request, map(rebuild_request, delay.items)))
-    return [*map(_format_write, writes)]
+    return [_format_write(write, names.workload) for write in writes]
 
 
-def _format_write(write: Clause) -> str:
-    what = "a pod" if write.object.endswith("*") else write.object
+def _format_write(write: Clause, workload: str) -> str:
+    what = write.object
+    if what.endswith("-*"):  # The API server generates the name.
+        owner = what.removeprefix("pod ").removesuffix("-*")
+        what = "a pod" if owner == workload else f"a pod of {owner}"
     return f"{write.verb} {what} {write.detail}".strip()
 
 
@@ -182,14 +185,23 @@ def _name_role(names: Names, task: Task) -> str:
 def _abridge(kind: str, effect: Effect) -> str:
     """Return the writes of an effect without their subject. What matters least is left out until they fit in a line."""
     clauses = [*map(_shorten_rejection, list_clauses(kind, effect))]
-    without_fields = [clause._replace(detail=clause.detail.partition("(")[0].strip()) for clause in clauses]
-    without_status = [clause for clause in without_fields if not clause.object.startswith("the status")] or without_fields
-    for version in (clauses, without_fields, without_status):
-        text = compose_sentence("", version).strip()
-        if len(text) <= WRITES_LENGTH:
-            return text
-    first = compose_sentence("", without_status[:1]).strip()
-    return f"{first}, and more" if without_status[1:] else first
+    if len(text := _compose(clauses)) <= WRITES_LENGTH:
+        return text
+    kept = [clause._replace(detail=clause.detail.partition("(")[0].strip()) for clause in clauses]
+    while len(kept) > 1 and len(_compose(kept)) > WRITES_LENGTH:
+        kept.remove(min(reversed(kept), key=_rank))
+    return _compose(kept) if len(kept) == len(clauses) else f"{_compose(kept)}, ..."
+
+
+def _compose(clauses: Sequence[Clause]) -> str:
+    return compose_sentence("", clauses).strip()
+
+
+def _rank(clause: Clause) -> int:
+    """Return how much a write matters: most if an object or a container comes, goes or moves, and least if it is a status."""
+    if clause.verb == "mark" or clause.object.startswith("the status"):
+        return 0
+    return 2 if clause.verb in _MAJOR_VERBS and not clause.object.startswith("finalizer") else 1
 
 
 def _shorten_rejection(clause: Clause) -> Clause:
