@@ -17,6 +17,7 @@ if TYPE_CHECKING:
     from kubeproof.conformance.explore.system import Model
     from kubeproof.conformance.refinement.maps import RefinementMap
     from kubeproof.conformance.run.format import AnyFormat
+    from kubeproof.conformance.validation.translation import CheckTranslated
     from kubeproof.impl.bugs import Bug
 
 
@@ -28,6 +29,7 @@ class Subject(NamedTuple):
     - `maps`: the refinement mapping from the model to each specification (`--refines`).
     - `bugs`: modules that declare documented bugs, which scenarios inject.
     - `formats`: the formats of traces that `kubeproof check` reads (run/format.py).
+    - `translations`: by specification, the function that checks these formats against it (`check --spec`).
     - `simulation`: the package whose `simulate` makes random Runs, and whose `remake` repeats one.
     """
 
@@ -37,6 +39,7 @@ class Subject(NamedTuple):
     bugs: tuple[str, ...] = ()
     formats: str | None = None
     simulation: str | None = None
+    translations: Mapping[str, str] = {}
 
 
 SUBJECTS = (
@@ -51,6 +54,7 @@ SUBJECTS = (
         bugs=("impl.raft.bugs", "impl.cluster.bugs"),
         formats="conformance.systems.raft.formats:FORMATS",
         simulation="conformance.systems.raft.simulation",
+        translations={"raft": "conformance.systems.raft.translation.reading:check_traces"},
     ),
     Subject(
         "election",
@@ -105,7 +109,11 @@ SUBJECTS = (
         formats="conformance.systems.kubernetes.answers.controllers.formats:FORMATS",
     ),
     Subject("jepsen", formats="conformance.systems.jepsen.formats:FORMATS"),
-    Subject("kubernetes", formats="conformance.systems.kubernetes.logs.formats:FORMATS"),
+    Subject(
+        "kubernetes",
+        formats="conformance.systems.kubernetes.logs.formats:FORMATS",
+        translations={"election": "conformance.systems.kubernetes.logs.translation.checking:check_logs"},
+    ),
     Subject("manifests", formats="conformance.systems.kubernetes.manifests.incidents.formats:FORMATS"),
     Subject(
         "control-plane",
@@ -203,6 +211,14 @@ def load_mappings(specification: str) -> Iterator[RefinementMap]:
 def load_formats() -> tuple[AnyFormat, ...]:
     """Return the trace formats of all systems."""
     return tuple([row for subject in SUBJECTS if subject.formats is not None for row in _import_object(subject.formats)])
+
+
+def load_translations(row: AnyFormat) -> dict[str, CheckTranslated]:
+    """Return the specifications against which a format can be checked, each with the function that does so."""
+    for subject in SUBJECTS:
+        if subject.translations and subject.formats and any(row is own for own in _import_object(subject.formats)):
+            return {specification: _import_object(code) for specification, code in subject.translations.items()}
+    return {}
 
 
 def load_simulation(name: str) -> Any:

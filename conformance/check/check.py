@@ -418,7 +418,10 @@ def _recognise_file(path: str, format_: str | None, limits: Limits) -> Recognise
     return None
 
 
-def recognise_merged(path: str, format_: str | None, limits: Limits) -> Recognised:
+def recognise_merged(path: str, format_: str | None, limits: Limits, chunks: Iterator[bytes] | None = None) -> Recognised:
+    """Recognise one of several inputs, which may be a folder. `chunks` is the text of a file that is already being read."""
+    if chunks is not None:
+        return _recognise(path, format_, limits, chunks)
     if recognised := _recognise_file(path, format_, limits):
         return recognised
     for row in load_formats():
@@ -427,7 +430,7 @@ def recognise_merged(path: str, format_: str | None, limits: Limits) -> Recognis
     raise InvalidInput(path, None, f"expected a file of the format {format_}, got a folder")
 
 
-def _recognise(path: str, format_: str | None, limits: Limits) -> Recognised:
+def _recognise(path: str, format_: str | None, limits: Limits, chunks: Iterator[bytes] | None = None) -> Recognised:
     """Return the first format that recognises a line, that line, and the file's text or its unwrapped events.
 
     A format that merely `accepts` the text, as for an ordinary log, is the fallback if no trace starts soon after it. A pipe
@@ -436,7 +439,7 @@ def _recognise(path: str, format_: str | None, limits: Limits) -> Recognised:
     """
     rows = [row for row in load_formats() if isinstance(row, Format) and format_ in (None, row.name)]
     whole = [row for row in load_formats() if isinstance(row, WholeFormat) and format_ in (None, row.name)]
-    chunks = read_chunks(path, limits)
+    chunks = chunks or read_chunks(path, limits)
     start = next(chunks, b"")
     if found := next((each for each in whole if each.recognises_start(start)), None):
         return found, b"", chain((start,), chunks)

@@ -2,27 +2,42 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+import re
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
+from functools import partial
 from itertools import chain
+from pathlib import Path
+from typing import NamedTuple
 
-from kubeproof.conformance.check.check import check_input
+from kubeproof.conformance.check.check import Open, check_input, detect_format
+from kubeproof.conformance.check.translated import open_real_traces
 from kubeproof.conformance.proofs.custom_file import import_specification, is_file_name
+from kubeproof.conformance.run.folders import is_folder
 from kubeproof.conformance.run.format import CheckedTrace
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.names import explain_unknown_value
-from kubeproof.conformance.run.ndjson import align_to_lines, join_chunks, read_chunks
+from kubeproof.conformance.run.ndjson import (
+    SeveralFiles,
+    align_to_lines,
+    is_regular_file,
+    join_chunks,
+    open_archives_around,
+    read_chunks,
+)
 from kubeproof.conformance.run.verdict import InvalidInput, Result
 from kubeproof.conformance.validation.checking import check_logs
 from kubeproof.conformance.validation.events import Event, Header
 from kubeproof.conformance.validation.itf import is_itf, read_itf
-from kubeproof.conformance.validation.ndjson import read_ndjson
+from kubeproof.conformance.validation.ndjson import EVENT_FIELDS, HEADER_FIELDS, read_ndjson
+from kubeproof.conformance.validation.translation import CheckLog
 from kubeproof.models import catalogue
 from kubeproof.models.logic.deadline import limit_time
 from kubeproof.models.logic.specification import Specification
 
 FORMAT = "specification"
 BYTES_TO_RECOGNISE = 256
+_FIRST_FIELD = re.compile(rb'\s*\{\s*"(%s)"' % "|".join([*EVENT_FIELDS, *HEADER_FIELDS, "meta"]).encode())
 
 
 @contextmanager
@@ -38,30 +53,71 @@ def open_specification(name: str) -> Iterator[Specification]:
 
 
 def check_against(name: str, paths: Sequence[str], format_: str | None, limits: Limits) -> Result:
-    """Check the logs of one run against the specification of this name."""
+    """Check the logs of one run, or real traces that have a translation, against the specification of this name."""
 
-    def check() -> CheckedTrace:
-        if format_ is not None:
-            raise InvalidInput("--format", None, f"expected none with --spec {name}, got {format_}")
+    def check_steps(texts: Sequence[_Text]) -> CheckedTrace:
         with limit_time(limits.check_time), open_specification(name) as spec:
             properties = [*spec.properties.values()]
             if not is_file_name(name):  # The others only support proofs, and are proven.
                 properties = [claim for claim in properties if claim.source]
-            return check_logs(spec, [_read_log(spec, path, limits) for path in paths], limits, properties)
+            return check_logs(spec, [_read_log(spec, text, limits) for text in texts], limits, properties)
 
-    return check_input(" ".join(paths), FORMAT, lambda: (FORMAT, check), limits)
+    def check_real(check_translation: Callable[[CheckLog], CheckedTrace]) -> CheckedTrace:
+        # Only specifications that ship have translations, and their properties are proven for every run.
+        with limit_time(limits.check_time), open_specification(name) as spec:
+            return check_translation(lambda log: check_logs(spec, [log], limits, ()))
+
+    def detect() -> tuple[str, Open]:
+        texts = [_open_text(path, limits) for path in paths]
+        if format_ is None and all(text.has_steps(limits) for text in texts):
+            return FORMAT, partial(check_steps, texts)
+        detected, check_translation = open_real_traces(name, [(text.path, text.chunks) for text in texts], format_, limits)
+        return detected, partial(check_real, check_translation)
+
+    return check_input(" ".join(paths), format_ or FORMAT, detect, limits)
 
 
-def _read_log(spec: Specification, path: str, limits: Limits) -> Iterator[Header | Event]:
-    yield Header(path, None)  # It names the file in messages about an empty one.
+class _Text(NamedTuple):
+    """An input and its first bytes. A folder or an archive has no `chunks`."""
+
+    path: str
+    start: bytes = b""
+    chunks: Iterator[bytes] | None = None
+
+    @property
+    def is_itf(self) -> bool:
+        return is_itf(self.start) or ".itf.json" in self.path
+
+    def has_steps(self, limits: Limits) -> bool:
+        """Return whether it is written in the names of a specification. So is a file of no format, which then gets that error."""
+        if self.chunks is None:
+            return False
+        if self.is_itf or _FIRST_FIELD.match(self.start):
+            return True
+        return is_regular_file(self.path) and detect_format(self.path, limits) is None
+
+
+def _open_text(path: str, limits: Limits) -> _Text:
+    open_archives_around(path, limits)
+    if is_folder(Path(path)):
+        return _Text(path)
     chunks = read_chunks(path, limits)
     start = b""
-    for chunk in chunks:
-        start += chunk
-        if len(start) >= BYTES_TO_RECOGNISE:
-            break
-    chunks = chain([start], chunks)
-    if is_itf(start) or ".itf.json" in path:
+    try:
+        for chunk in chunks:
+            start += chunk
+            if len(start) >= BYTES_TO_RECOGNISE:
+                break
+    except SeveralFiles:
+        return _Text(path)
+    return _Text(path, start, chain([start], chunks))
+
+
+def _read_log(spec: Specification, text: _Text, limits: Limits) -> Iterator[Header | Event]:
+    path, _, chunks = text
+    assert chunks is not None
+    yield Header(path, None)  # It names the file in messages about an empty one.
+    if text.is_itf:
         yield from read_itf(spec, path, join_chunks(path, chunks))
     else:
         yield from read_ndjson(path, align_to_lines(chunks, path, limits))

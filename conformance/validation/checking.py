@@ -73,12 +73,13 @@ def _describe_run(trace: Trace, run: Run, properties: Sequence[str]) -> CheckedT
             GapKind.UNCHECKED, "the trace constrains nothing: no event has an action with a guard, or a value that can change"
         )
         return CheckedTrace(trace.length, Account(gaps=[gap]), details=details)
-    remarks = [
-        f"a run of {trace.spec.name} explains the trace",
-        _list_actions(actions),
-        _list_assumptions(assumed, len(trace.logs)),
-    ]
+    remarks = describe_explanation(trace.spec.name, actions, assumed, len(trace.logs))
     return CheckedTrace(trace.length, Account([FOLLOWS, *properties]), sum(astuple(assumed)), remarks, details)
+
+
+def describe_explanation(specification: str, actions: dict[str, int], assumed: RunAssumptions, logs: int = 1) -> list[str]:
+    """Return the remarks about a run that explains a trace: how often it takes each action, and what it assumes."""
+    return [f"a run of {specification} explains the trace", _list_actions(actions), _list_assumptions(assumed, logs)]
 
 
 def _is_constraining(trace: Trace, *, has_properties: bool) -> bool:

@@ -101,6 +101,22 @@ def check_recordings(
     return result._replace(files=[*files.paths, *components.paths, *[dump.path for dump in dumps]])
 
 
+def replay_recordings(
+    recordings: Iterable[Recording], limits: Limits, make_rule: Callable[[Shared], Rule]
+) -> tuple[Sources, list[str]]:
+    """Pass the history in some files to a further rule. Return their sources, and the paths of all that were understood."""
+    checker = LogChecker([make_rule], Settings(()))
+    components = ComponentLogs()
+    sources, dumps = _open_all(recordings, components, limits, has_invariants=False)
+    files = Sources(sources, components)
+    try:
+        with pause_collector():
+            _check_sorted(checker, files, None, 1, limits)
+    except Malformed as error:
+        raise InvalidInput(*files.locate(error.place), str(error)) from error
+    return files, [*files.paths, *components.paths, *[dump.path for dump in dumps]]
+
+
 def _open_all(
     recordings: Iterable[Recording], components: ComponentLogs, limits: Limits, *, has_invariants: bool
 ) -> tuple[list[Source], list[Recording]]:

@@ -27,7 +27,7 @@ EVENTS_IN_BLOCK = 512
 
 def open_merged(recordings: Sequence[Recording]) -> OpenedTrace:
     """Return a reader of the merged traces, and a checker for it. The files are read when the first event is needed."""
-    traces = _Traces([(path, EtcdRaftReader(path, blocks)) for path, blocks in recordings])
+    traces = MergedTraces(recordings)
     return OpenedTrace(traces, RaftChecker(review=partial(_review, [reader.times for _, reader in traces.files])), traces.locate)
 
 
@@ -36,11 +36,11 @@ def _review(times: Sequence[Times], violation: WrongEvent) -> None:
         of_file.review_gaps(violation)
 
 
-class _Traces:
+class MergedTraces:
     """Reads the traces; the line of an event is its number in the new order, from 1."""
 
-    def __init__(self, files: Sequence[tuple[str, EtcdRaftReader]]) -> None:
-        self.files = files
+    def __init__(self, recordings: Sequence[Recording]) -> None:
+        self.files = [(path, EtcdRaftReader(path, blocks)) for path, blocks in recordings]
         self._order: list[tuple[int, int]] = []
 
     def locate(self, number: int) -> tuple[str, int]:

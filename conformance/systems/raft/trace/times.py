@@ -39,7 +39,15 @@ class Times:
 
     def review(self, violation: WrongEvent) -> None:
         """Raise CannotBeJudged if the events before a violation are out of order or incomplete."""
-        count = bisect_right(self._lines, violation.line)
+        violation.proviso = self.require_unbroken(violation.line) or violation.proviso
+
+    def review_gaps(self, violation: WrongEvent) -> None:
+        """Raise CannotBeJudged if the logger has dropped events."""
+        violation.proviso = self.require_unsampled() or violation.proviso
+
+    def require_unbroken(self, line: int) -> str:
+        """Raise CannotBeJudged if the events up to a line are out of order or incomplete. Return what remains an assumption."""
+        count = bisect_right(self._lines, line)
         # What comes too early may be the event itself: the next one shows it.
         for at, (time, following) in enumerate(pairwise(self._times[: count + 1]), 1):
             if following < time:
@@ -47,20 +55,23 @@ class Times:
                     f"expected events in the order of time, but line {self._lines[at]} is older than the event before it; "
                     "kubeproof check --merge orders them"
                 )
-        self.review_gaps(violation, count)
+        return self.require_unsampled(count)
 
-    def review_gaps(self, violation: WrongEvent, count: int | None = None) -> None:
-        """Raise CannotBeJudged if the logger has dropped some of the first `count` events, all if not given."""
+    def require_unsampled(self, count: int | None = None) -> str:
+        """Raise CannotBeJudged if the logger has dropped some of the first `count` events, all if not given.
+
+        Return a proviso unless the times prove that it does not sample.
+        """
         try:
             first = find_sampling_gap(self._times)
         except Unsampled:
-            return
+            return ""
         if first is not None and (count is None or first < count):
             raise CannotBeJudged(
                 f"expected all events, but the logger has dropped some after line {self._lines[first]}: "
                 f"{SAMPLED_FIRST} come in a second, then hardly any; switch off its sampling"
             )
-        violation.proviso = " (provided that the logger does not sample, which drops events)"
+        return " (provided that the logger does not sample, which drops events)"
 
 
 class Unsampled(Exception):

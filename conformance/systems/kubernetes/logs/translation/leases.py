@@ -1,0 +1,233 @@
+"""Collects the writes of each election's Lease, with what the logs prove about their senders and times.
+
+The writes are grouped into sequences without a missing version. A sequence also ends where something happens that no elector
+does, such as a deletion. That is outside of the specification, and becomes a gap.
+"""
+
+from __future__ import annotations
+
+from bisect import bisect_left
+from collections import defaultdict
+from dataclasses import dataclass
+from itertools import pairwise
+from math import ceil, floor
+from typing import NamedTuple
+
+from kubeproof.conformance.systems.kubernetes.logs.facts import facts
+from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import CLOCKS_DIFFER_S, Moment, Window, measure_seconds_between
+from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Outcome, Request
+from kubeproof.conformance.systems.kubernetes.logs.facts.objects import LeaseSpec
+from kubeproof.conformance.systems.kubernetes.logs.facts.processes import NO_ELECTORS
+from kubeproof.conformance.systems.kubernetes.logs.history.history import Version
+from kubeproof.conformance.systems.kubernetes.logs.rules.elections import get_election_spec
+from kubeproof.conformance.systems.kubernetes.logs.rules.leaders import UNGUARDED
+from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Rule, Shared
+
+RECORD_PRECISION_S = 1.0
+"""client-go compares records with times in whole seconds, so a candidate may overlook the later renewals of one second."""
+
+
+class Activity(NamedTuple):
+    """A write of a leader to another object, which came at least so long after its last write of the Lease."""
+
+    after_ms: int
+    place: int
+
+
+@dataclass(slots=True)
+class LeaseWrite:
+    """An accepted write that has made the version `at` of a Lease, in place of the version `over`. That is 0 for a creation."""
+
+    at: int
+    over: int
+    place: int
+    spec: LeaseSpec
+    request: Request | None
+    moment: Moment
+    sender: str = ""
+    """The identity of its candidate."""
+    interval_ms: int = 0
+    """The time since the previous write, by the logs."""
+    longest_wait_ms: int | None = None
+    """How long its sender can have known the previous version at most; None if the logs do not tell."""
+    last_activity: Activity | None = None
+
+    @property
+    def holder(self) -> str:
+        return self.spec.holder_identity or ""
+
+
+class Sequence(NamedTuple):
+    """Consecutive writes of a Lease. Without bodies, the logs show only who has written it, and in place of which version."""
+
+    lease: str
+    writes: list[LeaseWrite]
+    has_bodies: bool = True
+
+
+class Interference(NamedTuple):
+    """Something that no elector does to a Lease."""
+
+    lease: str
+    what: str
+    place: int
+
+
+class Leases(Rule):
+    """Collects instead of checking. Its `sequences` are complete after the history has ended."""
+
+    on_heartbeat = ""
+
+    def __init__(self, shared: Shared) -> None:
+        super().__init__(shared)
+        self.sequences: list[Sequence] = []
+        self.interferences: list[Interference] = []
+        self._latest: dict[str, Sequence] = {}
+        self._aliases: dict[int, int] = {}
+        """For a version that has changed only metadata, the one with the same record."""
+        self._without_bodies: dict[str, dict[tuple[int, float], Request]] = defaultdict(dict)
+        self._activities: dict[str, list[Request]] = defaultdict(list)
+
+    def changed(self, version: Version, known: Version | None) -> None:
+        if version.life.resource == "leases":
+            self._take_version(version, known)
+        elif version.write is not None and version.life.resource not in UNGUARDED:
+            self._take_activity(version.write)
+
+    def responded(self, outcome: Outcome, _window: Window) -> None:
+        request = outcome.request
+        lease = outcome.name
+        if outcome.result not in facts.SUCCESSES:
+            return
+        if outcome.resource not in UNGUARDED:
+            self._take_activity(request)
+        elif outcome.resource == "leases" and (lease in self._latest or lease in self.processes.without_bodies):
+            if request.verb == "delete":
+                self.interferences.append(Interference(lease, f"{self._name(request)} deletes it", request.place))
+            elif request.verb == "update" and request.expected and request.actor:
+                self._without_bodies[lease][request.expected, request.began] = request
+
+    def end(self) -> None:
+        for sequence in self.sequences:
+            for previous, write in pairwise(sequence.writes):
+                self._measure_wait(previous, write)
+        self._attribute_activities()
+        with_bodies = {sequence.lease for sequence in self.sequences if len(sequence.writes) > 1}
+        for lease, updates in self._without_bodies.items():
+            if lease not in with_bodies:
+                self.sequences.append(self._order_updates(lease, [updates[key] for key in sorted(updates)]))
+
+    def _take_version(self, version: Version, known: Version | None) -> None:
+        lease = version.life.name
+        request = version.write
+        spec = get_election_spec(version)
+        sequence = self._latest.pop(lease, None)
+        if sequence is not None and not version.exists:
+            self.interferences.append(Interference(lease, f"{self._name(request)} deletes it", version.place))
+        if spec is None or not version.exists:
+            return
+        place = request.place if request else version.place
+        write = LeaseWrite(
+            version.at, 0, place, spec, request, self.clocks.bound_change_time(request), spec.holder_identity or ""
+        )
+        if sequence is not None and known is not None and _follows(version, known):
+            previous = sequence.writes[-1]
+            if request is not None and not self._is_of_elector(request) and spec != previous.spec:
+                self.interferences.append(Interference(lease, f"{self._name(request)} changes it by {request.verb}", place))
+            else:
+                self._latest[lease] = sequence
+                self._extend(sequence, write)
+                return
+        self._latest[lease] = Sequence(lease, [write])
+        self.sequences.append(self._latest[lease])
+
+    def _extend(self, sequence: Sequence, write: LeaseWrite) -> None:
+        previous = sequence.writes[-1]
+        expected = write.request.expected if write.request else 0
+        write.over = self._aliases.get(expected, expected) if expected not in (0, write.at) else previous.at
+        if write.spec == previous.spec and write.over == previous.at:
+            self._aliases[write.at] = previous.at
+            return
+        write.sender = write.holder or self._identify_releaser(sequence, write)
+        sequence.writes.append(write)
+
+    def _is_of_elector(self, request: Request) -> bool:
+        return request.verb in ("create", "update") and self.processes.actors[request.actor].product not in NO_ELECTORS
+
+    def _name(self, request: Request | None) -> str:
+        return str(self.processes.actors[request.actor if request else facts.NO_ACTOR])
+
+    def _identify_releaser(self, sequence: Sequence, release: LeaseWrite) -> str:
+        """Return the identity of the process that has sent a release. It is the holder's unless the logs prove another."""
+        request = release.request
+        holders = [write.holder for write in reversed(sequence.writes) if write.holder]
+        if not holders:
+            return self._name(request)
+        if request is None or not request.actor or holders[0] not in self.processes.holders.get(sequence.lease, ()):
+            return holders[0]
+        role = self.processes.find_role(request.actor, sequence.lease)
+        own = (holder for holder in holders if role is not None and holder in role.identities)
+        return next(own, self._name(request))
+
+    def _measure_wait(self, previous: LeaseWrite, write: LeaseWrite) -> None:
+        """Bound the time between two writes by the servers' clocks, or else by the times in the records."""
+        first = previous.moment.after
+        last = write.moment.before
+        interval = measure_seconds_between(previous.spec.renew_time or "", write.spec.renew_time or "")
+        longest = None if interval is None else interval + CLOCKS_DIFFER_S
+        if first is not None and last is not None:
+            margin = max(self.clocks.compute_margin(first.clock, last.clock), RECORD_PRECISION_S)
+            longest = last.ended - first.began + margin
+        if previous.request is not None and write.request is not None:
+            interval = write.request.ended - previous.request.ended
+        write.interval_ms = max(floor(1000 * (interval or 0)), 0)
+        if longest is not None and write.over == previous.at:
+            write.longest_wait_ms = max(ceil(1000 * longest), 0)
+
+    def _take_activity(self, request: Request) -> None:
+        """Keep a write if it is certain which candidate has sent it, and which Lease guards it."""
+        roles = self.processes.roles(request.actor)
+        if len(roles) == 1 and not roles[0].is_ambiguous:
+            self._activities[roles[0].lease].append(request)
+
+    def _attribute_activities(self) -> None:
+        """Give each write of a Lease the last activity of its sender before that writes the Lease again."""
+        timelines: dict[str, list[tuple[Request, LeaseWrite, Sequence]]] = defaultdict(list)
+        for sequence in self.sequences:
+            for write in sequence.writes:
+                if write.request is not None:
+                    timelines[write.sender].append((write.request, write, sequence))
+        for lease, requests in self._activities.items():
+            for request in requests:
+                candidates = []
+                for identity in self.processes.roles(request.actor)[0].identities:
+                    index = bisect_left(timelines[identity], request.began, key=lambda entry: entry[0].ended)
+                    candidates += timelines[identity][index - 1 : index]
+                if candidates:
+                    renewal, write, sequence = max(candidates, key=lambda entry: entry[0].ended)
+                    # After the sequence, it may have renewed the Lease through a server whose log is missing.
+                    final = sequence.writes[-1].request
+                    if sequence.lease == lease and write.holder and final is not None and request.began <= final.ended:
+                        self._note_activity(write, renewal, request)
+
+    def _note_activity(self, write: LeaseWrite, renewal: Request, request: Request) -> None:
+        margin = self.clocks.compute_margin(renewal.clock, request.clock, is_trusting=True)
+        activity = Activity(max(floor(1000 * (request.began - renewal.ended - margin)), 0), request.place)
+        write.last_activity = max(activity, write.last_activity or activity)
+
+    def _order_updates(self, lease: str, updates: list[Request]) -> Sequence:
+        """Return updates without bodies as writes. Each counts as the one that has made the next version that is replaced."""
+        versions = sorted({update.expected for update in updates})
+        successors = dict(pairwise([*versions, versions[-1] + 1]))
+        writes = []
+        for update in updates:
+            sender = self.processes.actors[update.actor].process
+            at = successors[update.expected]
+            writes.append(LeaseWrite(at, update.expected, update.place, LeaseSpec(sender), update, Moment(update), sender))
+        return Sequence(lease, writes, has_bodies=False)
+
+
+def _follows(version: Version, known: Version) -> bool:
+    """Return whether a version has replaced the known one, or an even older one, which a server must not allow."""
+    expected = version.write.expected if version.write else 0
+    return known is version.before and (version.is_direct or 0 < expected <= known.at)

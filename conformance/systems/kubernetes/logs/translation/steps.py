@@ -1,0 +1,231 @@
+"""Translates the writes of one Lease into steps of the specification `election` (models/election.py).
+
+A log has the writes, and bounds on their times. What it leaves open is filled in so that it favors the candidates:
+
+- A candidate reads a version as soon as it is written, and waits as long as the times allow.
+- A leader has the longest renew deadline that the axiom `timing` admits, and steps down when that has passed.
+- If it still writes other objects after that, it was paused. No log can disprove a pause, so this is reported and no violation.
+
+Times are in milliseconds. One-letter keys are the specification's names of parameters.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import dataclass
+from typing import NamedTuple
+
+from kubeproof.conformance.systems.kubernetes.logs.translation.leases import Activity, LeaseWrite, Sequence
+from kubeproof.conformance.validation.events import NOTHING, Event, Header, Named
+
+SHORTEST_LEASE_MS = 1000
+"""A candidate whose records have no duration gets this one."""
+
+
+class Pause(NamedTuple):
+    """An activity of a leader after its lease has run out."""
+
+    lease: str
+    leader: str
+    duration_ms: int
+    activity: Activity
+
+
+@dataclass(slots=True)
+class _Tenure:
+    """A candidate that acts as leader: when it has last renewed the Lease, and what it is still to write before its next try."""
+
+    renewed_at: int
+    activity: Activity | None
+    is_paused: bool = False
+
+
+class Election:
+    """The log of a sequence of writes. `assumptions` counts its steps that no line shows, apart from reads and responses."""
+
+    def __init__(self, sequence: Sequence, locate: Callable[[int], tuple[str, int]]) -> None:
+        self.pauses: list[Pause] = []
+        self.assumptions = 0
+        self._lease = sequence.lease
+        self._locate = locate
+        self._durations = _list_durations(sequence.writes)
+        self._now = 0
+        self._tenures: dict[str, _Tenure] = {}
+        self._observed: dict[str, int] = {}
+        self._passages: set[int] = set()
+        first, *later = sequence.writes
+        self._write = first
+        self._label = f"{first.holder} holds Lease {self._lease}"
+        # Whatever came before the first write counts as no Lease, and so does a released one.
+        self._version_0 = 0 if first.holder else first.at
+        self.log: list[Header | Event] = [self._make_header()]
+        if first.holder:
+            self._acquire(first, self._version_0)
+        previous = first
+        for write in later:
+            self._translate(previous, write)
+            previous = write
+        for candidate in list(self._tenures):
+            self._finish_activity(candidate)
+
+    def _make_header(self) -> Header:
+        zeros = dict.fromkeys(self._durations, 0)
+        constants = {
+            "version_0": self._version_0,
+            "lease_duration": self._durations,
+            "renew_deadline": {candidate: self._get_deadline(candidate) for candidate in self._durations},
+            "retry_period": zeros,
+            "release_time": zeros,
+            "response_delay": 0,
+            "clock_ratio": 1,
+            "rounding": 0,
+        }
+        return Header(*self._locate(self._write.place), {"candidate": list(self._durations)}, constants)
+
+    def _get_deadline(self, candidate: str) -> int:
+        return self._durations[candidate] - 1
+
+    def _emit(self, action: str, args: Named, state: Named = NOTHING) -> None:
+        """Add a step on the way to the current write."""
+        self.log.append(Event(*self._locate(self._write.place), action, args, state, label=self._label))
+
+    def _translate(self, previous: LeaseWrite, write: LeaseWrite) -> None:
+        self._write = write
+        candidate = write.sender
+        subject = f"Lease {self._lease} at resourceVersion {write.over}"
+        if not write.holder:
+            self._label = f"{candidate} releases {subject}"
+            self._pass_time(write.interval_ms)
+            self._release(write)
+        elif write.over == previous.at and previous.holder in ("", candidate):
+            self._label = f"{candidate} updates {subject}"
+            self._pass_time(write.interval_ms)
+            self._finish_activity(candidate)
+            self._read(candidate, write.over)
+            self._acquire(write, write.over)
+        else:
+            self._label = f"{candidate} updates {subject}"
+            if write.longest_wait_ms is not None:
+                self._label += f", at most {write.longest_wait_ms / 1000:.1f} s after {previous.holder} renewed it"
+            self._finish_activity(candidate)
+            self._read(candidate, write.over)
+            self._pass_time(self._choose_wait(write))
+            self._acquire(write, write.over)
+
+    def _choose_wait(self, takeover: LeaseWrite) -> int:
+        if takeover.longest_wait_ms is not None:
+            return takeover.longest_wait_ms
+        self.assumptions += 1
+        return max(self._durations.values())
+
+    # ---- requests
+
+    def _read(self, candidate: str, version: int) -> None:
+        if self._observed.get(candidate) != version:
+            self._observed[candidate] = version
+            self._emit("lease_get", {"n": candidate, "v": version})
+
+    def _request(self, action: str, write: LeaseWrite, over: int) -> str:
+        """Let the sender of a write send it, and return the request."""
+        request = f"request {len(self.log)}"
+        contents = {"sender": {request: write.sender}, "over": {request: over}, "empties": {request: not write.holder}}
+        self._emit(action, {"n": write.sender, "r": request}, contents)
+        return request
+
+    def _acquire(self, write: LeaseWrite, over: int) -> None:
+        candidate = write.sender
+        request = self._request("elector_try", write, over)
+        self._emit("lease_update", {"r": request, "w": write.at})
+        response = {"n": candidate, "r": request, "w": write.at}
+        if candidate in self._tenures:
+            self._emit("elector_renewed", response)
+            self._emit("elector_retry", {"n": candidate})
+        else:
+            self._emit("elector_acquired", response)
+        self._observed[candidate] = write.at
+        self._tenures[candidate] = _Tenure(self._now, write.last_activity)
+
+    def _release(self, write: LeaseWrite) -> None:
+        candidate = write.sender
+        self._finish_activity(candidate)
+        if self._tenures.pop(candidate, None):
+            self._emit("elector_stop", {"n": candidate})
+        self._emit("elector_work_returned", {"n": candidate})
+        request = self._request("elector_release", write, write.over)
+        self._emit("lease_release", {"r": request, "w": write.at})
+
+    # ---- time
+
+    def _pass_time(self, duration_ms: int) -> None:
+        """Let time pass. On the way, leaders write other objects, and their deadlines expire."""
+        end = self._now + duration_ms
+        while self._tenures:
+            due, candidate = min((self._find_due_time(candidate), candidate) for candidate in self._tenures)
+            if due >= end:
+                break
+            self._advance_to(due)
+            tenure = self._tenures[candidate]
+            if tenure.activity is None:
+                self._step_down(candidate)
+            elif due == tenure.renewed_at + tenure.activity.after_ms:
+                self._finish_activity(candidate)
+            else:
+                self._pause(candidate, tenure.activity)
+        self._advance_to(end)
+
+    def _find_due_time(self, candidate: str) -> int:
+        """Return when a leader writes or reaches its deadline, whichever is first."""
+        tenure = self._tenures[candidate]
+        delays = []
+        if not tenure.is_paused:
+            delays.append(self._get_deadline(candidate))
+        if tenure.activity is not None:
+            delays.append(tenure.activity.after_ms)
+        return tenure.renewed_at + min(delays)
+
+    def _advance_to(self, time: int) -> None:
+        duration_ms = time - self._now
+        if not duration_ms:
+            return
+        passage = f"{duration_ms} ms"
+        contents = NOTHING
+        if duration_ms not in self._passages:
+            self._passages.add(duration_ms)
+            ticks = {passage: dict.fromkeys(self._durations, duration_ms)}
+            contents = {"elapsed": ticks, "ticks": ticks}
+        self._emit("time_passes", {"p": passage}, contents)
+        self._now = time
+
+    def _step_down(self, candidate: str) -> None:
+        self.assumptions += 1
+        self._emit("elector_lose", {"n": candidate})
+        self._emit("elector_stop", {"n": candidate})
+        del self._tenures[candidate]
+
+    def _pause(self, candidate: str, activity: Activity) -> None:
+        self.assumptions += 1
+        self.pauses.append(Pause(self._lease, candidate, self._durations[candidate], activity))
+        self._emit("process_pause", {"n": candidate})
+        self._tenures[candidate].is_paused = True
+
+    def _finish_activity(self, candidate: str) -> None:
+        """Let a leader write its last object. One that was paused then notices that, and starts again."""
+        tenure = self._tenures.get(candidate)
+        if tenure is None or tenure.activity is None:
+            return
+        self._emit("work_write", {"n": candidate})
+        tenure.activity = None
+        if tenure.is_paused:
+            self._emit("elector_stop", {"n": candidate})
+            self._emit("elector_start", {"n": candidate})
+            del self._tenures[candidate]
+            self._observed.pop(candidate, None)
+
+
+def _list_durations(writes: list[LeaseWrite]) -> dict[str, int]:
+    """Return the duration of each candidate's lease. The specification has one, so that is the shortest that it has written."""
+    written: dict[str, list[int]] = {write.sender: [] for write in writes if write.sender}
+    for write in writes:
+        if write.holder:
+            written[write.sender].append(max(1000 * (write.spec.lease_duration_seconds or 0), SHORTEST_LEASE_MS))
+    return {candidate: min(durations, default=SHORTEST_LEASE_MS) for candidate, durations in written.items()}

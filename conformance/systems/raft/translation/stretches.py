@@ -1,0 +1,106 @@
+"""Cuts a trace into the stretches that the specification `raft` covers, and names what lies between them.
+
+The specification has fixed voters, and a node that stores its state before any message leaves. Where a trace departs from that,
+the result gets a gap, and the next stretch starts at the next origin.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from kubeproof.conformance.run.gaps import Gap, GapKind
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.systems.raft.trace import raft_events as events
+from kubeproof.conformance.systems.raft.translation.lines import FIXED_VOTERS, Line, Uncovered
+from kubeproof.conformance.systems.raft.translation.origins import Origins, find_first_start
+from kubeproof.conformance.systems.raft.translation.steps import Stretch
+from kubeproof.conformance.validation.translation import Translation
+
+LINES_BETWEEN_LIMITS = 4096
+NO_ORIGIN = "the trace starts in the middle, and has no leader that commits its log: record a longer time"
+
+
+def translate(lines: Sequence[Line], limits: Limits) -> Translation:
+    """Translate the events of all nodes, in which each message is sent before it is received."""
+    translation = Translation(len(lines))
+    if absent := _find_absent_node(lines):
+        translation.gaps.append(absent)
+        return translation
+    departures = _find_change_of_voters(lines)
+    origins = Origins(lines)
+    origin = find_first_start(lines) or origins.find_next(_find_common_start(lines))
+    if origin is None:
+        translation.gaps.append(Gap(GapKind.UNREAD, NO_ORIGIN))
+    elif origin.leader:
+        first = lines[origin.position]
+        translation.remarks.append(
+            f"the trace starts in the middle: it is checked from line {first.number} of {first.file}, "
+            f"where node {origin.leader} is leader of term {origin.term} with {origin.index:,} entries"
+        )
+    while origin is not None:
+        stretch = Stretch(origin, lines[origin.position])
+        following = None
+        for position in range(origin.position, len(lines)):
+            if position % LINES_BETWEEN_LIMITS == 0:
+                limits.check()
+            try:
+                stretch.take(lines[position])
+            except Uncovered as departure:
+                departures.append(departure)
+                following = origins.find_next(position + 1)
+                break
+        translation.logs.append(stretch.finish())
+        translation.assumptions += stretch.assumptions
+        origin = following
+    translation.gaps += _summarize(departures)
+    return translation
+
+
+def _find_absent_node(lines: Sequence[Line]) -> Gap | None:
+    """Return a gap if a message comes from a node that has no events, since nothing could explain it."""
+    nodes = {line.event.actor for line in lines}
+    for line in lines:
+        if isinstance(line.event, events.Receive) and (sender := line.event.message.from_) not in nodes:
+            reason = f"line {line.number}: node {sender} has sent a message, but has no events: give all files, with --merge"
+            return Gap(GapKind.UNREAD, reason, place=(line.file, line.number))
+    return None
+
+
+def _find_common_start(lines: Sequence[Line]) -> int:
+    """Return the position from which no file lacks its node's events. Only a node that starts empty has no earlier ones."""
+    starts: dict[str, int] = {}
+    for position, line in enumerate(lines):
+        is_new_node = isinstance(line.event, events.Start) and not line.last
+        starts.setdefault(line.file, 0 if is_new_node else position)
+    return max(starts.values(), default=0)
+
+
+def _find_change_of_voters(lines: Sequence[Line]) -> list[Uncovered]:
+    """Return the first event at which a node leaves the voters of the first candidate or leader, if there is one.
+
+    After a start or a snapshot, a node passes through other voters until it has applied its stored changes again.
+    """
+    in_office = (line for line in lines if line.is_leader or isinstance(line.event, events.BecomeCandidate))
+    first = next(in_office, None)
+    if first is None:
+        return []
+    caught_up = set()
+    for line in lines:
+        node = line.event.actor
+        if line.voters == first.voters:
+            caught_up.add(node)
+        elif not line.voters.incoming:
+            caught_up.discard(node)
+        elif node in caught_up:
+            return [Uncovered(line, f"the voters of node {node} change from {first.voters} to {line.voters}", FIXED_VOTERS)]
+    return []
+
+
+def _summarize(departures: Sequence[Uncovered]) -> list[Gap]:
+    """Return one gap for each kind of departure, at its first line."""
+    gaps: dict[str, Gap] = {}
+    for departure in departures:
+        line = departure.line
+        reason = f"line {line.number}: {departure.what}, and {departure.limitation}; check it without --spec"
+        gaps.setdefault(departure.limitation, Gap(GapKind.UNREAD, reason, place=(line.file, line.number)))
+    return list(gaps.values())
