@@ -29,10 +29,10 @@ DEFAULT_NAME = "model"
 
 
 class OwnScenario(Scenario, kw_only=True):
-    """A scenario of the user's own model: `build` makes it, from the `files`."""
+    """A scenario of the user's own model: `build` makes it, from the files that `list_files` returns."""
 
     build: Callable[..., Model]
-    files: Callable[[], list[Path]]
+    list_files: Callable[[], list[Path]]
 
     def maker(self) -> Callable[..., Model]:
         """Return the user's function."""
@@ -40,7 +40,7 @@ class OwnScenario(Scenario, kw_only=True):
 
     def code(self) -> list[Path]:
         """Return the user's files."""
-        return self.files()
+        return self.list_files()
 
 
 class OwnModel(NamedTuple):
@@ -62,7 +62,9 @@ class OwnModel(NamedTuple):
         called = f"{self.file.path.name}:{self.function}"
         if system is not None and system.partition(":")[2] != self.function:
             raise InvalidInput("--model", None, f"expected the model of the Run, {system}, got {called}")
-        own = OwnScenario(called, size=dict(size), options=dict(options), build=self.build, files=self.file.list_source_files)
+        own = OwnScenario(
+            called, size=dict(size), options=dict(options), build=self.build, list_files=self.file.list_source_files
+        )
         return validate_scenario(self.path, own, settings)
 
 

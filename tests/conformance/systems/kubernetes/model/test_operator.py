@@ -108,7 +108,7 @@ def named(name, **fields):
 
 
 def explored(reconcile, **arguments):
-    scenario = OwnScenario("test.py:model", Verdict.HOLDS, build=lambda: operator_model(reconcile, **arguments), files=list)
+    scenario = OwnScenario("test.py:model", Verdict.HOLDS, build=lambda: operator_model(reconcile, **arguments), list_files=list)
     return explore_scenario("test", scenario, Limits())
 
 
