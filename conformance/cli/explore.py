@@ -33,6 +33,7 @@ from kubeproof.conformance.cli.options import (
 from kubeproof.conformance.cli.output import Report
 from kubeproof.conformance.cli.scenario_help import print_scenarios, write_settings
 from kubeproof.conformance.cli.table import print_text
+from kubeproof.conformance.jobs.explore import UserInputs, explore_input, load_input, split_arguments
 from kubeproof.conformance.report.exploration import format_exploration
 from kubeproof.conformance.run.limits import Limits, available_processors
 from kubeproof.conformance.run.verdict import Result
@@ -82,6 +83,8 @@ class _Explore(Command):
     help=f"Check each step against {', '.join(MAPS)}, or with the mapping in FILE.py[:NAME]. Repeatable.",
 )
 @forbid_option
+@click.option("--always", multiple=True, metavar="NAME=CEL", help="For a failover: an invariant of every state. Repeatable.")
+@click.option("--eventually", multiple=True, metavar="NAME=CEL", help="The same for every converged state. Repeatable.")
 @click.option("--node", metavar="NODE", help="Explore this implementation: a name or a command.")
 @click.option("--model", "models", multiple=True, metavar="FILE.py[:NAME]", help="Explore a custom model. Repeatable.")
 @keep_steps_option
@@ -105,6 +108,8 @@ def explore(
     checkpoint: Path | None,
     refines: tuple[str, ...],
     forbid: tuple[str, ...],
+    always: tuple[str, ...],
+    eventually: tuple[str, ...],
     node: str | None,
     models: tuple[str, ...],
     keep_steps: bool,
@@ -119,7 +124,8 @@ def explore(
     A violated property comes with a shortest counterexample.
 
     SCENARIO is the name of one that ships, or a YAML file with a custom one. With --model, a function in a Python file returns
-    the model. After a name, --help also lists its settings.
+    the model. After a name, --help also lists its settings. After `failover`, you can give the files of your control plane, as
+    for `kubeproof failover`, and your manifests or charts; - is standard input.
 
     \b
     Examples:
@@ -127,6 +133,7 @@ def explore(
       kubeproof explore failover --help
       kubeproof explore two-phase-commit --set managers=5
       kubeproof explore failover --set workload=job fault=pause --forbid more_pods
+      kubeproof explore failover cluster.yaml app.yaml --set fault=pause,etcd-leader faults=2
       kubeproof explore failover --all
       kubeproof explore raft-crash --refines raft
       kubeproof explore raft-elections --node "python my_raft.py"
@@ -142,6 +149,8 @@ def explore(
         scenarios = tuple([each for each in scenarios if "=" not in each])
     settings += (*select_release(release), *[f"fault={fault}" for fault in faults])
     require_distinct_settings(settings)
+    scenarios, files = split_arguments(scenarios)
+    inputs = UserInputs(files, always, eventually)
     from kubeproof.conformance.scenarios.track_record import find_skip_reason
 
     if group:
@@ -154,6 +163,8 @@ def explore(
                 scenarios = (*scenarios, path.stem)
     if not scenarios and not models:
         raise click.UsageError("expected a SCENARIO, --model, --group or --list")
+    if any(inputs) and (len(scenarios) != 1 or models or all_ or node):
+        raise click.UsageError("expected one SCENARIO, and no --all, --model or --node, with files, --always or --eventually")
     if node is not None and models:
         raise click.UsageError("expected no --node with --model: a model has no nodes")
     if walks and (exact or checkpoint or refines):
@@ -168,7 +179,6 @@ def explore(
         raise click.UsageError("expected no --model, --node, --walks, --checkpoint or --refines with --all")
     from kubeproof.conformance.explore.progress import progress_line
     from kubeproof.conformance.scenarios.explore import How, explore_scenario
-    from kubeproof.conformance.scenarios.explore import explore as explore_named
     from kubeproof.conformance.scenarios.own_model import import_model
     from kubeproof.conformance.scenarios.walk import walk
 
@@ -192,13 +202,13 @@ def explore(
             how = How(threads, exact, checkpoint, progress=show, refines=refines, node=node, keeps_steps=True, cluster=sharing)
             how = replace(how, keeps_own_steps=keep_steps, forbids=forbid)
             if name not in models:
-                return explore_named(name, settings, limits, how)
+                return explore_input(name, settings, inputs, limits, how)
             with import_model(name) as own:
                 return explore_scenario(name, own.make_scenario(settings=settings), limits, how)
 
     def take_walks(name: str, limits: Limits) -> Result:
         if name not in models:
-            return walk(name, load(name, settings, node), walks or 0, seed, limits, forbid)
+            return walk(name, load_input(name, settings, inputs, node), walks or 0, seed, limits, forbid)
         with import_model(name) as own:
             return walk(name, own.make_scenario(settings=settings), walks or 0, seed, limits, forbid)
 

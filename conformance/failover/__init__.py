@@ -10,6 +10,7 @@
     addresses  idling                           the further processes of that simulation
     outages  result                             both times of each outage, and the entry point
     fixes  changes  hazards  caveats            what to change, and what else can happen
+    search/                                     `kubeproof explore failover` for the same files: every interleaving, without time
 
 Only bounds can make a limit hold. The simulation uses them only to decide when to stop, so it is an oracle for them.
 """

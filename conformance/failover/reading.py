@@ -5,10 +5,11 @@ from __future__ import annotations
 import json
 import os
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 from functools import partial
 from math import inf
+from typing import NamedTuple, TypeVar
 
 from msgspec import structs
 
@@ -56,8 +57,29 @@ OF_MACHINES = ("machine", "silent-machine", "worker", "zone", "partition")
 """The kinds of failures in which all processes of a machine fail together."""
 
 
+Built = TypeVar("Built")
+
+
+class Files(NamedTuple):
+    """A description, which may be empty, and what all other files say."""
+
+    written: Field
+    given: Description
+    facts: Facts
+
+
 def read_spec(paths: Sequence[str], limits: Limits, release: str | None = None) -> ClusterSpec:
     """Read a description, the files of a cluster, or both. Raises InvalidInput and LimitReached."""
+    files = open_files(paths, limits, name=paths[0])
+    facts = files.facts
+    if facts.unrecognised and not (files.written.value or facts.recognised or facts.nodes):
+        expected = "a description with `zones`, a dump, or a file of an installer or a balancer"
+        raise reject(facts.unrecognised[0], f"expected {expected} (`kubeproof help control-plane-files.md`)")
+    return merge_files(files, release, lambda tree: _read(tree, files.written.origin, facts, limits))
+
+
+def open_files(paths: Sequence[str], limits: Limits, *, name: str) -> Files:
+    """Read each file by itself. Without a description, errors about its keys get this `name`. Raises InvalidInput."""
     description = None
     texts = []
     for text in (text for path in paths for text in open_texts(path, limits)):
@@ -68,18 +90,23 @@ def read_spec(paths: Sequence[str], limits: Limits, release: str | None = None) 
         else:
             problem = f"expected one description with these files, but {description.origin.file} is one too"
             raise InvalidInput(text.file, None, problem)
-    written = description or Field({}, Origin(paths[0]), Text(paths[0], ""))
-    tree: Tree = {}
+    written = description or Field({}, Origin(name), Text(name, ""))
     try:
         given = convert(written.value, Description)
         for path in given.sources:
             texts += open_texts(os.path.join(os.path.dirname(written.origin.file), path), limits)
-        facts = discover(texts, limits)
-        if facts.unrecognised and not (description or facts.recognised or facts.nodes):
-            expected = "a description with `zones`, a dump, or a file of an installer or a balancer"
-            raise reject(facts.unrecognised[0], f"expected {expected} (`kubeproof help control-plane-files.md`)")
+        return Files(written, given, discover(texts, limits))
+    except InvalidKey as error:
+        raise written.origin.make_error(error.describe(), *error.keys) from None
+
+
+def merge_files(files: Files, release: str | None, build: Callable[[Tree], Built]) -> Built:
+    """Build something of the long form of some files. An InvalidKey becomes an InvalidInput at the line of its value."""
+    written, given, facts = files
+    tree: Tree = {}
+    try:
         tree = build_long_form(given, written, facts, release)
-        return _read(tree, written.origin, facts, limits)
+        return build(tree)
     except InvalidKey as error:
         source = _find_source(tree, error.keys)
         if source and source.file != written.origin.file:
@@ -170,14 +197,14 @@ def _read(tree: Tree, origin: Origin, facts: Facts, limits: Limits) -> ClusterSp
     plane = build_plane(given, tree)
     gaps = [(name, text) for name, texts in facts.gaps.items() for text in texts]
     gaps += list_unmodelled(plane)
-    files = _load_workloads(paths, limits)
+    files = load_workloads(paths, limits)
     manifests = [manifest for file in files for manifest in file.manifests]
     gaps += [("workloads", text) for text in list_misplaced(paths, manifests, facts, limits)]
     harmless = [*_list_harmless(given, plane)]
     gaps = [(name, text) for name, text in gaps if name not in given.ignore]
     unresolved = [text for name, text in gaps if name == ENDPOINT and not _has_balanced_candidates(plane)]
     unmodelled = [text for name, text in gaps if name not in harmless and text not in unresolved]
-    invariants = tuple(_read_invariants(given, origin))
+    invariants = tuple(read_described_invariants(given, origin))
     workloads = None
     omitted = []
     assumptions = [f"{name} makes no difference" for name in given.ignore]
@@ -186,14 +213,14 @@ def _read(tree: Tree, origin: Origin, facts: Facts, limits: Limits) -> ClusterSp
     if any(EVICTION_TIMEOUT in process.flags for process in plane.processes):
         assumptions.append("pod-eviction-timeout has no effect, since tolerations decide; current releases reject the flag")
     try:
-        inputs = _read_workloads(given, facts, files, invariants, plane.release, limits)
+        inputs = read_workloads(given, facts, files, invariants, plane.release, limits, Nodes(1, 1, given.node_size))
     except OnlyLeftOut as error:
         omitted.append(error.args[2])
     except NoWorkload:
         if given.workloads:
             raise
     else:
-        objects = inputs.objects if facts.nodes else _replace_nodes(inputs, given, plane)
+        objects = inputs.objects if facts.nodes else replace_nodes(inputs, given, plane)
         workloads = Workloads(Problem(objects, None, invariants, strict=True, release=plane.release), limits)
         omitted += [*workloads.omitted, *map(describe, find_unaccepted(inputs.left_out, inputs.accepted, "node_loss"))]
         if "release" not in given.ignore:
@@ -240,14 +267,16 @@ def _read_kinds(given: Description, plane: Plane) -> tuple[Kind, ...]:
     return tuple(dict.fromkeys(read_kind(text, ("failures", number)) for number, text in enumerate(given.failures)))
 
 
-def _read_invariants(given: Description, origin: Origin) -> Iterator[Invariant]:
+def read_described_invariants(given: Description, origin: Origin) -> Iterator[Invariant]:
+    """Yield the invariants of a description. Raises InvalidInput."""
     for when, expressions, others in ((ALWAYS, given.always, {}), (EVENTUALLY, given.eventually, given.always)):
         taken = (*LIMITS, *given.operators, *PROPERTIES, *others)
         for invariant in read_invariants(expressions, origin.file, partial(origin.find_line, when), field=when, taken=taken):
             yield replace(invariant, is_eventual=when == EVENTUALLY).resolve(READABLE)
 
 
-def _load_workloads(paths: Sequence[str], limits: Limits) -> list[Loaded]:
+def load_workloads(paths: Sequence[str], limits: Limits) -> list[Loaded]:
+    """Read manifests, and render charts and kustomizations. Raises InvalidInput and LimitReached."""
     for path in filter(os.path.isfile, paths):
         # The usual error would quote the start of the file, which may have a password.
         if not path.endswith(".tgz") and is_balancer_file(open_text(path, limits)):
@@ -257,10 +286,16 @@ def _load_workloads(paths: Sequence[str], limits: Limits) -> list[Loaded]:
     return [Loaded(str(file), tuple(read_manifests([file], limits))) for file in files]
 
 
-def _read_workloads(
-    given: Description, facts: Facts, files: Sequence[Loaded], invariants: Sequence[Invariant], release: Release, limits: Limits
+def read_workloads(
+    given: Description,
+    facts: Facts,
+    files: Sequence[Loaded],
+    invariants: Sequence[Invariant],
+    release: Release,
+    limits: Limits,
+    nodes: Nodes,
 ) -> Inputs:
-    """Read the workloads and the objects of a dump. Without Nodes, they get one that suits them. Raises NoWorkload."""
+    """Read the workloads and the objects of a dump. Without Nodes, they get `nodes` that suit them. Raises NoWorkload."""
     for key, value in (("node-size", given.node_size), ("schedulable-control-plane", given.schedulable_control_plane)):
         if facts.nodes and value is not None:
             raise reject_key((key,), "expected either this key or the Nodes of a dump, got both")
@@ -268,7 +303,7 @@ def _read_workloads(
         return read_inputs(
             [*files, _print(facts.objects)],
             limits,
-            nodes=Nodes() if facts.nodes else Nodes(1, 1, given.node_size),
+            nodes=Nodes() if facts.nodes else nodes,
             resources=[kind.plural for invariant in invariants for kind in invariant.kinds],
             release=release,
         )
@@ -287,7 +322,7 @@ def _print(manifests: Sequence[Manifest]) -> Printed:
     return Printed("from", text.encode(), lambda kind, name, *_: locations[kind, name])
 
 
-def _replace_nodes(inputs: Inputs, given: Description, plane: Plane) -> tuple[Json, ...]:
+def replace_nodes(inputs: Inputs, given: Description, plane: Plane) -> tuple[Json, ...]:
     """Return the objects with a copy of the generated Node for each node of the plane."""
     model = next(value for value in inputs.objects if value["kind"] == "Node")
     is_schedulable = given.schedulable_control_plane

@@ -17,6 +17,7 @@ from typing import TYPE_CHECKING
 from msgspec import structs
 
 from kubeproof.conformance.jobs.apiserver import make_api_server_job
+from kubeproof.conformance.jobs.explore import UserInputs, explore_input, has_files
 from kubeproof.conformance.jobs.failover import list_clusters
 from kubeproof.conformance.jobs.job import Job, split_job
 from kubeproof.conformance.jobs.manifests import BASE_SUBJECT, collect_results, generate_event_jobs
@@ -227,6 +228,8 @@ def _make_resumable(job: Job, subject: Subject, unfinished: UnfinishedResults) -
     stamp = "" if is_shipped else hash_input(Path(subject.name))
     if stamp is None or subject.kind == "model" or subject.node:
         return job
+    if subject.kind == "exploration" and not is_shipped and has_files(subject.name):
+        return job
     name = f"{subject.kind} {subject.name} {subject.settings} {subject.custom_controllers} {stamp}"
     return job._replace(judge=lambda path, limits: unfinished.recall_or_check(name, lambda: job.judge(path, limits)))
 
@@ -256,7 +259,7 @@ def _distribute_jobs(
 def _make_job(subject: Subject, threads: int, *, keep_steps: bool = False) -> Job:
     """Return the job that checks an input as the command of its kind does."""
     from kubeproof.conformance.check import check_file
-    from kubeproof.conformance.scenarios.explore import How, explore, explore_scenario
+    from kubeproof.conformance.scenarios.explore import How, explore_scenario
     from kubeproof.conformance.scenarios.own_model import import_model
     from kubeproof.conformance.scenarios.replay import replay
 
@@ -278,4 +281,8 @@ def _make_job(subject: Subject, threads: int, *, keep_steps: bool = False) -> Jo
             return Job("replay", subject.name, replay)
         case "model":
             return Job("exploration", subject.name, explore_model, format_exploration)
-    return Job("exploration", subject.name, lambda name, limits: explore(name, subject.settings, limits, how), format_exploration)
+
+    def explore(name: str, limits: Limits) -> Result:
+        return explore_input(name, subject.settings, UserInputs(), limits, how)
+
+    return Job("exploration", subject.name, explore, format_exploration)

@@ -26,6 +26,7 @@ from kubeproof.conformance.library.arguments import (
 from kubeproof.conformance.library.outcomes import Checked, Examined, Explored, Outcomes, Placed, Proved, Simulated, make_outcome
 from kubeproof.conformance.run.limits import Limits, available_processors
 from kubeproof.conformance.run.releases import GivenRelease, read_release
+from kubeproof.conformance.run.verdict import InvalidInput
 
 if TYPE_CHECKING:
     from kubeproof.conformance.explore.system import Model
@@ -80,7 +81,9 @@ def check(
 
 def explore(
     scenario: Path | Callable[..., Model],
-    *,
+    *files: Path,
+    always: Mapping[str, str] | None = None,
+    eventually: Mapping[str, str] | None = None,
     node: str | None = None,
     refines: Paths = (),
     forbid: Names = (),
@@ -96,10 +99,13 @@ def explore(
     sizes, bounds and options. `node` is another implementation of Raft, `refines` names specifications that every step must
     follow, or files with mappings. With `keep_steps`, the steps of a custom model are cached until a Python file in its folder
     changes. Raises InvalidInput for a scenario that cannot be explored. The hazards in `forbid` count as violations.
+
+    The scenario `failover` also takes the `files` of a control plane and of workloads, and invariants in CEL by their names:
+    those of every state (`always`), and of every converged one (`eventually`).
     """
+    from kubeproof.conformance.jobs.explore import UserInputs, explore_input
     from kubeproof.conformance.report.exploration import format_exploration
     from kubeproof.conformance.scenarios.explore import How, explore_scenario
-    from kubeproof.conformance.scenarios.explore import explore as explore_named
     from kubeproof.conformance.scenarios.own_model import import_model
 
     name = locate_function(scenario) if callable(scenario) else os.fspath(scenario)
@@ -115,12 +121,16 @@ def explore(
     if release is not None:
         texts.append(f"release={release}".lower())
     limits = Limits(time_limit_s, memory_limit_mb)
+    invariants = [[f"{key}={expression}" for key, expression in (given or {}).items()] for given in (always, eventually)]
+    inputs = UserInputs(list_names(files), *invariants)
     with ExitStack() as stack:
         if name.endswith(".py") or ".py:" in name:
+            if any(inputs):
+                raise InvalidInput(name, None, "expected files and invariants only with the scenario failover")
             own = stack.enter_context(import_model(name))
             result = explore_scenario(name, own.make_scenario(settings=texts), limits, how)
         else:
-            result = explore_named(name, texts, limits, how)
+            result = explore_input(name, texts, inputs, limits, how)
     return make_outcome(Explored, result, format_exploration)
 
 

@@ -17,6 +17,7 @@ import msgspec
 from kubeproof.conformance.jobs.job import Job
 from kubeproof.conformance.report.hazards import list_reachable_hazards
 from kubeproof.conformance.report.results import ResultFormatter, format_result
+from kubeproof.conformance.run.details.exploration import WorkloadSearch
 from kubeproof.conformance.run.details.failover import Excess, OutageTimes
 from kubeproof.conformance.run.details.timing import FailoverTimes
 from kubeproof.conformance.run.limits import Limits
@@ -107,7 +108,7 @@ class Explored(Outcome, frozen=True, kw_only=True):
     """An explored system: distinct and generated states, and the longest distance from the first state.
 
     `counterexample` is the Run of a shortest violation, which `evidence` describes step by step. `bounds` has all that have
-    dropped steps, and `hazards` the ids of those that are reachable.
+    dropped steps, and `hazards` the ids of those that are reachable. With files, `searches` has each workload's own.
     """
 
     distinct: int = 0
@@ -119,6 +120,7 @@ class Explored(Outcome, frozen=True, kw_only=True):
     counterexample: str | None = None
     evidence: list[Evidence] = []
     hazards: list[str] = []
+    searches: list[WorkloadSearch] = []
 
 
 class Proved(Outcome, frozen=True, kw_only=True):

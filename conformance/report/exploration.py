@@ -19,6 +19,7 @@ from kubeproof.conformance.report.results import (
     format_verdict,
     make_printable,
 )
+from kubeproof.conformance.report.searches import format_searches
 from kubeproof.conformance.run.details.exploration import (
     BugDetails,
     ExplorationDetails,
@@ -32,7 +33,7 @@ from kubeproof.conformance.run.verdict import Result, Verdict, format_step_count
 def format_exploration(result: Result) -> list[str]:
     """Return the lines of a result."""
     details = ExplorationDetails() | result.details  # An input that cannot be read has only the common fields.
-    lines = format_findings(result)
+    lines = [*format_findings(result), *format_searches(details)]
     for spec, counts in (details.refines or {}).items():
         refinement = [_format_refinement(spec, counts)]
         lines += refinement if counts.refused else detail(refinement, "refinement check")

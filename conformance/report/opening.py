@@ -61,7 +61,15 @@ def _name_conditions(result: Result) -> Iterator[str]:
     details = result.details
     if isinstance(details, ExplorationDetails) and details.settings:
         settings = dict(setting.partition("=")[::2] for setting in details.settings.split())
-        yield from (f"{key} {settings[key]}" for key in ("workload", "fault") if key in settings)
+        workloads = [*dict.fromkeys(search.workload for search in details.searches or ())]
+        if len(workloads) > 2:
+            yield f"{len(workloads)} workloads"
+        elif workload := " and ".join(workloads) or settings.get("workload"):
+            yield f"workload {workload}"
+        if settings.get("faults", "1") == "1":
+            yield f"fault {settings['fault']}"
+        else:
+            yield f"{settings['faults']} faults of {settings['fault']}"
     elif isinstance(details, SimulationDetails):
         if details.bugs:
             yield f"injected bug {' and '.join(details.bugs)}"

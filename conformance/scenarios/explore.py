@@ -14,9 +14,9 @@ import shlex
 import tempfile
 import time
 from collections import Counter
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import suppress
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
 
@@ -75,7 +75,8 @@ class How:
     `progress` is called after every level. With `keeps_steps`, local steps are kept on disk for the next search; those of a
     custom model only with `keeps_own_steps`, as they may depend on any file or variable. All local steps taken are checked
     against the specifications that the scenario refines, and those named in `refines`. `node` replaces the implementation that is
-    explored. The workers of a `cluster` share the states of a search. The hazards in `forbids` count as violations.
+    explored. The workers of a `cluster` share the states of a search. The hazards in `forbids` count as violations. `invariants`
+    are added to those of a scenario that is explored by its name.
     """
 
     threads: int = 1
@@ -89,6 +90,7 @@ class How:
     cluster: Cluster | None = None
     keeps_own_steps: bool = False
     forbids: tuple[str, ...] = ()
+    invariants: Mapping[str, object] = field(default_factory=dict)
 
 
 class Counterexample(NamedTuple):
@@ -127,14 +129,14 @@ def explore(name: str, settings: Iterable[str], limits: Limits, how: How = How()
     specification may cease to apply, and `as_expected` is None for any verdict but the expected one.
     """
     settings = list(settings)
-    scenario = load(name, settings, how.node)
+    scenario = load(name, settings, how.node).add_invariants(how.invariants)
     if scenario.system == "failover" and not scenario.options.get("workload") and {"election", "control_plane"} & {*how.refines}:
         # Without a workload it can be the model with informers, which has no mapping to these.
         return explore(name, [*settings, "workload=replicaset"], limits, how)
     if not settings and how.node is None:
         how = replace(how, refines=(*scenario.refines, *how.refines))
     result = explore_scenario(name, scenario, limits, how)
-    if (settings or how.forbids) and not result.get_details(ExplorationDetails).as_expected:
+    if (settings or how.forbids or how.invariants) and not result.get_details(ExplorationDetails).as_expected:
         message = "" if result.verdict is Verdict.HOLDS else result.message
         return replace(result, message=message, details=result.details | ExplorationDetails(as_expected=None))
     return result
@@ -235,13 +237,13 @@ def _list_goals(scenario: Scenario, requested: Iterable[str], model: Model) -> l
     for spec in dict.fromkeys((*scenario.refines, *requested)):
         with suppress(InvalidInput):  # The result says why the specification does not apply.
             goals += list_theorems(find_refinement_map(spec, model))
-    for field, ids in ("forbid", scenario.forbid), ("leaves_out", scenario.leaves_out):
+    for key, ids in ("forbid", scenario.forbid), ("leaves_out", scenario.leaves_out):
         for id_ in filter(is_goal, ids):
             if id_ not in goals:
                 problem = (
                     explain_unknown_value(id_, goals) if goals else f"expected the goal of a specification in refines, got {id_}"
                 )
-                raise InvalidInput(field, None, problem)
+                raise InvalidInput(key, None, problem)
     return goals
 
 

@@ -113,6 +113,14 @@ class Scenario(msgspec.Struct, forbid_unknown_fields=True):
         """Return the release that is explored, or None if the system is not Kubernetes. Raises InvalidInput."""
         return read_release(self.release) if self.system in OF_KUBERNETES else None
 
+    def add_invariants(self, invariants: Mapping[str, Any]) -> Scenario:
+        """Return the scenario with further invariants, which can change the number of its states. Raises InvalidInput."""
+        if not invariants:
+            return self
+        if self.system != "failover":
+            raise InvalidInput("--always", None, f"expected invariants in CEL only for the system failover, got {self.system}")
+        return msgspec.structs.replace(self, invariants={**self.invariants, **invariants}, distinct=[])
+
     def get_pinned_count(self) -> int | None:
         """Return the number of states that is pinned for this size."""
         return next((count.states for count in self.distinct if count.size == self.size), None)
@@ -243,7 +251,7 @@ def resolve_switches(names: Iterable[str]) -> list[str]:
     return found
 
 
-def load(name: str, settings: Iterable[str] = (), node: str | None = None) -> Scenario:
+def load(name: str, settings: Iterable[str] = (), node: str | None = None, files: Sequence[str] = ()) -> Scenario:
     """Load a shipped scenario or the user's own file, with `KEY=VALUE` settings. InvalidInput names the field and its line.
 
     With a `node`, that implementation is explored. The expected outcome and the pinned counts of a shipped scenario are those
@@ -251,7 +259,8 @@ def load(name: str, settings: Iterable[str] = (), node: str | None = None) -> Sc
     """
     path = _resolve_path(name)
     scenario, lines = _read(path, name)
-    is_shipped = path.resolve().parent.parent == FOLDER.resolve()
+    scenario.files += files
+    is_shipped = _is_shipped(path)
     bugs = scenario.bugs
     with locate_errors(name, lines):
         if node is None:
@@ -263,10 +272,22 @@ def load(name: str, settings: Iterable[str] = (), node: str | None = None) -> Sc
         else:
             scenario = _substitute_node(node, scenario)
     scenario = validate_scenario(name, scenario, settings, lines)
-    if bugs and not (is_shipped or scenario.node or scenario.node_options):  # a node checks its own bugs when it starts
+    # A node checks its own bugs when it starts, and so does each search of files.
+    if bugs and not (is_shipped or scenario.node or scenario.node_options or scenario.files):
         with locate_errors(name, lines):
             _require_injectable(scenario, bugs)
     return scenario
+
+
+def _is_shipped(path: Path) -> bool:
+    return path.resolve().parent.parent == FOLDER.resolve()
+
+
+def list_stated(name: str, settings: Iterable[str]) -> list[str]:
+    """Return the sizes and options that the user has given: as settings, or in a scenario that is not shipped."""
+    path = _resolve_path(name)
+    own = Scenario("") if _is_shipped(path) else _read(path, name)[0]
+    return [*own.size, *own.options, *[setting.partition("=")[0] for setting in settings]]
 
 
 def _require_injectable(scenario: Scenario, bugs: Sequence[str]) -> None:
@@ -398,6 +419,8 @@ def _require_fits(scenario: Scenario, prefix: str, key: str, value: object, defa
     field = prefix + key
     maker = scenario.maker()
     choices = getattr(maker, "choices", {}).get(key, ())
+    if scenario.files and key == "workload":  # It names one in the files.
+        choices = ()
     named = [choice for choice in choices if choice]
     if type(value) is not type(default):
         expected = {bool: "true or false", int: "a number", str: f"one of {', '.join(named)}"}[type(default)]

@@ -43,6 +43,7 @@ CONTROLLERS = {
     "replicasets": "replicaset-controller",
     "deployments": "deployment-controller",
     "statefulsets": "statefulset-controller",
+    "daemonsets": "daemonset-controller",
     "jobs": "job-controller",
     syncs.RELEASE: "job-controller",
     "cronjobs": "cronjob-controller",

@@ -7,7 +7,7 @@ so they may write only to the few kinds that the model has.
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping, Sequence
 from typing import Any, NamedTuple
 
 import msgspec
@@ -20,9 +20,12 @@ from kubeproof.conformance.run.ndjson import explain_validation_error, read_bloc
 from kubeproof.conformance.run.run import Event, RunReader
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.scenarios import recorded
-from kubeproof.conformance.systems.kubernetes.model.failover import faults
+from kubeproof.conformance.scenarios.scenario import Scenario
+from kubeproof.conformance.systems.kubernetes.model.failover import conditions, faults
+from kubeproof.conformance.systems.kubernetes.model.failover.given import Given
 from kubeproof.conformance.systems.kubernetes.model.failover.transcript import Request, Step
 from kubeproof.conformance.systems.kubernetes.objects import fields
+from kubeproof.impl.client.requests import Object
 
 SYSTEM = "failover"
 
@@ -46,11 +49,15 @@ class RecordedStep(NamedTuple):
 
 
 class Counterexample(NamedTuple):
-    """The steps that violate a property, in a cluster whose etcd has so many `members`."""
+    """The steps that violate a property, in a cluster whose etcd has so many `members`.
+
+    If the property is an invariant of the user, `is_true` evaluates it on real objects.
+    """
 
     violated: str
     steps: list[RecordedStep]
     members: int
+    is_true: Callable[[Sequence[Object]], bool] | None = None
 
 
 def read_counterexample(path: str, limits: Limits) -> Counterexample:
@@ -82,7 +89,17 @@ def read_counterexample(path: str, limits: Limits) -> Counterexample:
     violated = broken.id if broken else next(iter(scenario.forbid), "")
     # Only the loss of machines depends on the size of etcd. One member is enough for everything else.
     loses_members = scenario.options.get("fault") == faults.MACHINE and any(step.action == faults.RESTORE for step in steps)
-    return Counterexample(violated, steps, scenario.size["masters"] if loses_members else 1)
+    return Counterexample(
+        violated, steps, scenario.size["masters"] if loses_members else 1, _compile_invariant(scenario, violated)
+    )
+
+
+def _compile_invariant(scenario: Scenario, name: str) -> Callable[[Sequence[Object]], bool] | None:
+    if name not in scenario.invariants:
+        return None
+    (invariant,) = conditions.read_model_invariants({name: scenario.invariants[name]})
+    observer = conditions.Observer(msgspec.convert(scenario.given, Given))
+    return lambda objects: conditions.is_true(invariant, observer.build_view(objects, set()))
 
 
 def _read_step(path: str, line: int, args: Mapping[str, Any]) -> Step:

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import dataclass, field
-from itertools import combinations, pairwise
+from itertools import combinations, pairwise, permutations
 from typing import NamedTuple
 
 from kubeproof.conformance.systems.kubernetes.model.failover.syncs import MANAGER
@@ -68,6 +68,11 @@ def find_surplus_pods(observed: Observation) -> str | None:
         pods = [pod for pod in observed.select_dependents("Pod", owner) if fields.is_active(pod)]
         if not pods:
             continue
+        if owner["kind"] == "DaemonSet":
+            for one, other in combinations(pods, 2):
+                if fields.image(one) == fields.image(other) and one["spec"]["affinity"] == other["spec"]["affinity"]:
+                    return f"{format_kind_and_name(owner)} has {fields.name(one)} and {fields.name(other)} for the same node"
+            continue
         specs = [version["spec"] for version in observed.list_versions(owner["kind"]) if fields.uid(version) == uid]
         requested = max(spec.get("replicas", spec.get("parallelism", 0)) for spec in specs)
         if len(pods) > requested:
@@ -91,6 +96,19 @@ def find_overcommitted_node(observed: Observation) -> str | None:
         if requested > fields.parse_amount(capacity):
             pod_names = join_with_and(map(format_kind_and_name, pods))
             return f"{pod_names} request {float(requested):g} CPUs of {format_kind_and_name(node)}, which has {capacity}"
+    return None
+
+
+def find_broken_anti_affinity(observed: Observation) -> str | None:
+    """Find two active pods in one domain, of which one must avoid the other."""
+    labels = {fields.name(node): fields.labels(node) for node in observed.select("Node")}
+    pods = [pod for pod in observed.select("Pod") if fields.node_of(pod) and fields.is_active(pod)]
+    for one, other in permutations(pods, 2):
+        for term in fields.items(one, "spec", "affinity", "podAntiAffinity", fields.REQUIRED):
+            key = term["topologyKey"]
+            domains = {labels[fields.node_of(pod)].get(key) for pod in (one, other)}
+            if len(domains) == 1 and None not in domains and fields.selects(term.get("labelSelector"), fields.labels(other)):
+                return f"{format_kind_and_name(one)} and {format_kind_and_name(other)} are both in {key}={domains.pop()}"
     return None
 
 
@@ -236,6 +254,7 @@ CHECKS: dict[str, Callable[[Observation], str | None]] = {
     "more_pods": find_surplus_pods,
     "two_leaders": find_two_leaders,
     "overcommitted_node": find_overcommitted_node,
+    "broken_anti_affinity": find_broken_anti_affinity,
     "miscounted_job": find_miscounted_job,
     "repeated_work": find_repeated_work,
     "outage": find_outage,

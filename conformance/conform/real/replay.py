@@ -13,7 +13,7 @@ from contextlib import ExitStack, closing
 from kubeproof.conformance.conform.real.attempt import Attempt, find_obstacle
 from kubeproof.conformance.conform.real.control_plane import ControlPlane, require_executables, start_control_plane
 from kubeproof.conformance.conform.real.counterexample import Counterexample, read_counterexample
-from kubeproof.conformance.conform.real.hazards import CHECKS, LASTING
+from kubeproof.conformance.conform.real.hazards import CHECKS, LASTING, Observation
 from kubeproof.conformance.conform.real.waiting import Inconclusive, Refuted
 from kubeproof.conformance.record.etcd.client import Failed
 from kubeproof.conformance.record.etcd.server import EtcdFailed
@@ -69,7 +69,7 @@ class RealCluster:
     def _confirm(self, counterexample: Counterexample, limits: Limits, details: ReplayDetails) -> str:
         """Return how the property is violated in the real cluster, and note the attempts in `details`."""
         require_executables()
-        if counterexample.violated not in CHECKS:
+        if counterexample.violated not in CHECKS and counterexample.is_true is None:
             raise Inconclusive(f"--real cannot decide {counterexample.violated or 'whether a workload converges'}")
         if obstacle := find_obstacle(counterexample.steps):
             raise Inconclusive(obstacle)
@@ -95,10 +95,16 @@ class RealCluster:
         return self._plane
 
 
+def _find_violation(counterexample: Counterexample, observed: Observation) -> str | None:
+    if counterexample.is_true is None:
+        return CHECKS[counterexample.violated](observed)
+    return None if counterexample.is_true(observed.objects) else "the invariant is false of the real objects"
+
+
 def _attempt(plane: ControlPlane, counterexample: Counterexample, limits: Limits) -> str:
     is_lasting = counterexample.violated in LASTING
     with closing(Attempt(plane, counterexample.steps, limits)) as attempt:
-        finding = CHECKS[counterexample.violated](attempt.run(is_lasting=is_lasting))
+        finding = _find_violation(counterexample, attempt.run(is_lasting=is_lasting))
     if finding is None:
         problem = f"all steps are possible, but do not lead to {counterexample.violated}"
         # A Run does not say when the timers of a controller fire, and any of them may have woken it.

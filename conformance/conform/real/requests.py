@@ -23,6 +23,7 @@ RESOURCES = {
     "ReplicaSet": requests.REPLICA_SETS,
     "Deployment": requests.DEPLOYMENTS,
     "StatefulSet": requests.STATEFUL_SETS,
+    "DaemonSet": requests.DAEMON_SETS,
     "ControllerRevision": requests.CONTROLLER_REVISIONS,
     "Job": requests.JOBS,
     "CronJob": requests.CRON_JOBS,

@@ -74,6 +74,8 @@ class FlagTable:
         for name, flag in flags.items():
             if not is_decisive(name, flag.text):
                 continue
+            if name == "feature-gates":
+                self._facts.gates.append((component, flag))
             if not is_modelled(component, name, self._version):
                 self._facts.add_gap(name, explain_unmodelled(component, name, flag.source))
             elif has_variable(flag.text):

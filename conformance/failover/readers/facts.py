@@ -137,6 +137,8 @@ class Facts:
     unrecognised: list[Source] = field(default_factory=list)
     scripts: list[Text] = field(default_factory=list)
     """The files that keepalived runs."""
+    gates: list[tuple[str, Setting]] = field(default_factory=list)
+    """The flag `feature-gates` of each process that has one, with its component. It is among the gaps, too."""
     gaps: dict[str, list[str]] = field(default_factory=dict)
     """What prevents `holds`, by the names under which users can ignore it."""
     assumptions: list[str] = field(default_factory=list)

@@ -66,6 +66,37 @@ class ExploredHazard(Struct):
     """What prevents it; null if that is not known."""
 
 
+class WorkloadSearch(Struct):
+    """One search of `kubeproof explore failover` with files: one workload, and one thing that happens to it."""
+
+    workload: str
+    """Its kind and name, or the name of a built-in one."""
+    activity: str
+    """`rollout`, `eviction`, `scaling`, `deletion` of a pod, or the `run` of a Job. It is empty for a built-in workload."""
+    replicas: int
+    """The number of its pods in the search."""
+    real_replicas: int | None
+    """That number in the files; null for a built-in workload."""
+    nodes: int
+    """The number of nodes in the search."""
+    real_nodes: int | None
+    """The number of nodes on which its pods can run; null for a built-in workload."""
+    settings: str
+    """The sizes and options of the search."""
+    verdict: Verdict
+    """The verdict of this search alone."""
+    property: str | None
+    """The property that it violates."""
+    replay: str | None
+    """The command that replays that violation."""
+    distinct: int
+    """The number of distinct states."""
+    hazards: dict[str, str]
+    """The hazards that it has reached, each with the path of its Run."""
+    same_as: str | None
+    """The workload that differs only in its names, and whose search and Runs stand for this one."""
+
+
 class ExplorationDetails(EvidenceDetails):
     """The result of `kubeproof explore` for one scenario or model."""
 
@@ -75,6 +106,19 @@ class ExplorationDetails(EvidenceDetails):
     """With `--all`, the column of the table."""
     settings: str | UnsetType = UNSET
     """For the system `failover`, the sizes and options of the search, as `--set` takes them."""
+    control_plane: str | UnsetType = UNSET
+    """With files, what the search has taken from those of the control plane."""
+    searches: list[WorkloadSearch] | UnsetType = UNSET
+    """With files, each search. `distinct` and `generated` are then sums, and `observable` and `bounds` are those of all.
+
+    The other fields are those of the first violated search, or else of the first one.
+    """
+    reductions: list[str] | UnsetType = UNSET
+    """With files, how the model is simpler than they are, apart from the sizes in `searches`."""
+    not_modelled: list[str] | UnsetType = UNSET
+    """With files, the objects and fields that the searches lack."""
+    assumed: list[str] | UnsetType = UNSET
+    """With files, what is assumed where they say nothing."""
     complete: bool | UnsetType = UNSET
     """Whether the search has visited every state within the bounds."""
     counterexample: str | UnsetType | None = UNSET

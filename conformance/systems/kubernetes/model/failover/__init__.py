@@ -9,6 +9,7 @@ component, a user's request, or a fault. Start reading at `system`, `state` and 
     reductions  shortcuts             what a state can omit, and orders of steps that the search can omit
     server  components                the calls into impl/
     scopes  aliases  dialogue         memoization of these calls by what they read
+    gates                             the feature gates that change a failover
     given                             a user's workload, reduced to what components act on
     workloads  users  controllers     the objects of each workload, and who acts on them
     syncs  effects                    the syncs that components can run, and the objects after them

@@ -64,10 +64,6 @@ HAZARDS = {
         "A node has more pods than it has capacity for.",
         "none in the control plane; the kubelet rejects the second pod, so give every pod a controller that replaces it",
     ),
-    "broken_anti_affinity": Hazard(
-        "Two pods are in the same node or zone, although a required anti-affinity keeps them apart.",
-        "none in the control plane, and no kubelet checks it; for nodes, a `hostPort` makes the kubelet reject the second pod",
-    ),
     "miscounted_job": Hazard(
         "A Job counts more successes than its pods have had.",
         "`completionMode: Indexed`, with which a Job records indexes instead of adding up pods",
@@ -121,6 +117,10 @@ HAZARDS = {
         "A Job has an active pod, although its status has all its completions.",
         "idempotent pods; without a fault, the feature gate StaleControllerConsistencyJob of "
         f"Kubernetes {Behaviour.OWN_WRITES_AWAITED.value.since}",
+    ),
+    "broken_anti_affinity": Hazard(
+        "Two pods are in the same node or zone, although a required anti-affinity keeps them apart.",
+        "none in the control plane, and no kubelet checks it; for nodes, a `hostPort` makes the kubelet reject the second pod",
     ),
 }
 PREVENTIONS = {name: hazard.prevention for name, hazard in HAZARDS.items()}

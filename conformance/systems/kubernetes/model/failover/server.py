@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Sequence
+from copy import deepcopy
 from functools import cache, lru_cache
 from random import Random
 from typing import NamedTuple
@@ -22,6 +23,7 @@ from kubeproof.impl.apiserver.alone import Alone
 from kubeproof.impl.apiserver.bugs import Bugs
 from kubeproof.impl.apiserver.context import Context
 from kubeproof.impl.apiserver.messages import Request, Response
+from kubeproof.impl.apiserver.registry.daemon_set import DAEMON_SET
 from kubeproof.impl.apiserver.settings import Settings
 from kubeproof.impl.apiserver.webhook_calls import Webhooks
 from kubeproof.impl.client.requests import CRON_JOBS, Object, collection_of
@@ -76,6 +78,11 @@ def make_storage_key(item: Item) -> str:
     return f"/registry/{item.collection}/{namespace}{item.name}"
 
 
+def _to_stored(value: Object) -> Object:
+    """Return an object as etcd has it. Of the kinds of the model, only a DaemonSet differs from what clients get."""
+    return DAEMON_SET.strategy.stored(deepcopy(value)) if value["kind"] == "DaemonSet" else value
+
+
 class Api(Alone):
     """Serves requests about single objects. The entry points are `serve` and `evict`, which are memoized."""
 
@@ -127,7 +134,7 @@ class Api(Alone):
         """
         for item in objects:
             value = item.value | {"metadata": item.value["metadata"] | {"resourceVersion": ""}}
-            self.access_store(PutRequest(make_storage_key(item).encode(), msgspec.json.encode(value)))
+            self.access_store(PutRequest(make_storage_key(item).encode(), msgspec.json.encode(_to_stored(value))))
         self._events.clear()
         version = f'"resourceVersion": "{self.store.store.revision}"'
         response = self.handle(rebuild_request(Item(request.text.replace(LATEST, version))))
@@ -144,5 +151,7 @@ class Api(Alone):
         return response.code, Item.intern(response.body) if is_status else self._normalize(response.body, token), changed
 
     def _normalize(self, value: Object, token: str) -> Item:
+        if "templateGeneration" in value.get("spec", ()):
+            value = DAEMON_SET.strategy.served(value)
         item = normalize_stored(value, token)
         return item if self._has_scalings else reductions.drop_availability(item)

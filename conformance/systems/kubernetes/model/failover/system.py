@@ -18,6 +18,7 @@ from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.model.cluster import Bugs
 from kubeproof.conformance.systems.kubernetes.model.failover import faults as of_faults
 from kubeproof.conformance.systems.kubernetes.model.failover.faults import Faults
+from kubeproof.conformance.systems.kubernetes.model.failover.gates import apply_gates
 from kubeproof.conformance.systems.kubernetes.model.failover.given import Given
 from kubeproof.conformance.systems.kubernetes.model.failover.history import History
 from kubeproof.conformance.systems.kubernetes.model.failover.items import OUTAGES, Items
@@ -131,6 +132,7 @@ def model(
     fixes: str = "",
     when_scaled: str = DELETE,
     release: Release = MIXED,
+    feature_gates: str = "",
     given: Mapping[str, Any] | None = None,
     invariants: Mapping[str, Any] | None = None,
 ) -> Model:
@@ -143,8 +145,9 @@ def model(
     fixed = fixes.split(",") if fixes else []
     require_known("options.fixes", fixed, (*KNOWN_FIXES, *FIXES))
     own_fixes = frozenset(fixed).intersection(FIXES)
-    injected = Bugs(bugs, ",".join(name for name in fixed if name not in own_fixes), release)
     chosen = _read_workload(given) if given else _choose_workload(workload or "replicaset", when_scaled, scalings)
+    gated = apply_gates(release, feature_gates, chosen.resource.plural)
+    injected = Bugs(bugs, ",".join(name for name in fixed if name not in own_fixes), gated)
     replicas, deletions, scalings, lag = _raise_sizes(chosen, replicas, deletions, scalings, lag)
     pods = replicas + 1 if scalings else replicas
     if pods > nodes and not given:
@@ -155,10 +158,10 @@ def model(
     # Scenario files pin their numbers of states, and Runs their steps: settings without a workload keep the model with informers.
     has_informers = release is MIXED and not workload and fault in WITH_INFORMERS and (etcd, delays, outages) == ("stacked", 1, 0)
     workload = workload or "replicaset"
-    if given or invariants:
+    if given or invariants or feature_gates:
         has_informers = False
         if every_order or CACHE_BUGS.intersection(bugs):
-            problem = "expected neither it nor bugs of the scheduler's cache with files or invariants"
+            problem = "expected neither it nor bugs of the scheduler's cache with files, invariants or feature gates"
             raise InvalidInput("options.every_order", None, problem)
     if has_informers or every_order or CACHE_BUGS.intersection(bugs):
         from kubeproof.conformance.systems.kubernetes.model.failover import informers

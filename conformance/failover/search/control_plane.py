@@ -1,0 +1,110 @@
+"""Translates a user's control plane into the settings of the failover model.
+
+The model has no time, so timers and endpoints make no difference to it: a client may reach any API server, after any delay. What
+matters is how many machines can be lost, whether leaders are elected, the release, and its feature gates.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import dataclass, field
+
+from kubeproof.conformance.failover.flags import is_decisive
+from kubeproof.conformance.failover.plane import Plane
+from kubeproof.conformance.failover.readers.facts import ENDPOINT_TIMERS, TRACK_SCRIPT
+from kubeproof.conformance.failover.records import ELECTED, ENDPOINT, ETCD
+from kubeproof.conformance.failover.search.reading import Site
+from kubeproof.conformance.systems.kubernetes.model.failover.faults import EXTERNAL, STACKED
+from kubeproof.conformance.systems.kubernetes.model.failover.gates import CONSISTENCY, WATCH_LIST
+from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
+from kubeproof.impl.control_plane.cluster import API_SERVER
+from kubeproof.impl.control_plane.names import CONTROLLER_MANAGER, SCHEDULER
+
+GATES_FLAG = "feature-gates"
+WITHOUT_EFFECT = (ENDPOINT, ENDPOINT_TIMERS, TRACK_SCRIPT, "endpoints", "backends", "haproxy", "keepalived", "kube-vip")
+"""The names of the gaps that are only about the address of the API."""
+STALE_START = "any_state_at_the_start"
+"""The switch of the reference with which a new leader lists from any API server, as it does without WatchListClient."""
+
+
+@dataclass
+class Translation:
+    """The settings of the model, with sentences on what they stand for and on what they lack."""
+
+    settings: dict[str, int | str] = field(default_factory=dict)
+    bugs: list[str] = field(default_factory=list)
+    summary: str = "none is given: 3 nodes with stacked etcd are assumed"
+    reductions: list[str] = field(default_factory=list)
+    gaps: list[str] = field(default_factory=list)
+
+
+def translate_plane(site: Site) -> Translation:
+    """Return what the files of a control plane mean for the model."""
+    translation = Translation()
+    translation.gaps = [text for name, text in site.gaps if name not in (*WITHOUT_EFFECT, GATES_FLAG, "workloads")]
+    plane = site.plane
+    if plane is None:
+        return translation
+    _count_machines(plane, translation)
+    translation.gaps += _list_unelected(plane)
+    if any(name == GATES_FLAG for name, _ in site.gaps):
+        _read_gates(site, translation)
+    if plane.version.label != plane.release.label:
+        translation.reductions.append(f"Kubernetes {plane.version.label} is searched as {plane.release}, the oldest modelled")
+    return translation
+
+
+def _count_machines(plane: Plane, translation: Translation) -> None:
+    """Choose a size at which the same number of lost nodes stops the cluster."""
+    servers = {process.host for process in plane.list_running(API_SERVER)}
+    members = len(plane.list_hosts(ETCD))
+    running = {process.host for process in plane.list_running(ETCD)}
+    fatal = len(running) - members // 2
+    candidates = min(len(plane.list_running(component)) for component in ELECTED)
+    translation.summary = f"{format_count(len(servers), 'API server')}, {format_count(members, 'member')} of etcd"
+    if len(running) < members:
+        translation.summary += f" ({members - len(running)} down)"
+    if not (servers and candidates) or (members and fatal < 1):
+        translation.gaps.append("a control plane that is down already")
+        return
+    masters = len(servers)
+    etcd = STACKED if members and fatal <= len(running & servers) else EXTERNAL
+    if etcd == STACKED and masters - masters // 2 != fatal:
+        masters = 2 * fatal
+        lost = format_count(fatal, "lost node")
+        translation.reductions.append(f"the control plane has {masters} nodes, so that etcd loses its quorum with {lost}")
+    if candidates == 1 < masters:
+        translation.reductions.append("each leader has a standby, although one of yours has none and would only restart")
+    translation.settings |= {"masters": masters, "etcd": etcd}
+
+
+def _list_unelected(plane: Plane) -> Iterator[str]:
+    for component in ELECTED:
+        leases = {process.lease for process in plane.list_running(component)}
+        if len(leases) > 1:
+            yield (
+                f"{len(leases)} replicas of {component} that are active at all times, as they share no Lease "
+                "(every hazard of fault=pause can happen without a fault)"
+            )
+
+
+def _read_gates(site: Site, translation: Translation) -> None:
+    modelled = {SCHEDULER: (WATCH_LIST,), CONTROLLER_MANAGER: (WATCH_LIST, *CONSISTENCY)}
+    values: dict[tuple[str, str], str] = {}
+    for component, flag in site.gates:
+        for entry in filter(None, flag.text.replace(" ", "").split(",")):
+            name, _, value = entry.partition("=")
+            value = value.lower()
+            if name in modelled.get(component, ()) and value in ("true", "false"):
+                if values.setdefault((component, name), value) != value:
+                    translation.gaps.append(f"different values of the feature gate {name} of {component}, at {flag.source}")
+            elif name not in (WATCH_LIST, *CONSISTENCY) and is_decisive(GATES_FLAG, entry):
+                translation.gaps.append(f"the feature gate {name} of {component} at {flag.source}")
+    # The controller manager has had this gate on for longer than the scheduler.
+    if values.pop((CONTROLLER_MANAGER, WATCH_LIST), None) == "false":
+        translation.bugs.append(STALE_START)
+        translation.summary += f", {CONTROLLER_MANAGER} without {WATCH_LIST}"
+    if gates := [f"{name}={value}" for (_, name), value in values.items()]:
+        translation.settings["feature_gates"] = ",".join(gates)
+        translation.summary += f", {', '.join(gates)}"
+    translation.gaps = [*dict.fromkeys(translation.gaps)]

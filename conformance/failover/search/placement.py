@@ -1,0 +1,129 @@
+"""Works out on which nodes the pods of a workload can run, and how many fit. The model has only these nodes."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator, Sequence
+from typing import NamedTuple
+
+from kubeproof.conformance.systems.kubernetes.model.failover.given import PODS_PER_NODE_MAX
+from kubeproof.conformance.systems.kubernetes.model.objects import LABELS
+from kubeproof.conformance.systems.kubernetes.objects import fields
+from kubeproof.conformance.systems.kubernetes.objects.references import Json
+from kubeproof.impl.scheduler.framework import ObjectInfo, PodInfo
+from kubeproof.impl.scheduler.plugins.requests import allocatable, requests
+
+PREFERRED = "preferredDuringSchedulingIgnoredDuringExecution"
+VERSION_LABELS = ("pod-template-hash", "controller-revision-hash")
+SELECTOR = {"labelSelector": {"matchLabels": LABELS}}
+
+
+class Placement(NamedTuple):
+    """The nodes of a workload, and its rules with the selector of the model's pods."""
+
+    nodes: Sequence[Json]
+    pods_per_node: int
+    apart: list[Json]
+    """The terms of its required anti-affinity that select its own pods."""
+    preferred: list[Json]
+    spread: list[Json]
+    other_rules: list[str]
+    """The rules that the model lacks, and that could leave a pod without a node."""
+
+    @property
+    def topology_keys(self) -> set[str]:
+        """The labels of nodes that its rules read."""
+        terms = [*self.apart, *self.spread, *[entry["podAffinityTerm"] for entry in self.preferred]]
+        return {term["topologyKey"] for term in terms}
+
+    def count_domains(self, term: Json) -> int:
+        """Return how many pods a term of an anti-affinity allows. It does not limit a node without its label."""
+        values = [fields.labels(node).get(term["topologyKey"]) for node in self.nodes]
+        return len({*values} - {None}) + values.count(None) * self.pods_per_node
+
+    @property
+    def capacity(self) -> int:
+        """The most pods of one version that can run, if a node or a rule limits that."""
+        return min([len(self.nodes) * self.pods_per_node, *map(self.count_domains, self.apart)])
+
+
+def find_placement(pod: Json, template: Json, objects: Sequence[Json], *, is_daemon: bool) -> Placement:
+    """Return the placement of a pod as it is admitted. Its rules are read from the `template`, before admission extends them."""
+    loads = _sum_other_pods(pod, objects)
+    needs = requests(PodInfo(pod)) | {"pods": 1}
+    slots = {}
+    for node in objects:
+        if node["kind"] == "Node" and _may_run(pod, node, is_daemon=is_daemon):
+            free = Counter(allocatable(ObjectInfo(node)))
+            free.subtract(loads.get(fields.name(node), {}))
+            slots[fields.name(node)] = min(free[name] // amount for name, amount in needs.items() if amount)
+    nodes = [node for node in objects if node["kind"] == "Node" and slots.get(fields.name(node), 0) > 0]
+    per_node = sum(min(slots[fields.name(node)], PODS_PER_NODE_MAX) for node in nodes) // max(1, len(nodes))
+    # The scheduler and the kubelet treat a host port as they treat a resource of which a node has one.
+    if any(port.get("hostPort") for container in pod["spec"]["containers"] for port in container.get("ports", ())):
+        per_node = 1
+    required = fields.items(template, "spec", "affinity", "podAntiAffinity", fields.REQUIRED)
+    preferred = fields.items(template, "spec", "affinity", "podAntiAffinity", PREFERRED)
+    spread = fields.items(template, "spec", "topologySpreadConstraints")
+    return Placement(
+        nodes,
+        per_node,
+        [_rewrite(term) for term in required if _selects(term, pod)],
+        [entry | {"podAffinityTerm": _rewrite(term)} for entry in preferred if _selects(term := entry["podAffinityTerm"], pod)],
+        [_rewrite(rule, "maxSkew", "whenUnsatisfiable", "minDomains") for rule in spread if _selects(rule, pod)],
+        [*_list_other_rules(pod, required, objects)],
+    )
+
+
+def _may_run(pod: Json, node: Json, *, is_daemon: bool) -> bool:
+    if fields.node_of(pod) not in ("", fields.name(node)) or not fields.selects_node(pod, node):
+        return False
+    taints = fields.taints(node, "NoSchedule", "NoExecute")
+    if is_daemon:  # Its controller adds tolerations for the conditions of nodes.
+        taints = [taint for taint in taints if not taint["key"].startswith("node.kubernetes.io/")]
+    elif fields.at(node, "spec", "unschedulable"):
+        return False
+    return all(fields.find_tolerations(pod, taint) for taint in taints)
+
+
+def _sum_other_pods(pod: Json, objects: Sequence[Json]) -> dict[str, Counter[str]]:
+    """Return what the pods of other workloads in a dump request of each node."""
+    loads: dict[str, Counter[str]] = {}
+    for other in objects:
+        if other["kind"] == "Pod" and fields.node_of(other) and not fields.has_ended(other):
+            is_own = (
+                fields.namespace(other) == fields.namespace(pod) and fields.labels(pod).items() <= fields.labels(other).items()
+            )
+            if not is_own:
+                loads.setdefault(fields.node_of(other), Counter()).update(requests(PodInfo(other)) | {"pods": 1})
+    return loads
+
+
+def _selects(term: Json, pod: Json) -> bool:
+    is_elsewhere = term.get("namespaces") and fields.namespace(pod) not in term["namespaces"] and "namespaceSelector" not in term
+    return (
+        not is_elsewhere and not term.get("mismatchLabelKeys") and fields.selects(term.get("labelSelector"), fields.labels(pod))
+    )
+
+
+def _rewrite(term: Json, *kept: str) -> Json:
+    """Return a term that selects the pods of the model. All but those of different versions have the same labels."""
+    rewritten = SELECTOR | {name: term[name] for name in ("topologyKey", *kept) if name in term}
+    keys = [key for key in term.get("matchLabelKeys", ()) if key in VERSION_LABELS]
+    return rewritten | {"matchLabelKeys": keys} if keys else rewritten
+
+
+def _list_other_rules(pod: Json, required: Sequence[Json], objects: Sequence[Json]) -> Iterator[str]:
+    spec = pod["spec"]
+    if fields.items(spec, "affinity", "podAffinity", fields.REQUIRED):
+        yield "pod affinity"
+    if not all(_selects(term, pod) for term in required):
+        yield "anti-affinity to other pods"
+    if spec.get("schedulingGates"):
+        yield "scheduling gates"
+    if spec.get("resourceClaims"):
+        yield "resource claims"
+    if any("persistentVolumeClaim" in volume or "ephemeral" in volume for volume in spec.get("volumes", ())):
+        yield "volumes"
+    if any(value["kind"] == "ResourceQuota" and fields.namespace(value) == fields.namespace(pod) for value in objects):
+        yield "the ResourceQuota"

@@ -1,0 +1,256 @@
+"""Makes the searches for a user's files: one for each workload and each thing that happens to it, at several sizes."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Collection, Iterator, Sequence
+from dataclasses import dataclass, field
+
+import msgspec
+from msgspec.structs import replace
+
+from kubeproof.conformance.failover.search import invariants as of_invariants
+from kubeproof.conformance.failover.search.control_plane import Translation, translate_plane
+from kubeproof.conformance.failover.search.owners import JOBS, KINDS, Owner, get_job_spec
+from kubeproof.conformance.failover.search.placement import find_placement
+from kubeproof.conformance.failover.search.reading import Site
+from kubeproof.conformance.run.decision import Account
+from kubeproof.conformance.run.gaps import Gap, GapKind
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.names import explain_unknown_value
+from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.scenarios.scenario import Scenario, validate_scenario
+from kubeproof.conformance.systems.kubernetes.invariants import Invariant
+from kubeproof.conformance.systems.kubernetes.invariants.static import assess
+from kubeproof.conformance.systems.kubernetes.manifests.cluster.api import Api
+from kubeproof.conformance.systems.kubernetes.manifests.left_out import report_left_out
+from kubeproof.conformance.systems.kubernetes.model.failover import faults
+from kubeproof.conformance.systems.kubernetes.model.failover.given import EVICTION, PODS_PER_NODE_MAX, SCALING, Activity
+from kubeproof.conformance.systems.kubernetes.objects import fields
+from kubeproof.conformance.systems.kubernetes.objects.references import Json, make_ref
+from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count, format_object_name, join_with_and
+from kubeproof.impl.release import MIXED
+
+DEFAULT_FAULTS = (faults.CRASH, faults.PAUSE, faults.PARTITION, faults.API_SERVER, faults.ETCD_LEADER)
+REPLICAS_MAX = 3
+"""A search grows up to this size, unless the user sets one."""
+FULL_REPLICAS_MAX = 8
+"""With more replicas, a search for invariants would not get beyond its first steps."""
+
+
+@dataclass
+class Search:
+    """What happens to one workload, as a scenario for each size, the smallest first. A built-in workload has no `owner`."""
+
+    scenarios: list[Scenario]
+    owner: Owner | None = None
+    activity: str = ""
+
+    @property
+    def workload(self) -> str:
+        """The kind and the name of its workload."""
+        if self.owner is None:
+            return str(self.scenarios[0].options["workload"])
+        ref = self.owner.ref
+        return format_object_name(ref.kind, ref.name, ref.namespace)
+
+    @property
+    def key(self) -> str:
+        """What is equal for searches that differ only in the names of their objects."""
+        scenarios = msgspec.to_builtins(self.scenarios)
+        for scenario in scenarios:
+            given = scenario["given"]
+            given.pop("name", None)
+            given.get("budget", {}).pop("name", None)
+            given["unchecked"] = sorted(given.get("unchecked", ()))
+        return json.dumps(scenarios, sort_keys=True)
+
+
+@dataclass
+class Plan:
+    """The searches, and all that is known before them."""
+
+    control_plane: Translation
+    searches: list[Search] = field(default_factory=list)
+    account: Account = field(default_factory=Account)
+    """What is not modelled, and what the invariants say that need no search."""
+    reductions: list[str] = field(default_factory=list)
+    not_modelled: list[str] = field(default_factory=list)
+
+
+def plan_searches(site: Site, scenario: Scenario, stated: Collection[str], limits: Limits) -> Plan:
+    """Return the searches with the settings of a scenario. Those that the user has `stated` override what the files say.
+
+    Raises InvalidInput and LimitReached.
+    """
+    translation = translate_plane(site)
+    plan = Plan(translation, reductions=[*translation.reductions])
+    plan.account.gaps += [Gap(GapKind.UNREAD, f"not modelled: {text}") for text in translation.gaps]
+    plan.account.gaps += [Gap(GapKind.UNREAD, text) for name, text in site.gaps if name == "workloads"]
+    if site.left_out:
+        plan.account.gaps.append(report_left_out(site.left_out))
+    base = _apply_settings(scenario, translation.settings, stated)
+    base = _apply_settings(base, {"fault": ",".join(_choose_faults(base))}, stated)
+    release = None if site.release is MIXED else site.release.value
+    base = replace(base, files=[], invariants={}, distinct=[], release=release, bugs=[*base.bugs, *translation.bugs])
+    if site.objects:
+        _Planner(site, plan, base, stated, limits).add_searches()
+    elif not any(name == "workloads" for name, _ in site.gaps):
+        built_in = replace(base, invariants=of_invariants.write_table(site.invariants))
+        plan.searches.append(Search([validate_scenario("--set", built_in)]))
+    return plan
+
+
+def _choose_faults(scenario: Scenario) -> tuple[str, ...]:
+    """Return the default faults. Unless it stops the cluster, the loss of a machine is a partition or that of an API server."""
+    masters = scenario.size["masters"]
+    lost = scenario.size["faults"]
+    if lost >= masters or faults.loses_quorum(masters, lost, str(scenario.options.get("etcd", faults.STACKED))):
+        return *DEFAULT_FAULTS, faults.MACHINE
+    return DEFAULT_FAULTS
+
+
+def _apply_settings(scenario: Scenario, settings: dict[str, int | str], stated: Collection[str]) -> Scenario:
+    chosen = {key: value for key, value in settings.items() if key not in stated}
+    size = scenario.size | {key: value for key, value in chosen.items() if isinstance(value, int)}
+    options = scenario.options | {key: value for key, value in chosen.items() if isinstance(value, str)}
+    return replace(scenario, size=size, options=options)
+
+
+class _Planner:
+    """Adds the searches of the user's own workloads to a plan."""
+
+    def __init__(self, site: Site, plan: Plan, base: Scenario, stated: Collection[str], limits: Limits) -> None:
+        self._site = site
+        self._plan = plan
+        self._stated = stated
+        self._wanted = str(base.options["workload"]).lower().split("/") if "workload" in stated else []
+        self._base = replace(base, options={key: value for key, value in base.options.items() if key != "workload"})
+        self._loses_nodes = faults.NODE in faults.read_faults(str(base.options["fault"]))
+        self._api = Api(site.objects, limits, site.release)
+        self._owners = [*self._find_owners()]
+        self._invariants = self._assess_invariants()
+
+    def add_searches(self) -> None:
+        plan = self._plan
+        names = []
+        for owner in self._owners:
+            for activity in owner.list_activities():
+                names += [owner.ref.name, owner.ref.kind.lower(), activity]
+                if {*self._wanted} <= {owner.ref.name, owner.ref.kind.lower(), owner.ref.namespace, activity}:
+                    self._add_search(owner, activity)
+        if self._wanted and not plan.searches:
+            raise InvalidInput("--set workload", None, explain_unknown_value("/".join(self._wanted), dict.fromkeys(names)))
+        searched = {name for search in plan.searches for name in search.scenarios[0].invariants}
+        open_ = {name for gap in plan.account.gaps for name in gap.properties or ()}
+        for invariant in self._site.invariants:
+            if invariant.name not in (*searched, *open_, *plan.account.checked):
+                plan.account.outside[invariant.name] = "it applies to none of these workloads and searches"
+
+    def _find_owners(self) -> Iterator[Owner]:
+        """Yield the workloads that can be searched, and account for the others."""
+        idle = []
+        for value in self._site.objects:
+            kind = value["kind"]
+            if any(reference.get("kind") in KINDS for reference in fields.owners(value)):
+                continue
+            if kind == "Pod" and not fields.owners(value):
+                idle.append(f"{make_ref(value)}, which has no controller")
+            elif kind == "ReplicationController":
+                self._add_gap(value, "its controller is not modelled")
+            elif kind in KINDS and _is_idle(value):
+                idle.append(f"{make_ref(value)}, which runs no pods")
+            elif kind in KINDS and (owner := self._place(value)):
+                if owner.replicas:
+                    yield owner
+                else:
+                    idle.append(f"{owner.ref}, which runs on no node")
+        self._plan.not_modelled += idle
+
+    def _place(self, value: Json) -> Owner | None:
+        template = get_job_spec(value)["template"]
+        metadata = {"name": "pod", "labels": fields.labels(template)}
+        pod = self._api.admit(fields.namespace(value), {"metadata": metadata, "spec": _complete(value, template["spec"])})
+        if isinstance(pod, str):
+            return self._add_gap(value, f"the API server rejects its pods: {pod}")
+        if pod["spec"].get("schedulerName", "default-scheduler") != "default-scheduler":
+            return self._add_gap(value, f"its scheduler {pod['spec']['schedulerName']} is not modelled")
+        if get_job_spec(value).get("managedBy", "kubernetes.io/job-controller") != "kubernetes.io/job-controller":
+            return self._add_gap(value, "the controller in its `managedBy` is not modelled")
+        pod["spec"] = pod["spec"] | {"volumes": template["spec"].get("volumes", [])}
+        placement = find_placement(pod, template, self._site.objects, is_daemon=value["kind"] == "DaemonSet")
+        owner = Owner(value, placement, self._site.objects)
+        if placement.capacity < owner.replicas and (placement.apart or placement.pods_per_node < PODS_PER_NODE_MAX):
+            pods = format_count(owner.replicas, "pod")
+            return self._add_gap(value, f"only {placement.capacity} of its {pods} find a node (`kubeproof manifests` says why)")
+        return owner
+
+    def _add_gap(self, value: Json, reason: str) -> None:
+        ref = make_ref(value)
+        if {*self._wanted} <= {ref.name, ref.kind.lower(), ref.namespace}:
+            self._plan.account.gaps.append(Gap(GapKind.UNREAD, f"{ref} is not searched: {reason}"))
+
+    def _assess_invariants(self) -> list[Invariant]:
+        """Evaluate the invariants that need no search, and return those that a search can check."""
+        site = self._site
+        account = self._plan.account
+        written = [value for value in site.objects if make_ref(value) in {*site.written}]
+        assessment = assess(site.invariants, site.invariants, written, [], [])
+        account.checked += [invariant.name for invariant in assessment.evaluated]
+        account.findings += assessment.findings
+        searchable = []
+        for invariant in assessment.searched:
+            if reason := of_invariants.explain_unsearchable(invariant, self._owners):
+                account.gaps.append(Gap(GapKind.UNREAD, f"{invariant.name} is not checked: {reason}", (invariant.name,)))
+            else:
+                searchable.append(invariant)
+        return searchable
+
+    def _add_search(self, owner: Owner, activity: Activity) -> None:
+        invariants = [
+            invariant
+            for invariant in self._invariants
+            if of_invariants.applies(invariant, owner, activity, loses_nodes=self._loses_nodes)
+        ]
+        if invariants and owner.replicas > FULL_REPLICAS_MAX and "replicas" not in self._stated:
+            names = tuple(invariant.name for invariant in invariants)
+            reason = f"{owner.ref} has too many replicas for {join_with_and(names)}: choose fewer, as with --set replicas=3"
+            self._plan.account.gaps.append(Gap(GapKind.LIMIT, reason, names))
+            invariants = []
+        least = 2 if activity == EVICTION or (activity == SCALING and -1 in owner.scale_steps) else 1
+        if "replicas" in self._stated:
+            sizes: Sequence[int] = [max(least, self._base.size["replicas"])]
+        elif invariants:
+            sizes = [owner.replicas]
+        else:
+            sizes = range(min(least, owner.replicas), min(owner.replicas, REPLICAS_MAX) + 1)
+        self._plan.searches.append(Search([self._build(owner, activity, size, invariants) for size in sizes], owner, activity))
+        if unmodelled := owner.list_unmodelled(is_detailed=bool(invariants)):
+            text = f"{join_with_and(unmodelled)} of {owner.ref}"
+            self._plan.not_modelled = [*dict.fromkeys([*self._plan.not_modelled, text])]
+
+    def _build(self, owner: Owner, activity: Activity, replicas: int, invariants: Sequence[Invariant]) -> Scenario:
+        given, nodes = owner.shrink(activity, replicas, of_invariants.list_read_labels(invariants) if invariants else None)
+        if invariants:
+            given = replace(given, originals=of_invariants.collect_originals(invariants, owner, self._owners, nodes))
+        settings: dict[str, int | str] = {"nodes": nodes, **owner.count_budgets(activity, replicas)}
+        scenario = _apply_settings(self._base, settings, self._stated)
+        size = scenario.size | {"replicas": replicas}
+        if owner.ref.kind in ("CronJob", "DaemonSet"):
+            size["scalings"] = 0
+        return replace(scenario, size=size, given=msgspec.to_builtins(given), invariants=of_invariants.write_table(invariants))
+
+
+def _is_idle(value: Json) -> bool:
+    spec = get_job_spec(value)
+    if value["kind"] not in JOBS:
+        return spec.get("replicas") == 0
+    is_finished = fields.has(value, "Complete") or fields.has(value, "Failed")
+    return bool(is_finished or value["spec"].get("suspend") or 0 in (spec.get("parallelism"), spec.get("completions")))
+
+
+def _complete(value: Json, spec: Json) -> Json:
+    """Return the spec of a pod with the volumes that a StatefulSet adds, which its containers mount."""
+    claims = [fields.name(claim) for claim in value["spec"].get("volumeClaimTemplates", ())]
+    volumes = [volume for volume in spec.get("volumes", ()) if volume["name"] not in claims]
+    return spec | {"volumes": [*volumes, *[{"name": name, "persistentVolumeClaim": {"claimName": name}} for name in claims]]}

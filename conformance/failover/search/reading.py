@@ -1,0 +1,140 @@
+"""Reads the files of `kubeproof explore failover` with the readers of `kubeproof failover` and `kubeproof manifests`."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Sequence
+from dataclasses import dataclass, field
+from pathlib import Path
+
+from kubeproof.conformance.failover.description import Description
+from kubeproof.conformance.failover.layout import build_plane, list_unmodelled
+from kubeproof.conformance.failover.plane import Plane
+from kubeproof.conformance.failover.readers.facts import Facts, Tree, strip_sources
+from kubeproof.conformance.failover.reading import (
+    Files,
+    load_workloads,
+    merge_files,
+    open_files,
+    read_described_invariants,
+    read_workloads,
+    replace_nodes,
+)
+from kubeproof.conformance.failover.records import SERVING, Setting
+from kubeproof.conformance.run.configuration import convert
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.releases import GivenRelease, read_release
+from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.systems.kubernetes.inputs.custom import LeftOut
+from kubeproof.conformance.systems.kubernetes.inputs.nodes import Nodes
+from kubeproof.conformance.systems.kubernetes.invariants import Invariant
+from kubeproof.conformance.systems.kubernetes.manifests.accepted import Acceptance
+from kubeproof.conformance.systems.kubernetes.manifests.left_out import find_unaccepted
+from kubeproof.conformance.systems.kubernetes.manifests.reading import Inputs, NoWorkload, OnlyLeftOut
+from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, make_ref
+from kubeproof.impl.release import Release
+
+RENDERED = ("Chart.yaml", "kustomization.yaml", "kustomization.yml", "Kustomization")
+"""A folder with one of these is no folder of a control plane's files."""
+
+
+@dataclass
+class Site:
+    """All that the files say."""
+
+    release: Release
+    invariants: Sequence[Invariant]
+    plane: Plane | None = None
+    gates: Sequence[tuple[str, Setting]] = ()
+    """The flag `feature-gates` of each component that has one."""
+    gaps: Sequence[tuple[str, str]] = ()
+    """What was not understood of the control plane, with the names under which the description could ignore it."""
+    objects: Sequence[Json] = ()
+    """The nodes, the workloads and all that belongs to them. Without a workload there are none."""
+    written: Sequence[Ref] = ()
+    """The objects that are in the files, and not merely assumed."""
+    left_out: Sequence[LeftOut] = ()
+    """The owners of pods whose controllers are not modelled, unless the user accepts that."""
+    assumptions: list[str] = field(default_factory=list)
+
+
+def read_site(
+    paths: Sequence[str], invariants: Sequence[Invariant], accepted: Sequence[Acceptance], release: GivenRelease, limits: Limits
+) -> Site:
+    """Read the files of a cluster. A `release` overrides theirs. Raises InvalidInput and LimitReached."""
+    if paths.count("-") > 1:
+        raise InvalidInput("-", None, "expected standard input only once")
+    charts = [*filter(_needs_rendering, paths)]
+    others = [path for path in paths if path not in charts]
+    files = open_files(others, limits, name=paths[0])
+    if not _describes_plane(files):
+        for source in files.facts.unrecognised:
+            raise InvalidInput(source.file, source.line, "expected manifests, or the files of a control plane")
+        site = Site(read_release(release), invariants)
+        _add_workloads(site, Description(), files.facts, charts, accepted, limits)
+        return site
+
+    def build(tree: Tree) -> Site:
+        given = convert(strip_sources(tree), Description)
+        plane = build_plane(given, tree)
+        origin = files.written.origin
+        gaps = [(name, text) for name, texts in files.facts.gaps.items() for text in texts]
+        gaps = [(name, text) for name, text in (*gaps, *list_unmodelled(plane)) if name not in given.ignore]
+        site = Site(plane.release, [*read_described_invariants(given, origin), *invariants], plane, files.facts.gates, gaps)
+        site.assumptions += [f"{name} makes no difference" for name in given.ignore]
+        named = [os.path.join(os.path.dirname(origin.file), path) for path in given.workloads]
+        # A file that is named twice would define each of its objects twice.
+        known = {*map(os.path.realpath, paths)}
+        named = [path for path in named if os.path.realpath(path) not in known]
+        _add_workloads(site, given, files.facts, [*named, *charts], accepted, limits)
+        return site
+
+    return merge_files(files, None if release is None else str(release), build)
+
+
+def _needs_rendering(path: str) -> bool:
+    return Path(path).name in RENDERED or path.endswith(".tgz") or any(Path(path, name).is_file() for name in RENDERED)
+
+
+def _describes_plane(files: Files) -> bool:
+    """Whether the files have a control plane. The dump of a managed cluster has only workers."""
+    facts = files.facts
+    has_servers = any(machine.runs.intersection(SERVING) for machine in facts.running.values())
+    return bool(files.written.value or facts.recognised or has_servers)
+
+
+def _add_workloads(
+    site: Site, given: Description, facts: Facts, paths: Sequence[str], accepted: Sequence[Acceptance], limits: Limits
+) -> None:
+    plane = site.plane
+    # Without known workers, the nodes are those that `kubeproof manifests` would invent.
+    uses_machines = plane is not None and not facts.nodes and "zones" not in facts.gaps
+    nodes = Nodes(1, 1, given.node_size) if uses_machines else Nodes(size=given.node_size)
+    try:
+        inputs = read_workloads(given, facts, load_workloads(paths, limits), site.invariants, site.release, limits, nodes)
+    except OnlyLeftOut as error:
+        site.gaps = [*site.gaps, ("workloads", error.args[2])]
+        return
+    except NoWorkload as error:
+        if plane is None or paths or any(manifest.value["kind"] not in ("Node", "Pod") for manifest in facts.objects):
+            raise InvalidInput(_name_source(facts, paths), None, error.args[2]) from None
+        return
+    site.objects = replace_nodes(inputs, given, plane) if plane and uses_machines else inputs.objects
+    site.written = [*inputs.origins]
+    site.left_out = find_unaccepted(_list_left_out(inputs), [*inputs.accepted, *accepted], "failover")
+    stand_ins = {stand_in.ref for stand_in in inputs.stand_ins}
+    site.objects = [value for value in site.objects if make_ref(value) not in stand_ins]
+    if inputs.has_invented_nodes and not uses_machines:
+        site.assumptions.append(inputs.assumptions[0])
+    elif uses_machines and not given.node_size:
+        site.assumptions.append("each node has capacity for all pods")
+
+
+def _name_source(facts: Facts, paths: Sequence[str]) -> str:
+    return next(iter([*paths, *[manifest.origin.file for manifest in facts.objects]]), "FILE")
+
+
+def _list_left_out(inputs: Inputs) -> list[LeftOut]:
+    """Return the owners whose pods depend on an operator. In a failover, no built-in workload can stand in for that."""
+    reason = "the failover of its operator is not modelled; `kubeproof operator` tests that"
+    return [*inputs.left_out, *[LeftOut(stand_in.owner, stand_in.manifest.origin, reason) for stand_in in inputs.stand_ins]]

@@ -1,0 +1,265 @@
+"""The entry point of `kubeproof explore failover FILE...`: runs the searches of a plan, and merges their results into one.
+
+Each search starts with the fewest replicas, and is repeated with one more while that is likely to fit into its share of the
+states. So the sizes depend on the input, and not on the speed of the machine.
+"""
+
+from __future__ import annotations
+
+import shutil
+import time
+from collections.abc import Iterable, Sequence
+from dataclasses import replace
+from pathlib import Path
+from typing import NamedTuple
+
+import msgspec
+from msgspec import UNSET
+
+from kubeproof.conformance.explore.explorer import Exploration
+from kubeproof.conformance.failover.search.planning import Plan, Search, plan_searches
+from kubeproof.conformance.failover.search.reading import Site, read_site
+from kubeproof.conformance.run.decision import Account, decide, report_gap
+from kubeproof.conformance.run.details.exploration import ExplorationDetails, ExploredHazard, SearchBound, WorkloadSearch
+from kubeproof.conformance.run.findings import Finding
+from kubeproof.conformance.run.gaps import Gap, GapKind
+from kubeproof.conformance.run.limits import LimitReached, Limits
+from kubeproof.conformance.run.names import require_known
+from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
+from kubeproof.conformance.scenarios.explore import How, explore_scenario
+from kubeproof.conformance.scenarios.project import read_expectations
+from kubeproof.conformance.scenarios.scenario import Scenario
+from kubeproof.conformance.systems.kubernetes.inputs.applications import Application
+from kubeproof.conformance.systems.kubernetes.invariants import READABLE, Invariant, read_invariants
+from kubeproof.conformance.systems.kubernetes.invariants.static import select_for
+from kubeproof.conformance.systems.kubernetes.model.failover.given import NAME
+from kubeproof.conformance.systems.kubernetes.model.failover.properties import GUARANTEES, HAZARDS
+
+STATES_MAX = 150_000
+"""The smallest size of a search stops here, unless the user sets `replicas` or a time limit."""
+SHARED_STATES = 60_000
+"""The larger sizes of all searches share so many states."""
+GROWTH = 8
+"""One more replica multiplies the states by about so much."""
+
+
+class Searched(NamedTuple):
+    """A search with the scenario of the largest size that it has run, and its result."""
+
+    search: Search
+    scenario: Scenario
+    result: Result
+    same_as: str = ""
+
+    @property
+    def details(self) -> ExplorationDetails:
+        """The details of the result."""
+        return self.result.get_details(ExplorationDetails)
+
+    @property
+    def hazards(self) -> list[ExploredHazard]:
+        """The hazards that it has reached."""
+        return [hazard for hazard in self.details.observable or () if hazard.steps is not None]
+
+
+def read_plan(
+    name: str, scenario: Scenario, stated: Sequence[str], invariants: Sequence[Invariant], limits: Limits
+) -> tuple[Site, Plan]:
+    """Read the files of a scenario, and the invariants of the configuration. Raises InvalidInput and LimitReached."""
+    configured, accepted = read_expectations(Path())
+    applying = [invariant for path in scenario.files for invariant in select_for(Application(path), configured)]
+    own = read_invariants(scenario.invariants, name, has_tables=True)
+    invariants = [*dict.fromkeys(applying), *[invariant.resolve(READABLE) for invariant in (*own, *invariants)]]
+    site = read_site(scenario.files, invariants, accepted, scenario.release, limits)
+    taken = {*GUARANTEES, *HAZARDS}
+    for invariant in site.invariants:
+        if invariant.name in taken:
+            raise invariant.make_error("expected another name: a property or another invariant has this one")
+        taken.add(invariant.name)
+    return site, plan_searches(site, scenario, stated, limits)
+
+
+def choose_scenario(name: str, scenario: Scenario, stated: Sequence[str], invariants: Sequence[Invariant]) -> Scenario:
+    """Return the first search of some files at its largest size, which needs them no more. Raises InvalidInput."""
+    _, plan = read_plan(name, scenario, stated, invariants, Limits())
+    if not plan.searches:
+        raise InvalidInput(scenario.files[0], None, f"expected a workload that can be searched: {_explain_nothing(plan)}")
+    return plan.searches[0].scenarios[-1]
+
+
+def explore_files(
+    name: str, scenario: Scenario, stated: Sequence[str], invariants: Sequence[Invariant], limits: Limits, how: How
+) -> Result:
+    """Explore a scenario with files. `stated` names the settings that the user has given. Raises InvalidInput."""
+    started = time.perf_counter()
+    subject = name if Path(name).suffix else " ".join([name, *scenario.files])
+    forbidden = [*scenario.forbid, *how.forbids]
+    require_known("forbid", forbidden, HAZARDS)
+    if how.refines or scenario.refines or how.checkpoint or how.cluster:
+        raise InvalidInput(subject, None, "expected no --refines, --checkpoint or --ray with files")
+    try:
+        site, plan = read_plan(name, scenario, stated, invariants, limits)
+    except LimitReached as limit:
+        return report_gap(subject, "exploration", Gap(GapKind.LIMIT, f"{limit} while the files were read"))
+    is_unbounded = "replicas" in stated or limits.has_time_limit
+    share = SHARED_STATES // max(1, len({search.key for search in plan.searches}))
+    done: list[Searched] = []
+    for search in plan.searches:
+        # A violation is searched again, so that its steps have the right names.
+        equal = next((other for other in done if other.search.key == search.key and not other.result.property), None)
+        if equal:
+            done.append(equal._replace(search=search, same_as=equal.search.workload))
+        else:
+            done.append(_grow(name, search, forbidden, share, limits, how, is_unbounded=is_unbounded))
+    account = _merge_accounts(plan, done)
+    looked_for = {hazard.id for searched in done for hazard in searched.details.observable or ()}
+    for hazard in forbidden:
+        if hazard not in looked_for and not any(hazard in searched.scenario.forbid for searched in done):
+            account.outside[hazard] = "none of these workloads and faults has this hazard"
+    result = decide(account).make_result(subject, "exploration", _merge_details(site, plan, done))
+    as_expected = scenario.expects(result.verdict, result.property) or (False if Path(name).suffix else None)
+    expectation = ExplorationDetails(expected=scenario.expected, expected_property=scenario.property, as_expected=as_expected)
+    return replace(result, seconds=time.perf_counter() - started, details=result.details | expectation)
+
+
+def _grow(
+    name: str, search: Search, forbidden: Sequence[str], share: int, limits: Limits, how: How, *, is_unbounded: bool
+) -> Searched:
+    """Run a search at growing sizes. Return the first that is violated, or else the largest that is complete."""
+    last = None
+    for scenario in search.scenarios:
+        known = {hazard.id for hazard in scenario.model().observable}
+        scenario = msgspec.structs.replace(
+            scenario, expected=Verdict.HOLDS, property=None, forbid=[hazard for hazard in forbidden if hazard in known]
+        )
+        most: int | None = share
+        if last is None:
+            most = None if is_unbounded else STATES_MAX
+        searched = Searched(search, scenario, explore_scenario(name, scenario, limits, _limit_states(how, most)))
+        if last and searched.result.verdict is Verdict.UNKNOWN:
+            _remove_runs(searched)
+            break
+        if last:
+            _remove_runs(last)
+        last = searched
+        if searched.result.verdict is not Verdict.HOLDS or (searched.details.distinct or 0) * GROWTH > share:
+            break
+    assert last is not None
+    return last
+
+
+def _limit_states(how: How, most: int | None) -> How:
+    def check(exploration: Exploration) -> None:
+        if how.progress is not None:
+            how.progress(exploration)
+        if most is not None and exploration.statistics.distinct > most:
+            raise LimitReached(f"the search has stopped after {most:,} states (with a --time-limit, it goes on until then)")
+
+    return replace(how, progress=check, forbids=())
+
+
+def _remove_runs(searched: Searched) -> None:
+    """Delete the Runs of a size that is not reported. Each is in a folder of its own."""
+    for hazard in searched.hazards:
+        shutil.rmtree(Path(str(hazard.run)).parent)
+
+
+def _explain_nothing(plan: Plan) -> str:
+    return "; ".join([*[gap.reason for gap in plan.account.gaps], *plan.not_modelled])
+
+
+def _merge_accounts(plan: Plan, done: Sequence[Searched]) -> Account:
+    account = Account()
+    for searched in done:
+        result = searched.result
+        where = _name_search(searched.search)
+        properties = searched.details.properties or {}
+        account.checked += [name for name, verdict in properties.items() if verdict is Verdict.HOLDS]
+        account.gaps += [gap._replace(reason=f"{where}: {gap.reason}") for gap in result.gaps]
+        if result.property:
+            account.findings.append(Finding(result.property, f"{where}: {result.message}", step=searched.details.steps or None))
+        elif not result.gaps:
+            account.outside |= searched.details.not_judged or {}
+    account.extend(plan.account)
+    if not done:
+        account.gaps.append(Gap(GapKind.UNCHECKED, "; ".join(["no workload was searched", *plan.not_modelled])))
+    return account
+
+
+def _name_search(search: Search) -> str:
+    return f"{search.activity} of {search.workload}" if search.activity else search.workload
+
+
+def _merge_details(site: Site, plan: Plan, done: Sequence[Searched]) -> ExplorationDetails:
+    """Return the details of the first violation or else of the first search, with the sums and the hazards of all."""
+    merged = ExplorationDetails(
+        control_plane=plan.control_plane.summary,
+        searches=[*map(_describe, done)],
+        reductions=[*plan.reductions, *_list_reductions(done)],
+        assumed=site.assumptions,
+        not_modelled=plan.not_modelled,
+        release=site.release.label,
+    )
+    if not done:
+        return merged
+    main = next((searched for searched in done if searched.result.property), done[0])
+    own = [searched.details for searched in done if not searched.same_as]
+    sums = ExplorationDetails(
+        complete=all(details.complete for details in own),
+        distinct=sum(details.distinct or 0 for details in own),
+        generated=sum(details.generated or 0 for details in own),
+        observable=_merge_hazards(hazard for details in own for hazard in details.observable or ()) or UNSET,
+        bounds=_merge_bounds(own),
+    )
+    return main.details | sums | merged
+
+
+def _describe(searched: Searched) -> WorkloadSearch:
+    owner = searched.search.owner
+    size = searched.scenario.size
+    return WorkloadSearch(
+        workload=searched.search.workload,
+        activity=searched.search.activity,
+        replicas=size["replicas"],
+        real_replicas=owner.replicas if owner else None,
+        nodes=size["nodes"],
+        real_nodes=len(owner.placement.nodes) if owner else None,
+        settings=searched.details.settings or "",
+        verdict=searched.result.verdict,
+        property=searched.result.property,
+        replay=searched.details.replay or None,
+        distinct=searched.details.distinct or 0,
+        hazards={hazard.id: str(hazard.run) for hazard in searched.hazards},
+        same_as=searched.same_as or None,
+    )
+
+
+def _list_reductions(done: Sequence[Searched]) -> Iterable[str]:
+    owners = {searched.search.workload: searched for searched in done if searched.search.owner}
+    if len(owners) > 1:
+        yield "one workload changes at a time, and takes no capacity from the others"
+    for workload, (search, scenario, *_) in owners.items():
+        assert search.owner is not None
+        if scenario.given.get("pods_per_node", 1) == 1 < search.owner.placement.pods_per_node:
+            yield f"a node has capacity for one pod of {workload}, not {search.owner.placement.pods_per_node}, as yours are full"
+        if scenario.given.get("name", NAME) != search.owner.ref.name and not owners[workload].same_as:
+            yield f"the steps call {workload} {scenario.given['name']}"
+
+
+def _merge_hazards(hazards: Iterable[ExploredHazard]) -> list[ExploredHazard]:
+    """Return each hazard once, with the steps of the first search that has reached it."""
+    merged: dict[str, ExploredHazard] = {}
+    for hazard in hazards:
+        if hazard.id not in merged or merged[hazard.id].steps is None:
+            merged[hazard.id] = hazard
+    return [*merged.values()]
+
+
+def _merge_bounds(all_details: Sequence[ExplorationDetails]) -> dict[str, SearchBound]:
+    """Return for each bound its least value, within which all searches are complete."""
+    merged: dict[str, SearchBound] = {}
+    for details in all_details:
+        for name, bound in (details.bounds or {}).items():
+            other = merged.get(name, SearchBound(bound.value, 0, bound.is_size))
+            merged[name] = SearchBound(min(bound.value, other.value), bound.dropped + other.dropped, bound.is_size)
+    return merged

@@ -1,0 +1,99 @@
+"""The job of `kubeproof explore` for a scenario, which may have the files of a user's cluster and invariants."""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Sequence
+from dataclasses import replace
+from typing import TYPE_CHECKING, NamedTuple
+
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.verdict import InvalidInput, Result
+
+if TYPE_CHECKING:
+    from kubeproof.conformance.scenarios.explore import How
+    from kubeproof.conformance.scenarios.scenario import Scenario
+    from kubeproof.conformance.systems.kubernetes.invariants import Invariant
+
+FAILOVER = "failover"
+_SYSTEM_KEY = re.compile(r"""(^|[{,] *)["']?system["']? *:""", re.MULTILINE)
+
+
+class UserInputs(NamedTuple):
+    """What a user adds to a scenario of the system `failover`. Invariants are written as NAME=CEL."""
+
+    files: Sequence[str] = ()
+    always: Sequence[str] = ()
+    eventually: Sequence[str] = ()
+
+
+def split_arguments(arguments: Sequence[str]) -> tuple[tuple[str, ...], tuple[str, ...]]:
+    """Separate the scenarios on a command line from the files that belong to the scenario `failover`."""
+    files = tuple(filter(_is_input, arguments)) if FAILOVER in arguments else ()
+    return tuple(argument for argument in arguments if argument not in files), files
+
+
+def _is_input(argument: str) -> bool:
+    """Whether an argument is neither the name nor the file of a scenario. A pipe can be read only once, and so is none."""
+    from kubeproof.conformance.run.ndjson import read_text
+    from kubeproof.conformance.scenarios.scenario import FILE_BYTES_MAX, GROUPS, list_shipped
+
+    if any(argument == path.stem for group in GROUPS for path in list_shipped(group)):
+        return False
+    if not os.path.isfile(argument):
+        return argument == "-" or os.path.exists(argument) or "/" in argument or "." in argument
+    try:
+        text = "" if os.path.getsize(argument) > FILE_BYTES_MAX else read_text(argument, Limits()).decode(errors="replace")
+    except InvalidInput:
+        return True
+    return "apiVersion" in text or not _SYSTEM_KEY.search(text)
+
+
+def explore_input(name: str, settings: Sequence[str], inputs: UserInputs, limits: Limits, how: How) -> Result:
+    """Explore the scenario of this name. Raises InvalidInput."""
+    from kubeproof.conformance.scenarios.explore import explore
+    from kubeproof.conformance.scenarios.scenario import list_stated, load
+
+    scenario = load(name, settings, how.node, inputs.files)
+    if scenario.files:
+        from kubeproof.conformance.failover.search.result import explore_files
+
+        return explore_files(name, scenario, list_stated(name, settings), _read_invariants(inputs), limits, how)
+    return explore(name, settings, limits, replace(how, invariants=_write_invariants(inputs)))
+
+
+def load_input(name: str, settings: Sequence[str], inputs: UserInputs, node: str | None = None) -> Scenario:
+    """Return a single scenario that needs no files. Of several workloads it has the first. Raises InvalidInput."""
+    from kubeproof.conformance.scenarios.scenario import list_stated, load
+
+    scenario = load(name, settings, node, inputs.files)
+    if scenario.files:
+        from kubeproof.conformance.failover.search.result import choose_scenario
+
+        return choose_scenario(name, scenario, list_stated(name, settings), _read_invariants(inputs))
+    return scenario.add_invariants(_write_invariants(inputs))
+
+
+def has_files(name: str) -> bool:
+    """Whether the result of a scenario depends on further files."""
+    from kubeproof.conformance.scenarios.scenario import load
+
+    try:
+        return bool(load(name).files)
+    except InvalidInput:  # Its exploration reports that.
+        return False
+
+
+def _read_invariants(inputs: UserInputs) -> Sequence[Invariant]:
+    from kubeproof.conformance.systems.kubernetes.invariants import READABLE, parse_invariant_options
+
+    return [invariant.resolve(READABLE) for invariant in parse_invariant_options(inputs.always, inputs.eventually)]
+
+
+def _write_invariants(inputs: UserInputs) -> dict[str, object]:
+    if not (inputs.always or inputs.eventually):
+        return {}
+    from kubeproof.conformance.failover.search.invariants import write_table
+
+    return write_table(_read_invariants(inputs))

@@ -1,0 +1,44 @@
+"""Formats what `kubeproof explore failover` has made of a user's files: its searches, their sizes, and what they lack."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from kubeproof.conformance.report.lines import detail, keep_first, keep_whole
+from kubeproof.conformance.report.tables import tabulate
+from kubeproof.conformance.run.details.exploration import ExplorationDetails, WorkloadSearch
+
+NOTES_MAX = 3
+
+
+def format_searches(details: ExplorationDetails) -> list[str]:
+    """Return a table with a row for each search, and the notes on it. A scenario without files has none."""
+    if not details.control_plane:
+        return []
+    lines = [f"control plane: {details.control_plane}"]
+    if searches := details.searches:
+        lines += tabulate([("workload", "search", "replicas", "nodes", "result"), *map(_format_row, searches)], heads=1)
+        others = [search for search in searches if search.replay and search.replay != details.replay]
+        lines += [keep_whole(f"replay for {search.workload}: {search.replay}") for search in others]
+        if any(search.replicas < (search.real_replicas or 0) for search in searches):
+            lines.append("`1 of 3` is a smaller size than yours, which keeps what may surge or be unavailable (--set replicas=N)")
+    lines += keep_first([f"simplified: {text}" for text in details.reductions or ()], NOTES_MAX, "more simplification")
+    lines += keep_first([f"not modelled: {text}" for text in details.not_modelled or ()], NOTES_MAX, "more omission")
+    return lines + detail([f"assumed: {text}" for text in details.assumed or ()], "assumption")
+
+
+def _format_row(search: WorkloadSearch) -> tuple[str, ...]:
+    sizes = _format_size(search.replicas, search.real_replicas), _format_size(search.nodes, search.real_nodes)
+    return search.workload, search.activity or "built in", *sizes, "; ".join(_list_outcomes(search))
+
+
+def _format_size(size: int, real: int | None) -> str:
+    if real is None or real == size:
+        return str(size)
+    return f"{size} of {real}" if size < real else f"{size}, not {real}"
+
+
+def _list_outcomes(search: WorkloadSearch) -> Iterator[str]:
+    yield f"violates {search.property}" if search.property else search.verdict.value
+    if search.hazards:
+        yield f"hazards: {', '.join(search.hazards)}"

@@ -1,0 +1,57 @@
+"""The feature gates that change a failover, for a cluster that does not have the defaults of its release."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import Any, cast
+
+from kubeproof.conformance.run.names import explain_unknown_value
+from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.impl.release import Behaviour, Release
+
+(WATCH_LIST,) = Behaviour.SCHEDULER_STARTS_CONSISTENTLY.value.gates
+CONSISTENCY = Behaviour.OWN_WRITES_AWAITED.value.gates
+"""One gate for each controller that creates pods."""
+GATES = (WATCH_LIST, *CONSISTENCY)
+_POD_OWNERS = {
+    "replicasets": "ReplicaSet",
+    "deployments": "ReplicaSet",
+    "statefulsets": "StatefulSet",
+    "daemonsets": "DaemonSet",
+    "jobs": "Job",
+    "cronjobs": "Job",
+}
+
+
+@dataclass(frozen=True)
+class _Gated:
+    """Stands in for a release, from which it differs in some behaviours. Components only ask what it `has`."""
+
+    release: Release
+    toggled: frozenset[Behaviour]
+
+    def has(self, behaviour: Behaviour) -> bool:
+        return self.release.has(behaviour) != (behaviour in self.toggled)
+
+    def __getattr__(self, name: str) -> Any:
+        if name.startswith("_"):  # pickle looks for its hooks before the fields exist.
+            raise AttributeError(name)
+        return getattr(self.release, name)
+
+
+def apply_gates(release: Release, text: str, collection: str) -> Release:
+    """Return a release as it behaves for a kind of workload, with gates such as `WatchListClient=true`. Raises InvalidInput."""
+    behaviours = {
+        WATCH_LIST: Behaviour.SCHEDULER_STARTS_CONSISTENTLY,
+        f"StaleControllerConsistency{_POD_OWNERS[collection]}": Behaviour.OWN_WRITES_AWAITED,
+    }
+    toggled = set()
+    for entry in filter(None, text.split(",")):
+        name, _, value = entry.partition("=")
+        if name not in GATES:
+            raise InvalidInput("options.feature_gates", None, explain_unknown_value(name, GATES))
+        if value not in ("true", "false"):
+            raise InvalidInput("options.feature_gates", None, f"expected {name}=true or {name}=false, got {entry!r}")
+        if name in behaviours and release.has(behaviours[name]) != (value == "true"):
+            toggled.add(behaviours[name])
+    return cast(Release, _Gated(release, frozenset(toggled))) if toggled else release
