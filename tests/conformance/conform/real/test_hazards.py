@@ -72,7 +72,21 @@ CLAIM = make("PersistentVolumeClaim", "data")
 ORPHANING, WAITING = make_deleted_set("orphan"), make_deleted_set("foregroundDeletion")
 NODE = make("Node", "n", status={"allocatable": {"cpu": "1"}})
 PODS = make_pod("a", "n"), make_pod("b", "n")
+
+
+def observe_apart(*zones):
+    term = {"topologyKey": "zone", "labelSelector": {"matchLabels": {"app": "web"}}}
+    affinity = {"podAntiAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": [term]}}
+    objects = []
+    for number, zone in enumerate(zones):
+        spec = {"nodeName": f"n{number}", "affinity": affinity}
+        objects.append(make("Node", f"n{number}", metadata={"labels": {"zone": zone}}))
+        objects.append(make("Pod", f"p{number}", metadata={"labels": {"app": "web"}}, spec=spec, status={"phase": "Running"}))
+    return create(*objects)
+
+
 CASES = {
+    "broken_anti_affinity": (observe_apart("a", "a"), observe_apart("a", "b")),
     "more_pods": (create(make_set(1), *PODS), create(make_set(2), *PODS, make_set(1))),
     "two_leaders": (Observation(find_active_leaders=lambda: ["scheduler-0", "scheduler-1"]), Observation()),
     "overcommitted_node": (create(NODE, *PODS), create(NODE, *PODS, make_pod("b", "n", "Failed"))),
