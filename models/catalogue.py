@@ -19,12 +19,14 @@ LINKS = (
     "reads_on_raft",
     "lease_reads_on_raft",
     "watch_on_mvcc",
+    "end_to_end_on_membership",
     "end_to_end_on_raft",
+    "end_to_end_on_reads",
     "end_to_end_on_mvcc",
     "api_on_end_to_end",
     "election_on_api",
 )
-"""The links between them, each named UPPER_on_LOWER."""
+"""The links between them, each named UPPER_on_LOWER. Of two that prove the same guards, the first assumes less."""
 THEOREM = "end_to_end"
 """The specification whose sentence is the theorem about the whole control plane."""
 THEOREM_REFINES = "api_on_end_to_end"

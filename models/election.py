@@ -450,6 +450,9 @@ def lease_release(do: Action, r: Request, w: Version) -> None:
     do.add(emptied, over(r), sender(r))
 
 
+election.assume_guards("lease_update.resource_version", "lease_update.newer_version")
+election.assume_guards("lease_release.resource_version", "lease_release.newer_version")
+
 # ---- the guarded work
 
 

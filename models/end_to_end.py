@@ -8,9 +8,10 @@ transaction that compares the key's mod revision with that version (GuaranteedUp
 retry is another request. A transaction can be delayed for any time, also beyond its server's crash, or be lost. Each member
 applies the log at its own pace, to a store of its own.
 
-Elections, partitions, crashes of members and compactions are steps of raft.py and mvcc.py. The links in links/ prove that these
-provide the guards of `deliver`, `apply`, `reject` and `read`, and that the first application of each write is a step of api.py.
-A member's store here is what it has once it has replayed its log, with the changes that it has compacted.
+Elections, partitions, changes of members, their crashes and compactions are steps of the specifications below. The links in
+links/ prove that these provide the guards which `assume_guards` marks, and that the first application of each write is a step of
+api.py. A member's store here is what it has once it has replayed its log, with the changes that it has compacted. A member that
+has not joined yet, or has left, takes no steps; a snapshot on its way is the store of such a member.
 
 Proof idea. History variables record the store after each index, as the first member to get there has computed it. All others
 have the same entry and the same state before it, so they compute the same. Everything else is proven of that one history.
@@ -38,6 +39,7 @@ from kubeproof.models.logic import (
 from kubeproof.models.logic.specification import Script, Steps
 from kubeproof.models.mvcc import GUARANTEES, Key, Revision, next_to
 from kubeproof.models.raft import Index
+from kubeproof.models.reads import Read
 
 
 class Member(Element):
@@ -56,7 +58,9 @@ class Node(Element):
     """A node that runs pods."""
 
 
-UNIQUE_UIDS = Hypothesis("unique_uids", "each creation has a UID that no object has had, and enters the log only once")
+UNIQUE_UIDS = Hypothesis(
+    "unique_uids", "the random UIDs of two creations differ", guards=("end_to_end.send_creation.unique_uids",)
+)
 ONLY_API_SERVERS = Hypothesis(
     "only_api_servers_write",
     "only API servers write the keys of objects, by their generic registry; Events, which expire, are excluded",
@@ -64,12 +68,36 @@ ONLY_API_SERVERS = Hypothesis(
 
 end_to_end = Specification(
     "end_to_end",
-    "With any number of members, API servers, crashes, partitions and leaders, also several at once, no acknowledged write is"
-    " lost, and a pod is bound at most once. With three exceptions, a write with an outdated resourceVersion changes nothing.",
-    (Member, Server, Request, Key, Content, Uid, Node, Index, Revision),
+    "With any number of members, which may join, leave and start from snapshots, and any API servers, crashes, partitions and"
+    " leaders, also several at once: no acknowledged write is lost, a linearizable read returns it or a later one, and a pod is"
+    " bound at most once. With three exceptions, a write with an outdated resourceVersion changes nothing, and a finalizer keeps"
+    " its object.",
+    (Member, Server, Request, Read, Key, Content, Uid, Node, Index, Revision),
     universes=(
-        {"member": 2, "server": 1, "request": 3, "key": 1, "content": 2, "uid": 2, "node": 2, "index": 3, "revision": 3},
-        {"member": 2, "server": 1, "request": 4, "key": 2, "content": 3, "uid": 2, "node": 2, "index": 4, "revision": 4},
+        {
+            "member": 2,
+            "server": 1,
+            "request": 3,
+            "read": 1,
+            "key": 1,
+            "content": 2,
+            "uid": 2,
+            "node": 2,
+            "index": 3,
+            "revision": 3,
+        },
+        {
+            "member": 2,
+            "server": 1,
+            "request": 4,
+            "read": 1,
+            "key": 2,
+            "content": 3,
+            "uid": 2,
+            "node": 2,
+            "index": 4,
+            "revision": 4,
+        },
     ),
     release=Release("Kubernetes"),
     hypotheses=(ONLY_API_SERVERS, UNIQUE_UIDS),
@@ -85,16 +113,17 @@ successor = end_to_end.relation("successor", Index, Index, rigid=True, says="the
 
 key = end_to_end.function("key", Request, to=Key, rigid=True)
 content = end_to_end.function("content", Request, to=Content, rigid=True, says="what it stores, or removes")
-version = end_to_end.function(
-    "version",
-    Request,
-    to=Revision,
-    rigid=True,
-    says="the resourceVersion that the client names, or on which a removal was decided",
-)
+version = end_to_end.function("version", Request, to=Revision, rigid=True, says="the resourceVersion that the client names")
 base = end_to_end.function("base", Request, to=Revision, rigid=True, says="the mod revision with which the transaction compares")
 deletes = end_to_end.relation("deletes", Request, rigid=True, says="the transaction deletes the key")
 binds = end_to_end.relation("binds", Request, rigid=True, says="the request is a binding")
+finalizes = end_to_end.relation("finalizes", Request, rigid=True, says="it is no DELETE, but an update that drops all finalizers")
+decided_on = end_to_end.function(
+    "decided_on", Request, to=Revision, rigid=True, says="the version on which an overtaken removal was decided"
+)
+read_key = end_to_end.function("read_key", Read, to=Key, rigid=True)
+finalized = end_to_end.relation("finalized", Content, rigid=True, says="the object has a finalizer")
+terminating = end_to_end.relation("terminating", Content, rigid=True, says="the object has a deletionTimestamp")
 uid = end_to_end.function("uid", Content, to=Uid, rigid=True)
 node = end_to_end.function("node", Content, to=Node, rigid=True, says="spec.nodeName")
 creates_on_update = end_to_end.relation(
@@ -119,6 +148,14 @@ mod_revision = end_to_end.relation("mod_revision", Member, Key, Revision, says="
 contains = end_to_end.relation("contains", Member, Revision, Key, Content, says="the revision has put this value")
 stored = end_to_end.relation("stored", Member, Revision, Request, says="the transaction has succeeded there, with this revision")
 
+# ---- linearizable reads
+
+asked = end_to_end.relation("asked", Read, says="a client has requested it")
+confirmed = end_to_end.relation("confirmed", Member, Read, says="the member has applied the log up to the read's index")
+served = end_to_end.relation("served", Read, says="the client has a response")
+got_revision = end_to_end.function("got_revision", Read, to=Revision, says="its resourceVersion; revision_0 for NotFound")
+got_content = end_to_end.function("got_content", Read, to=Content, says="its object")
+
 # ---- history
 
 acknowledged = end_to_end.relation(
@@ -133,6 +170,12 @@ mod_at = end_to_end.relation("mod_at", Index, Key, Revision, ghost=True, says="t
 wrote = end_to_end.relation("wrote", Revision, Request, ghost=True, says="the transaction has made the revision")
 content_at = end_to_end.function("content_at", Revision, to=Content, ghost=True, says="the content of that transaction")
 used = end_to_end.relation("used", Uid, ghost=True, says="an object has had the UID")
+issued = end_to_end.relation("issued", Uid, ghost=True, says="a server has given the UID to a creation")
+succeeded = end_to_end.relation("succeeded", Request, ghost=True, says="the transaction has made some revision")
+last_write = end_to_end.function("last_write", Member, Key, to=Revision, ghost=True, says="the key's last put or deletion there")
+preceded = end_to_end.relation("preceded", Read, Revision, ghost=True, says="the write was acknowledged before the request")
+due = end_to_end.function("due", Read, to=Index, ghost=True, says="the last entry that any member had applied at the request")
+source = end_to_end.function("source", Read, to=Revision, ghost=True, says="the write whose result the response has")
 
 # ---- initially
 
@@ -153,7 +196,11 @@ end_to_end.init(
     (front() == index_0)
     & forall(Index, Revision, Request, lambda i, r, q: ~acknowledged(i, r, q) & ~decided(i) & ~wrote(r, q))
     & forall(Index, Key, Revision, lambda i, k, r: (revision_at(i) == revision_0) & iff(mod_at(i, k, r), r == revision_0))
-    & forall(Uid, lambda u: ~used(u)),
+    & forall(Member, Key, lambda m, k: last_write(m, k) == revision_0)
+    & forall(Uid, Request, lambda u, q: ~used(u) & ~issued(u) & ~succeeded(q)),
+)
+end_to_end.init(
+    "reads", forall(Read, Member, Revision, lambda g, m, r: ~asked(g) & ~confirmed(m, g) & ~served(g) & ~preceded(g, r))
 )
 
 # ---- definitions
@@ -181,7 +228,17 @@ def names_base(q: Request) -> Formula:
 
 def is_exception(q: Request) -> Formula:
     """The release applies the request whatever its version. The witnesses below name the cases."""
-    return (overtaken(q) & deletes(q)) | (creates_on_update(q) & (base(q) == revision_0))
+    return (overtaken(q) & deletes(q) & finalizes(q)) | (creates_on_update(q) & (base(q) == revision_0))
+
+
+def may_remove(q: Request, c: Any) -> Formula:
+    """A DELETE removes an object without finalizers. An update removes one that has only waited for those that it drops."""
+    return ite(finalizes(q), finalized(c) & terminating(c), ~finalized(c))
+
+
+def has_result(q: Request, r: Any, mod: Any, c: Any) -> Formula:
+    """A key has this mod revision and content after the transaction has made the revision r."""
+    return ite(deletes(q), mod == revision_0, (mod == r) & (c == content(q)))
 
 
 # ---- API servers
@@ -205,7 +262,9 @@ def send_creation(do: Action, q: Request) -> None:
     """A server creates an object, if its key is absent."""
     do.require((base(q) == revision_0) & ~deletes(q) & ~binds(q), "creates")
     do.require((version(q) == revision_0) | creates_on_update(q), "resource_version")
+    do.require(~issued(uid(content(q))), UNIQUE_UIDS.name)
     do.add(sent, q)
+    do.add(issued, uid(content(q)))
 
 
 def send_change(do: Action, s: Server, q: Request, c: Content) -> None:
@@ -217,8 +276,9 @@ def send_change(do: Action, s: Server, q: Request, c: Content) -> None:
 
 @end_to_end.action
 def send_update(do: Action, s: Server, q: Request, c: Content) -> None:
-    """A server updates, patches or removes an object. Validation rejects a change of a pod's node."""
+    """A server updates or patches an object, or sets its deletionTimestamp. Validation rejects a change of a pod's node."""
     do.require(names_base(q), "resource_version")
+    do.require(~deletes(q), "updates")
     do.require(~binds(q) & (node(content(q)) == node(c)), "keeps_node")
     send_change(do, s, q, c)
 
@@ -232,12 +292,27 @@ def send_binding(do: Action, s: Server, q: Request, c: Content) -> None:
     send_change(do, s, q, c)
 
 
-@end_to_end.action
-def send_overtaken_removal(do: Action, s: Server, q: Request, c: Content, old: Content) -> None:
-    """A server has decided on one version to remove an object. It then reads a later one, and removes that unchecked."""
-    do.require(cached(s, version(q), key(q), old) & (version(q) < base(q)), "was_decided")
+def send_delete(do: Action, s: Server, q: Request, c: Content) -> None:
     do.require(deletes(q) & ~binds(q) & (node(content(q)) == node(c)), "removes")
     send_change(do, s, q, c)
+
+
+@end_to_end.action
+def send_removal(do: Action, s: Server, q: Request, c: Content) -> None:
+    """A server removes the version of an object on which it has decided to."""
+    do.require(names_base(q), "resource_version")
+    do.require(may_remove(q, c), "no_finalizer_remains")
+    send_delete(do, s, q, c)
+
+
+@end_to_end.action
+def send_overtaken_removal(do: Action, s: Server, q: Request, c: Content, old: Content) -> None:
+    """A server has decided on one version to remove an object. It then reads a later one, and removes that. It checks the
+    precondition of a DELETE again, but neither the finalizers nor the resourceVersion of an update."""
+    do.require(cached(s, decided_on(q), key(q), old) & (decided_on(q) < base(q)), "was_decided")
+    do.require((version(q) == revision_0) | (finalizes(q) & (version(q) == decided_on(q))), "resource_version")
+    do.require(may_remove(q, old), "no_finalizer_remains")
+    send_delete(do, s, q, c)
     do.add(overtaken, q)
 
 
@@ -265,11 +340,11 @@ def advance(do: Action, m: Member, i: Index, q: Any, r: Any) -> None:
 
 @end_to_end.action
 def apply(do: Action, m: Member, i: Index, q: Request, r: Revision) -> None:
-    """A member applies a transaction whose compare succeeds. The guard `unique_uids` is the hypothesis of that name."""
+    """A member applies a transaction whose compare succeeds."""
     do.require(q != no_op, "is_transaction")
     do.require(mod_revision(m, key(q), base(q)), "compare_succeeds")
     do.require(next_to(revision(m), r), "next_revision")
-    do.require(((front() < i) & (base(q) == revision_0)) >> ~used(uid(content(q))), UNIQUE_UIDS.name)
+    do.require(succeeded(q) >> (i <= front()), "only_once")
     advance(do, m, i, q, r)
 
     def has_mod(k: Key, x: Revision) -> Formula:
@@ -286,6 +361,8 @@ def apply(do: Action, m: Member, i: Index, q: Request, r: Revision) -> None:
     do.add(wrote, r, q)
     do.assign(content_at, (r,), content(q))
     do.add(used, uid(content(q)))
+    do.add(succeeded, q)
+    do.assign(last_write, (m, key(q)), r)
 
 
 @end_to_end.action
@@ -302,6 +379,57 @@ def acknowledge(do: Action, m: Member, r: Revision, q: Request) -> None:
     do.require(stored(m, r, q), "was_applied")
     do.add(acknowledged, applied(m), r, q)
 
+
+@end_to_end.action
+def install_snapshot(do: Action, m: Member, n: Member) -> None:
+    """A member that is new or lags behind replaces its store by that of another."""
+    do.require(applied(m) < applied(n), "newer")
+    do.assign(applied, (m,), applied(n))
+    do.assign(revision, (m,), revision(n))
+    do.set(mod_revision, lambda x, k, r: ite(x == m, mod_revision(n, k, r), mod_revision(x, k, r)))
+    do.set(contains, lambda x, r, k, c: ite(x == m, contains(n, r, k, c), contains(x, r, k, c)))
+    do.set(stored, lambda x, r, q: ite(x == m, stored(n, r, q), stored(x, r, q)))
+    do.set(last_write, lambda x, k: ite(x == m, last_write(n, k), last_write(x, k)))
+
+
+# ---- linearizable reads
+
+
+@end_to_end.action
+def request_read(do: Action, g: Read) -> None:
+    """A client gets an object without naming a resourceVersion, so the API server sends a linearizable read to etcd."""
+    do.require(~asked(g), "new_read")
+    do.add(asked, g)
+    do.assign(due, (g,), front())
+    do.set(preceded, lambda h, r: ite(h == g, exists(Index, Request, lambda i, q: acknowledged(i, r, q)), preceded(h, r)))
+
+
+@end_to_end.action
+def confirm_read(do: Action, m: Member, g: Read) -> None:
+    """A member has applied the log up to the index that Raft has returned for the read."""
+    do.require(asked(g), "asked")
+    do.require(due(g) <= applied(m), "read_index")
+    do.add(confirmed, m, g)
+
+
+@end_to_end.action
+def serve_read(do: Action, m: Member, g: Read, r: Revision, c: Content) -> None:
+    """The member responds from its store, at any later time."""
+    k = read_key(g)
+    do.require(confirmed(m, g), "confirmed")
+    do.require(mod_revision(m, k, r) & ((r == revision_0) | contains(m, r, k, c)), "is_current")
+    do.add(served, g)
+    do.assign(got_revision, (g,), r)
+    do.assign(got_content, (g,), c)
+    do.assign(source, (g,), last_write(m, k))
+
+
+# ---- guards that no code of this layer evaluates
+
+end_to_end.assume_guards("deliver.same_entry", "deliver.was_sent", "apply.only_once", "confirm_read.read_index")
+end_to_end.assume_guards("apply.compare_succeeds", "apply.next_revision", "reject.compare_fails")
+end_to_end.assume_guards("read.was_put", "serve_read.is_current")
+end_to_end.assume_guards(f"send_creation.{UNIQUE_UIDS.name}")
 
 # ---- invariants: all members compute one history
 
@@ -366,6 +494,20 @@ def sent_was_checked(q: Request) -> Formula:
 
 
 @end_to_end.invariant
+def removal_was_checked(q: Request) -> Formula:
+    was_decided = is_written(decided_on(q)) & may_remove(q, content_at(decided_on(q)))
+    return ite(overtaken(q), was_decided, (sent(q) & deletes(q)) >> may_remove(q, content_at(base(q))))
+
+
+@end_to_end.invariant
+def creations_have_own_uids(q: Request, p: Request, u: Uid) -> Formula:
+    own = uid(content(q))
+    is_shared = sent(p) & (base(p) == revision_0) & (uid(content(p)) == own)
+    is_own = issued(own) & (is_shared >> (p == q)) & (used(own) >> succeeded(q))
+    return (used(u) >> issued(u)) & ((sent(q) & (base(q) == revision_0)) >> is_own)
+
+
+@end_to_end.invariant
 def latest_is_last_write(k: Key, r: Revision, x: Revision, q: Request) -> Formula:
     return is_latest(k, r) >> (is_written(r) & ((wrote(x, q) & (key(q) == k)) >> (x <= r)))
 
@@ -402,7 +544,39 @@ def one_binding_in_history(r: Revision, q: Request, x: Revision, p: Request) -> 
     return (wrote(r, q) & wrote(x, p) & binds(q) & binds(p) & (uid(content(q)) == uid(content(p)))) >> (r == x)
 
 
+# ---- invariants: a read has the result of a recent write
+
+
+@end_to_end.invariant
+def store_has_last_write(m: Member, k: Key, r: Revision, q: Request) -> Formula:
+    last = last_write(m, k)
+    has_its_result = (key(q) == k) & mod_revision(m, k, ite(deletes(q), revision_0, last))
+    is_last = (last <= revision(m)) & ((stored(m, r, q) & (key(q) == k)) >> (r <= last))
+    return is_last & (stored(m, last, q) >> has_its_result)
+
+
+@end_to_end.invariant
+def read_waits_for_writes(m: Member, g: Read, r: Revision) -> Formula:
+    is_due = (asked(g) >> (due(g) <= front())) & (preceded(g, r) >> (asked(g) & (r <= revision_at(due(g)))))
+    return is_due & (confirmed(m, g) >> (asked(g) & (due(g) <= applied(m))))
+
+
+@end_to_end.invariant
+def response_has_recent_write(g: Read, r: Revision, q: Request) -> Formula:
+    is_recent = (preceded(g, r) & wrote(r, q) & (key(q) == read_key(g))) >> (r <= source(g))
+    has_its_result = (key(q) == read_key(g)) & has_result(q, source(g), got_revision(g), got_content(g))
+    return served(g) >> (asked(g) & (source(g) <= revision_at(front())) & is_recent & (wrote(source(g), q) >> has_its_result))
+
+
 ONE_HISTORY = ("one_log", "member_is_in_history", "history_follows_log", "revisions_grow", "one_write_per_revision")
+
+
+@end_to_end.invariant(layer=1, using=ONE_HISTORY)
+def every_revision_has_a_write(r: Revision) -> Formula:
+    return is_written(r) >> exists(Request, lambda q: wrote(r, q))
+
+
+end_to_end.leaves_epr("every_revision_has_a_write", "a revision has a request, which names a revision; the step provides it")
 
 
 @end_to_end.lemma(apply, using=ONE_HISTORY)
@@ -430,14 +604,39 @@ def no_acknowledged_write_is_lost(m: Member, i: Index, r: Revision, q: Request, 
 
 
 @end_to_end.corollary(
+    using=("response_has_recent_write", "every_revision_has_a_write", "one_write_per_revision"),
+    source=f"{GUARANTEES}, linearizability",
+)
+def read_returns_acknowledged_write(g: Read, r: Revision, q: Request) -> Formula:
+    """A linearizable read returns the result of each write of its key that was acknowledged before it was requested, or that of
+    a later write of the key. The result of a removal is NotFound."""
+
+    def is_returned(x: Revision, p: Request) -> Formula:
+        return (r <= x) & wrote(x, p) & (key(p) == key(q)) & has_result(p, x, got_revision(g), got_content(g))
+
+    return (served(g) & preceded(g, r) & wrote(r, q) & (key(q) == read_key(g))) >> exists(Revision, Request, is_returned)
+
+
+@end_to_end.corollary(
     using=("store_is_prefix", "one_write_per_revision", "sent_was_checked", "write_follows_base"),
     source=f"{CONCEPTS}, resource versions",
 )
 def outdated_write_changes_nothing(m: Member, n: Member, r: Revision, q: Request, x: Revision, p: Request) -> Formula:
     """No member applies a write to an object that was written since the resourceVersion that the write names. The exceptions
-    are `last_finalizer_removes_successor`, `deletion_ignores_new_finalizer` and `update_creates_deleted_object`."""
+    are `last_finalizer_removes_successor` and `update_creates_deleted_object`; a DELETE has none."""
     is_outdated = stored(n, x, p) & (key(p) == key(q)) & (revision_0 < version(q)) & (version(q) < x) & (x < r)
     return (stored(m, r, q) & is_outdated) >> is_exception(q)
+
+
+@end_to_end.corollary(
+    using=("store_is_prefix", "one_write_per_revision", "removal_was_checked"), source=f"{CONCEPTS}, resource deletion"
+)
+def finalizer_keeps_its_object(m: Member, r: Revision, q: Request) -> Formula:
+    """A member removes an object only if it has no finalizer, or has a deletionTimestamp and the request drops its finalizers.
+    In the exceptions `last_finalizer_removes_successor` and `deletion_ignores_new_finalizer`, an earlier version was like that.
+    """
+    checked = ite(overtaken(q), decided_on(q), base(q))
+    return (stored(m, r, q) & deletes(q)) >> may_remove(q, content_at(checked))
 
 
 @end_to_end.corollary(
@@ -448,8 +647,6 @@ def pod_is_bound_at_most_once(m: Member, n: Member, r: Revision, q: Request, x: 
     both = stored(m, r, q) & stored(n, x, p) & binds(q) & binds(p)
     return (both & (uid(content(q)) == uid(content(p)))) >> ((r == x) & (q == p))
 
-
-end_to_end.needs_not("send_overtaken_removal.was_decided", "nothing is guaranteed of the version on which it was decided")
 
 # ---- pictures
 
@@ -463,7 +660,18 @@ def draw(view: View, m: object) -> str:
 
 # ---- witnesses
 
-one_key = {"member": 2, "server": 1, "request": 5, "key": 1, "content": 3, "uid": 2, "node": 2, "index": 5, "revision": 5}
+one_key = {
+    "member": 2,
+    "server": 1,
+    "request": 5,
+    "read": 1,
+    "key": 1,
+    "content": 3,
+    "uid": 2,
+    "node": 2,
+    "index": 5,
+    "revision": 5,
+}
 
 
 def commit(q: int, m: int = 0, outcome: str = "apply") -> Steps:
@@ -478,6 +686,7 @@ def write(send: str, q: int) -> Steps:
 
 created: Steps = (*write("send_creation", 0), "read")
 updated: Steps = (*created, *write("send_update", 1))
+removed: Steps = (*created, *write("send_removal", 1))
 race: Steps = (*created, ("send_binding", {"q": 1}), ("send_binding", {"q": 2}))
 """Two schedulers bind one pod, and both pass the server's check."""
 
@@ -488,26 +697,38 @@ end_to_end.sometimes(
     exists(Index, Revision, Request, lambda i, r, q: acknowledged(i, r, q) & binds(q)),
 )
 end_to_end.sometimes(
+    "read_from_snapshot",
+    "A write is acknowledged. A member that starts from a snapshot applies an update, and serves that to a later read.",
+    Script(
+        (
+            *(*created, "acknowledge", ("install_snapshot", {"m": 1, "n": 0}), "request_read"),
+            *(("send_update", {"q": 1}), *commit(1, m=1), ("confirm_read", {"m": 1}), ("serve_read", {"m": 1})),
+        ),
+        one_key,
+    ),
+    exists(Read, Revision, lambda g, r: preceded(g, r) & (r < got_revision(g)) & (got_content(g) != content_at(r))),
+)
+end_to_end.sometimes(
     "last_finalizer_removes_successor",
     "A request removes the last finalizer of an object that is deleted and created again meanwhile: the new one is removed.",
-    Script((*updated, *write("send_creation", 2), "read", *write("send_overtaken_removal", 3)), one_key),
-    exists(Request, lambda q: overtaken(q) & (uid(content(q)) != uid(content_at(version(q))))),
+    Script((*removed, *write("send_creation", 2), "read", *write("send_overtaken_removal", 3)), one_key),
+    exists(Request, lambda q: overtaken(q) & (version(q) != revision_0) & (uid(content(q)) != uid(content_at(version(q))))),
 )
 end_to_end.sometimes(
     "deletion_ignores_new_finalizer",
-    "An object is updated after its removal was decided, such as with a new finalizer, and is removed nevertheless.",
+    "An object gets a finalizer after a DELETE without a resourceVersion has found none, and is removed nevertheless.",
     Script((*updated, "read", *write("send_overtaken_removal", 2)), one_key),
-    exists(Request, lambda q: overtaken(q) & (uid(content(q)) == uid(content_at(version(q))))),
+    exists(Request, lambda q: overtaken(q) & ~finalizes(q) & finalized(content_at(base(q)))),
 )
 end_to_end.sometimes(
     "update_creates_deleted_object",
     "A server-side apply, or an update of a type such as Lease, names a version of a deleted object and no UID, and creates it.",
-    Script((*updated, *write("send_creation", 2)), one_key),
+    Script((*removed, *write("send_creation", 2)), one_key),
     exists(Revision, Request, lambda r, q: wrote(r, q) & (base(q) == revision_0) & is_written(version(q)) & (version(q) < r)),
 )
 
 EXCEPTIONS = ("last_finalizer_removes_successor", "deletion_ignores_new_finalizer", "update_creates_deleted_object")
-"""The witnesses of `is_exception`."""
+"""The witnesses of the theorem's exceptions."""
 
 # ---- mutants
 
@@ -542,4 +763,31 @@ end_to_end.never(
     breaks="pod_is_bound_at_most_once",
     without=["send_binding.not_bound"],
     script=Script((*created, *write("send_binding", 1), "read", *write("send_binding", 2)), one_key),
+)
+end_to_end.never(
+    "outdated_deletion_is_retried",
+    "A DELETE names a resourceVersion, the object is updated, and the server removes it nevertheless.",
+    breaks="outdated_write_changes_nothing",
+    without=["send_overtaken_removal.resource_version"],
+    script=Script(
+        (*updated, "read", *write("send_overtaken_removal", 2)),
+        one_key,
+        forall(Request, lambda q: deletes(q) >> (~finalizes(q) & next_to(revision_0, version(q)))),
+    ),
+)
+end_to_end.never(
+    "finalizer_is_ignored",
+    "An object is created with a finalizer, and a DELETE removes it.",
+    breaks="finalizer_keeps_its_object",
+    without=["send_removal.no_finalizer_remains"],
+    script=Script(removed, one_key, forall(Request, lambda q: finalized(content(q)) & ~finalizes(q))),
+)
+end_to_end.never(
+    "read_misses_creation",
+    "A creation is acknowledged, and then a linearizable read at a member that lags behind does not find the object.",
+    breaks="read_returns_acknowledged_write",
+    without=["confirm_read.read_index"],
+    script=Script(
+        (*write("send_creation", 0), "acknowledge", "request_read", ("confirm_read", {"m": 1}), ("serve_read", {"m": 1})), one_key
+    ),
 )

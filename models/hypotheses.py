@@ -7,8 +7,8 @@ DURABLE_LOG = Hypothesis(
     "a member stores its vote and its entries before it acts on them, and no disk failure or restore takes them away",
 )
 FIXED_MEMBERSHIP = Hypothesis("fixed_membership", "no member is added or removed")
-FAITHFUL_SNAPSHOTS = Hypothesis(
-    "faithful_snapshots", "installing a snapshot has the effect of applying the entries that it covers"
+NO_REPEATED_TRANSACTIONS = Hypothesis(
+    "no_repeated_transactions", "no proxy and no network repeats a transaction, so at most one leader gets it, once"
 )
 ATOMIC_WRITES = Hypothesis(
     "atomic_writes",

@@ -264,6 +264,8 @@ def receive_answer(do: Action, n: Node, t: Term, k: Node, m: Heartbeat) -> None:
     do.assign(since_contact, (n, k), since_sent(m))
 
 
+lease_reads.assume_guards("become_leader.no_other_leader")
+
 # ---- invariants: terms
 
 

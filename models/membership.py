@@ -14,7 +14,11 @@ still choose (`choosable`) is in the logs of all later leaders, as long as these
 an applied configuration is committed, so they have it. A candidate that is two changes behind meets, in every quorum of its own
 old configuration, a member that has acknowledged an entry two changes ahead (the guard `witness` of `become_leader`).
 
-Left out: snapshots, PreVote, heartbeats (`raft.py` has them). The specification allows more than etcd: any member may campaign,
+A snapshot is an append whose last entry is also its commit index, after which the member applies that entry: a message stands
+for all entries before its last one, so a new member needs none of them. PreVote only prevents campaigns, and the commit index
+of a heartbeat is an append of entries that the member has; `raft.py` has all three as actions of their own.
+
+The specification allows more than etcd: any member may campaign,
 not only voters; any higher term may be entered; the previous entry of a message is not compared; a new leader may propose a
 change when it has applied all changes in its log, while etcd waits until it has applied its whole log. Learners are members that
 no half of a configuration counts. A write stores all of a member's volatile state at that moment, commit index included, as a

@@ -67,6 +67,7 @@ class Version(Element, ordered=True):
 SIMPLE_TRANSACTIONS = Hypothesis(
     "simple_transactions",
     "a transaction changes each key at most once, and has the same result when it is replayed, like Kubernetes' own",
+    provable=True,
 )
 
 mvcc = Specification(

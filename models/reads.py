@@ -70,6 +70,7 @@ LEASE = Hypothesis(
     "no newer term has a leader during a lease",
     unmet=True,
     like=("lease_reads.no_newer_leader_during_lease",),
+    guards=("reads.read_by_lease.lease_holds",),
 )
 After = Callable[[Any], Any]
 
@@ -318,6 +319,9 @@ def serve_read(do: Action, n: Node, r: Read, i: Index, j: Index) -> None:
     do.require(i <= j, "applied_enough")
     do.add(served, r, j)
 
+
+reads.assume_guards("become_leader.no_other_leader", "become_leader.behind_commitments", "advance_commit.before_newer_leaders")
+reads.assume_guards("read_by_lease.lease_holds")
 
 # ---- invariants: terms and leaders
 

@@ -412,6 +412,8 @@ def stream_ends(do: Action, w: Watcher) -> None:
     end_streams(do, lambda x: x == w)
 
 
+watch.assume_guards("compact_remove.before_compact_revision")
+
 # ---- invariants: members, watchers, places
 
 

@@ -31,13 +31,22 @@ def find_link(spec: Specification) -> Link | None:
 
 
 def list_links(spec: Specification) -> list[Link]:
-    """Return all links that the results of a specification need, the lowest first."""
+    """Return all links that the results of a specification need, the lowest first. Only its own include second proofs."""
     own = find_link(spec)
     direct = [own] if own else list_direct_links(spec)
-    links = [each for link in direct for each in (*list_links(link.lower), link)]
+    links = _add_lower_links(direct)
     if direct and spec.name == catalogue.THEOREM:
         links.append(catalogue.load_link(catalogue.THEOREM_REFINES))
-    return list(dict.fromkeys(links))
+    return links
+
+
+def _add_lower_links(links: list[Link]) -> list[Link]:
+    found = [below for link in links for below in (*_add_lower_links(_list_first_proofs(link.lower)), link)]
+    return list(dict.fromkeys(found))
+
+
+def _list_first_proofs(spec: Specification) -> list[Link]:
+    return [link for link in list_direct_links(spec) if not is_second_proof(link)]
 
 
 @cache
@@ -47,12 +56,37 @@ def list_link_tasks(link: Link) -> tuple[Task, ...]:
     return tuple(dict.fromkeys([*used, *(Task(link.name, name) for name in link.list_obligations())]))
 
 
+def list_open_guards(spec: Specification) -> list[str]:
+    """Return the assumed guards ("specification.action.guard") of all layers that have neither a link nor a hypothesis.
+
+    A link that takes an action must prove its assumed guards even if another link does, since it claims to stand alone.
+    """
+    links = list_links(spec)
+    found = []
+    for layer in [*(side for link in links for side in (link.lower, link.upper)), spec]:
+        direct = list_direct_links(layer)
+        proven = {guard for link in direct for guard in link.list_proven_guards()}
+        unproven = {guard for link in direct if link in links for guard in link.list_unproven_guards()}
+        for guard in layer.assumed:
+            if layer.find_hypothesis(guard) is None and (guard not in proven or guard in unproven):
+                found.append(f"{layer.name}.{guard}")
+    return list(dict.fromkeys(found))
+
+
+def is_second_proof(link: Link) -> bool:
+    """Whether earlier links prove all its guards, so that no result needs its hypotheses."""
+    links = list_direct_links(link.upper)
+    proven = {guard for earlier in links[: links.index(link)] for guard in earlier.list_proven_guards()}
+    return proven.issuperset(link.list_proven_guards())
+
+
 def list_hypotheses(spec: Specification, target: Property | Theorem | None = None) -> list[Hypothesis]:
     """Return the hypotheses of a property, or those of all properties, through all links."""
     found: list[str | Hypothesis] = []
-    for link in list_links(spec):
-        found += (*link.lower.hypotheses, *link.product.hypotheses)
-        found += (assumed for _, used in link.uses for assumed in used.assumes)
+    own = find_link(spec)
+    for link in [own] if own else _list_first_proofs(spec):
+        found += (*list_hypotheses(link.lower), *link.product.hypotheses)
+        found += link.list_used_hypotheses()
     found += spec.hypotheses
     if target is not None:
         found += target.assumes
@@ -64,24 +98,29 @@ def list_hypotheses(spec: Specification, target: Property | Theorem | None = Non
 
 def draw_graph(spec: Specification) -> list[str]:
     """Return a tree of all that a specification rests on, or no lines if that is nothing."""
-    branches = _list_branches(spec, spec.list_own_hypotheses())
+    branches = _list_branches(spec, list_direct_links(spec), spec.list_own_hypotheses())
     if spec.name == catalogue.THEOREM and list_links(spec):
         link = catalogue.load_link(catalogue.THEOREM_REFINES)
         branches.insert(0, [f"refines {link.upper.name}: {link.product.sentence}"])
     return [spec.name, *_draw_branches(branches)] if branches else []
 
 
-def _list_branches(spec: Specification, hypotheses: list[Hypothesis]) -> list[list[str]]:
+def _list_branches(spec: Specification, links: list[Link], hypotheses: list[Hypothesis]) -> list[list[str]]:
     branches = []
-    for link in list_direct_links(spec):
-        below = _list_branches(link.lower, [*link.lower.hypotheses, *link.product.hypotheses])
-        branches.append([f"proven from {link.lower.name}: {link.product.sentence}", *_draw_branches(below)])
+    for link in links:
+        below = _list_branches(link.lower, _list_first_proofs(link.lower), [*link.lower.hypotheses, *link.product.hypotheses])
+        proven = "proven again" if is_second_proof(link) else "proven"
+        branches.append([f"{proven} from {link.lower.name}: {link.product.sentence}", *_draw_branches(below)])
     for theorem in spec.theorems.values():
         if theorem.source:
             for part in theorem.parts:
-                below = _list_branches(part.spec, list_hypotheses(part.spec, part.theorem))
+                below = _list_branches(part.spec, _list_first_proofs(part.spec), list_hypotheses(part.spec, part.theorem))
                 branches.append([f"proven from {part.spec.name}: {part.theorem.sentence}", *_draw_branches(below)])
-    return branches + [[f"hypothesis {each.name}{' (unmet as released)' if each.unmet else ''}: {each}"] for each in hypotheses]
+    for hypothesis in hypotheses:
+        kind = "unproven link" if hypothesis.is_unproven_link else "hypothesis"
+        unmet = " (unmet as released)" if hypothesis.unmet else ""
+        branches.append([f"{kind} {hypothesis.name}{unmet}: {hypothesis}"])
+    return branches
 
 
 def _draw_branches(branches: list[list[str]]) -> Iterator[str]:

@@ -11,7 +11,7 @@ from collections.abc import Iterable, Iterator
 from kubeproof.conformance.proofs.chain import draw_graph, find_link
 from kubeproof.models.logic.actions import Action
 from kubeproof.models.logic.formulas import TRUE, Expression, Function, Size, Sort, Symbol, Variable, name_of
-from kubeproof.models.logic.rewriting import prime, substitute
+from kubeproof.models.logic.rewriting import prime, substitute, symbols_of
 from kubeproof.models.logic.specification import Kind, Property, Release, Specification
 from kubeproof.models.logic.text import text
 from kubeproof.models.logic.theorems import Shape, Theorem, Tuples
@@ -23,6 +23,8 @@ def describe_specification(spec: Specification) -> Iterator[str]:
     if link := find_link(spec):
         yield from ("", f"Proven guards of {link.upper.name}")
         yield from (f"  {name}: {text(lemma.formula)}" for name, lemma in spec.lemmas.items())
+        yield from ("", f"Trusted conditions on the inputs of {link.lower.name}")
+        yield from (f"  {name}: {text(condition)}" for name, condition in link.input_conditions.items())
     elif graph := draw_graph(spec):
         yield from ("", "Links and hypotheses")
         yield from (f"  {line}" for line in graph)
@@ -56,7 +58,9 @@ def describe_specification(spec: Specification) -> Iterator[str]:
         yield from ("", f"Action {format_action_heading(action)}")
         if action.says:
             yield f"  {action.says}"
-        yield from (f"  if {guard}: {text(formula)}" for guard, formula in action.guards.items())
+        for guard, formula in action.guards.items():
+            assumed = " (assumed)" if f"{action.name}.{guard}" in spec.assumed else ""
+            yield f"  if {guard}{assumed}: {text(formula)}"
         yield from (f"  {update}" for update in _format_updates(action))
     # A property without a source is not published, and only serves the proofs of others.
     for title, promised in (("Properties", True), ("Auxiliary invariants", False)):
@@ -169,6 +173,16 @@ def list_assumptions(spec: Specification, theorem: Theorem) -> Iterator[str]:
         each = f" for each {', '.join(fair.each)}" if fair.each else ""
         only = "" if fair.only.formula is TRUE else f" with {text(fair.only.formula)}"
         yield _add_reason(f"weak fairness to {action}{each}{only}", fair.because)
+
+
+def list_ghost_guards(spec: Specification) -> list[str]:
+    """Return the guards that read history variables, which no implementation stores, each with those variables."""
+    found = []
+    for action in spec.actions.values():
+        for name, guard in action.guards.items():
+            if ghosts := [symbol.name for symbol in symbols_of(guard) if symbol.ghost]:
+                found.append(f"{action.name}.{name} reads {' and '.join(ghosts)}")
+    return found
 
 
 def _add_reason(assumption: str, because: str) -> str:

@@ -14,8 +14,15 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 
 from kubeproof.conformance.proofs.attempt import Attempt
-from kubeproof.conformance.proofs.chain import draw_graph, find_link, list_hypotheses, list_link_tasks, list_links
-from kubeproof.conformance.proofs.describe import list_assumptions
+from kubeproof.conformance.proofs.chain import (
+    draw_graph,
+    find_link,
+    list_hypotheses,
+    list_link_tasks,
+    list_links,
+    list_open_guards,
+)
+from kubeproof.conformance.proofs.describe import list_assumptions, list_ghost_guards
 from kubeproof.conformance.proofs.work import (
     CONTROLS,
     SOLVER,
@@ -188,6 +195,8 @@ def _assess_proof(spec: Specification, target: Property | Theorem, outcomes: Seq
         _add_failure(attempt, spec, target, worst)
     elif len(proved) < len(outcomes):
         attempt.add_gap(missing.kind, missing.reason)
+    elif guards := list_open_guards(spec):
+        attempt.add_gap(GapKind.UNSETTLED, f"assumed without a link or a hypothesis: {', '.join(guards)}")
     elif not outcomes:
         attempt.add_gap(GapKind.UNCHECKED, "the proof has no obligation")
     else:
@@ -220,7 +229,12 @@ def _describe_target(details: ProofDetails, spec: Specification, target: Propert
     """Set the fields that say what a property claims, and what its proof relies on."""
     details.sentence = target.sentence
     details.source = target.source
-    details.hypotheses = [NamedHypothesis(each.name, each.sentence, each.unmet) for each in list_hypotheses(spec, target)]
+    details.hypotheses = [
+        NamedHypothesis(assumed.name, assumed.sentence, assumed.unmet, assumed.is_unproven_link)
+        for assumed in list_hypotheses(spec, target)
+    ]
+    if not find_link(spec):
+        details.ghost_guards = list_ghost_guards(spec)
     details.links = [link.name for link in list_links(spec)]
     details.graph = draw_graph(spec)
     details.rests_on = [each.name for each in rests_on(spec, target) if each is not target]

@@ -57,7 +57,9 @@ class Control(NamedTuple):
 
 EVERY_ACTION = "every_action_can_happen"
 ASSUMPTIONS = "assumptions_can_hold"
+UPPER_WITNESSES = "witnesses_run_through_it"
 CONTROLS = {
+    UPPER_WITNESSES: "Each example run of the upper specification is possible with the steps of the lower one.",
     EVERY_ACTION: "Every action can happen where all invariants hold.",
     ASSUMPTIONS: "Some run meets the assumptions of each theorem and waits for its goal, and each helpful action can happen.",
 }
@@ -163,7 +165,16 @@ def list_controls(spec: Specification) -> Iterator[Control]:
     yield Control(spec.name, EVERY_ACTION)
     if spec.theorems:
         yield Control(spec.name, ASSUMPTIONS)
-    yield from (Control(spec.name, name, is_witness=True) for name in spec.witnesses)
+    upper = _list_upper_witnesses(spec)
+    if upper:
+        yield Control(spec.name, UPPER_WITNESSES)
+    yield from (Control(spec.name, name, is_witness=True) for name in spec.witnesses if name not in upper)
+
+
+def _list_upper_witnesses(spec: Specification) -> list[str]:
+    """Return the witnesses that a link has taken from its upper specification. They have one result."""
+    link = find_link(spec)
+    return [name for name in spec.witnesses if link and name in link.upper.witnesses]
 
 
 def _check(spec: Specification, control: Control) -> ControlOutcome:
@@ -189,6 +200,9 @@ def _find_vacuity(spec: Specification, control: Control) -> str | None:
         if unmet := ", ".join(list_without_run(spec, WITNESS_S)):
             return f"found no run that meets the assumptions of {unmet} and waits for the goal; `admits` declares one"
         return None
+    if control == Control(spec.name, UPPER_WITNESSES):
+        missing = [name for name in _list_upper_witnesses(spec) if _find_vacuity(spec, Control(spec.name, name, is_witness=True))]
+        return f"no such run exists: {', '.join(missing)}" if missing else None
     witness = spec.witnesses[control.name]
     if witness.theorem:
         lasso = find_lasso(spec, spec.theorems[witness.theorem], witness.script, WITNESS_S, misses=False)

@@ -12,7 +12,7 @@ from msgspec import UNSET
 
 from kubeproof.conformance.report.lines import abridge, detail, indent, keep_whole, make_printable
 from kubeproof.conformance.report.results import format_verdict
-from kubeproof.conformance.run.details.proof import MutantDetails, ProofDetails, SolverDetails
+from kubeproof.conformance.run.details.proof import MutantDetails, NamedHypothesis, ProofDetails, SolverDetails
 from kubeproof.conformance.run.properties import format_property_counts
 from kubeproof.conformance.run.verdict import Result, Verdict, format_step_count
 
@@ -80,15 +80,19 @@ def _explain_proof(details: ProofDetails) -> Iterator[str]:
         # The prover sets the strength, and never gets a custom property that a run has refuted.
         strength = f"; strength: {details.strength}" if details.strength else ""
         yield f"source: {details.source}{strength}"
-    named = {each.sentence: each.name for each in details.hypotheses or ()}
+    named = {hypothesis.sentence: f" ({_name_kind(hypothesis)} {hypothesis.name})" for hypothesis in details.hypotheses or ()}
     for assumption in dict.fromkeys([*named, *(details.assumes or ())]):
-        yield f"assumes: {assumption}" + (f" (hypothesis {named[assumption]})" if assumption in named else "")
+        yield f"assumes: {assumption}{named.get(assumption, '')}"
     if details.links:
         yield f"links: {', '.join(details.links)}"
     if details.rests_on:
         yield f"rests on: {', '.join(details.rests_on)}"
     for obligation in details.outside_epr or ():
         yield f"outside EPR: {obligation}"
+
+
+def _name_kind(hypothesis: NamedHypothesis) -> str:
+    return "unproven link" if hypothesis.unproven_link else "hypothesis"
 
 
 def format_mutant(result: Result, explain: bool) -> list[str]:
@@ -128,11 +132,25 @@ def summarize_proofs(results: Sequence[Result], explain: bool) -> list[str]:
     elif results and all(results):
         lines.append("Proven of the specification, for systems of any size.")
     proofs = [result.details for result in results if isinstance(result.details, ProofDetails)]
-    if names := dict.fromkeys(hypothesis.name for proof in proofs for hypothesis in proof.hypotheses or ()):
-        lines.append(make_printable(f"assumed hypotheses: {', '.join(names)}"))
+    lines += map(make_printable, _summarize_assumptions(proofs, explain))
     if any(result.verdict is Verdict.VIOLATED for result in results):
         lines.append("next: strengthen the guard of one of these steps, or correct the property, and prove it again")
     return lines
+
+
+def _summarize_assumptions(proofs: Sequence[ProofDetails], explain: bool) -> Iterator[str]:
+    """Yield the hypotheses, the unproven links, and the guards that read ghosts. Those that ship do so on purpose."""
+    from kubeproof.models.catalogue import LINKS, NAMES
+
+    # A link that proves guards a second time has hypotheses on which no property rests.
+    properties = [proof for proof in proofs if proof.spec not in LINKS]
+    hypotheses = [hypothesis for proof in properties for hypothesis in proof.hypotheses or ()]
+    for title, is_link in (("assumed hypotheses", False), ("unproven links", True)):
+        if names := dict.fromkeys(hypothesis.name for hypothesis in hypotheses if hypothesis.unproven_link == is_link):
+            yield f"{title}: {', '.join(names)}"
+    guards = {proof.spec: proof.ghost_guards for proof in proofs if proof.ghost_guards and (explain or proof.spec not in NAMES)}
+    for spec, ghost_guards in guards.items():
+        yield f"{spec} has guards that read ghosts, which no implementation stores: {', '.join(ghost_guards)}"
 
 
 def format_strengthenings(results: Sequence[Result]) -> Iterator[str]:

@@ -1,12 +1,12 @@
 """The atomic writes of api.py are what the API servers and members of end_to_end.py do in many steps.
 
 A write takes effect when the first member applies it. The link proves all guards of these writes. In api.py the contents of a
-version are fixed in advance, so each step requires that they are those of its request. That excludes no run, since each revision
-is made only once (`next_version`): it is a prophecy variable (Abadi and Lamport, "The existence of refinement mappings", 1991).
+version are fixed in advance, so each step predicts that they are those of its request.
 """
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from typing import Any
 
 from kubeproof.models import api as upper
@@ -14,12 +14,12 @@ from kubeproof.models import end_to_end as lower
 from kubeproof.models.api import Name, Server, Uid, Version
 from kubeproof.models.end_to_end import Content, Member, Request
 from kubeproof.models.logic import Action, Formula, Script, iff, ite
-from kubeproof.models.logic.links import Joint, Link
+from kubeproof.models.logic.links import Call, Joint, Link
 from kubeproof.models.logic.specification import Steps
 from kubeproof.models.mvcc import Key, Revision
 from kubeproof.models.raft import Index
 
-SIZES = {"member": 2, "server": 1, "client": 1, "request": 4, "name": 1, "content": 2, "index": 4, "version": 4}
+SIZES = {"member": 2, "server": 1, "client": 1, "request": 4, "read": 1, "name": 1, "content": 2, "index": 4, "version": 4}
 
 link = Link(
     lower.end_to_end,
@@ -27,6 +27,8 @@ link = Link(
     "API servers with stale reads and members with stores of their own act as one store with atomic writes.",
     sorts={Key: Name, Revision: Version},
     universes=(SIZES,),
+    inputs={},
+    prophecy=Version,
 )
 path = link.below
 none = path.revision_0()
@@ -36,8 +38,9 @@ def take_effect(do: Joint, i: Index, q: Request, r: Version, case: Formula, acti
     """The first member applies a request, which in this case is an action of api.py."""
     do.below(lower.apply)
     do.when((path.front() < i) & case)
-    is_same_object = (upper.name(r) == path.key(q)) & (upper.uid(r) == path.uid(path.content(q)))
-    do.require(is_same_object & iff(upper.deletes(r), path.deletes(q)), "prophecy")
+    content = path.content(q)
+    values = {upper.name: path.key(q), upper.uid: path.uid(content), upper.finalized: path.finalized(content)}
+    do.predict(r, {**values, upper.deletes: path.deletes(q)})
     do.above(action, v=r, proves=tuple(action.guards), **arguments)
 
 
@@ -67,7 +70,7 @@ def remove_unchanged(do: Joint, m: Member, i: Index, q: Request, r: Version) -> 
 @link.step
 def remove_overtaken(do: Joint, m: Member, i: Index, q: Request, r: Version) -> None:
     """A removal takes effect that another write has overtaken."""
-    take_effect(do, i, q, r, path.deletes(q) & path.overtaken(q), upper.remove_overtaken, w=path.base(q), read=path.version(q))
+    take_effect(do, i, q, r, path.deletes(q) & path.overtaken(q), upper.remove_overtaken, w=path.base(q), read=path.decided_on(q))
 
 
 @link.step
@@ -84,7 +87,8 @@ def is_version_of(v: Any, k: Any) -> Formula:
 @link.product.invariant
 def same_versions(v: Version) -> Formula:
     is_written = (none < v) & (v <= path.revision_at(path.front()))
-    return iff(upper.written(v), is_written) & (is_written >> (upper.uid(v) == path.uid(path.content_at(v))))
+    has_its_uid = is_written >> (upper.uid(v) == path.uid(path.content_at(v)))
+    return iff(upper.written(v), is_written) & iff(link.predicted(v), is_written) & has_its_uid
 
 
 @link.product.invariant
@@ -94,7 +98,7 @@ def same_names(s: Server, m: Member, v: Version, k: Name, c: Content) -> Formula
 
 @link.product.invariant
 def requests_have_names(q: Request, v: Version) -> Formula:
-    was_read = is_version_of(path.version(q), path.key(q)) & (path.version(q) < path.base(q))
+    was_read = is_version_of(path.decided_on(q), path.key(q)) & (path.decided_on(q) < path.base(q))
     return (path.wrote(v, q) >> is_version_of(v, path.key(q))) & (path.overtaken(q) >> was_read)
 
 
@@ -112,7 +116,7 @@ def ended_was_used(u: Uid) -> Formula:
 
 
 link.close(
-    below=(*lower.ONE_HISTORY, "sent_was_checked", "written_uids_are_used"),
+    below=(*lower.ONE_HISTORY, "sent_was_checked", "written_uids_are_used", "creations_have_own_uids"),
     above=("uid_has_one_name", "one_object_of_a_name"),
     # These differ from the steps above only in what they record of the client's intent.
     omits=(upper.update_unconditionally, upper.delete, upper.delete_by_name),
@@ -122,6 +126,29 @@ link.close(
 def write(send: str, q: int, effect: str) -> Steps:
     return *link.name_below([(send, {"q": q}), ("deliver", {"q": q})]), (effect, {"q": q})
 
+
+SENDS = {
+    "create": "send_creation",
+    "update": "send_update",
+    "remove_unchanged": "send_removal",
+    "remove_overtaken": "send_overtaken_removal",
+}
+
+
+def add_requests(calls: list[Call]) -> Iterator[str | Call]:
+    """Yield the steps of a script of api.py, with the request of each write, and a read of each version."""
+    requests = 0
+    for name, fixed in calls:
+        if name not in SENDS:
+            yield name, fixed
+            continue
+        yield from write(SENDS[name], requests, name)
+        requests += 1
+        if name in ("create", "update"):
+            yield "end_to_end_read"
+
+
+link.run_witnesses(add_requests, {"member": 1, "request": 5, "read": 1, "content": 3, "index": 5, "version": 5})
 
 link.product.never(
     "transaction_without_compare",

@@ -2,16 +2,19 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
+
 from kubeproof.models import api as lower
 from kubeproof.models import election as upper
 from kubeproof.models.api import Name, Uid
 from kubeproof.models.election import Request, Version, version_0
 from kubeproof.models.logic import Action, Formula, Hypothesis, Script, exists
-from kubeproof.models.logic.links import Joint, Link
+from kubeproof.models.logic.links import Call, Joint, Link
 
 ONLY_CANDIDATES = Hypothesis("only_candidates_write", "only the candidates write their Lease, and no client deletes it")
 SIZES = {**upper.election.universes[1], "name": 2, "uid": 2, "server": 1, "client": 1}
 COMPARE_AND_SWAP = ("resource_version", "newer_version")
+WRITES = [action for action in lower.api.actions.values() if lower.written in action.updates]
 
 link = Link(
     lower.api,
@@ -20,6 +23,8 @@ link = Link(
     sorts={lower.Version: Version},
     universes=(SIZES,),
     assumes=(ONLY_CANDIDATES,),
+    # A client of api.py chooses a version for the contents that it wants.
+    inputs={**dict.fromkeys(WRITES, ("v",)), lower.update: ("v", "read")},
 )
 api = link.below
 lease = link.product.constant("lease", Name, "the name of the Lease")
@@ -61,9 +66,8 @@ def allow_on_other_objects(action: Action) -> None:
     link.step(write_other)
 
 
-for each in lower.api.actions.values():
-    if lower.written in each.updates:
-        allow_on_other_objects(each)
+for write in WRITES:
+    allow_on_other_objects(write)
 
 
 @link.product.invariant
@@ -80,6 +84,18 @@ def ended_was_written(u: Uid) -> Formula:
 
 
 link.close(below=("uid_has_one_name",))
+
+
+def add_writes(calls: list[Call]) -> Iterator[Call]:
+    """Yield the steps of a script of election.py, in which the first write creates the Lease."""
+    steps = {"lease_update": "create_lease", "lease_release": "release_lease"}
+    for name, fixed in calls:
+        yield steps.get(name, name), fixed
+        if name == "lease_update":
+            steps[name] = "update_lease"
+
+
+link.run_witnesses(add_writes, {"name": 1, "uid": 1, "server": 1, "client": 1})
 
 link.product.never(
     "lease_is_created_twice",

@@ -6,14 +6,15 @@ delivered are in the history of its term, even if every member has lost its comm
 
 from __future__ import annotations
 
-from typing import Any
+from collections.abc import Iterator
 
 from kubeproof.models import end_to_end as upper
 from kubeproof.models import raft as lower
 from kubeproof.models.end_to_end import Member, Request
-from kubeproof.models.hypotheses import FAITHFUL_SNAPSHOTS
+from kubeproof.models.hypotheses import NO_REPEATED_TRANSACTIONS
+from kubeproof.models.links.proposals import Proposals
 from kubeproof.models.logic import Formula, Script, ite
-from kubeproof.models.logic.links import Joint, Link
+from kubeproof.models.logic.links import Call, Joint, Link
 from kubeproof.models.logic.specification import Steps
 from kubeproof.models.raft import Index, Term
 
@@ -26,24 +27,22 @@ link = Link(
     sorts={lower.Node: Member, lower.Value: Request},
     shared={lower.index_0.symbol: upper.index_0.symbol, lower.value_0.symbol: upper.no_op.symbol},
     universes=({**SIZES, "member": 1, "request": 2, "term": 2, "index": 2, "revision": 2}, SIZES),
-    assumes=(FAITHFUL_SNAPSHOTS,),
+    assumes=(NO_REPEATED_TRANSACTIONS,),
+    inputs={lower.propose: ("v",)},
 )
 raft = link.below
+proposals = Proposals(link)
 
 choice_term = link.product.function("choice_term", to=Term, ghost=True, says="the term of the choice that covers all deliveries")
 choice_index = link.product.function("choice_index", to=Index, ghost=True, says="the index of that choice")
 link.product.init("choice", (choice_term() == raft.term_0()) & (choice_index() == upper.index_0))
 
 
-def is_proposal(q: Any) -> Formula:
-    return upper.sent(q) | (q == upper.no_op)
-
-
 @link.step
 def propose(do: Joint, n: Member, t: Term, i: Index, u: Term, j: Index, v: Request) -> None:
     """Any leader appends a transaction that was sent at any earlier time, or an entry that writes no object."""
     do.below(lower.propose)
-    do.require(is_proposal(v), "was_sent")
+    proposals.propose(do, v, j)
 
 
 @link.step
@@ -64,7 +63,7 @@ def delivered_is_chosen(i: Index) -> Formula:
 
 @link.product.invariant
 def logs_have_proposals(m: Member, t: Term, i: Index) -> Formula:
-    return is_proposal(raft.value(m, i)) & is_proposal(raft.history_value(t, i))
+    return proposals.is_at(raft.value(m, i), i) & proposals.is_at(raft.history_value(t, i), i)
 
 
 link.close(
@@ -73,7 +72,27 @@ link.close(
         *("justified_by_choice", "committed_is_history", "leader_completeness", "history_is_in_history"),
         *("leader_log_is_history", "history_within_its_reach", "append_is_history", "snapshot_is_history"),
     ),
+    above=("one_log",),
     for_cases=("every_commitment_is_justified",),
+)
+
+
+def add_consensus(calls: list[Call]) -> Iterator[str | Call]:
+    """Yield the steps of a script of end_to_end.py, with those of Raft. Member 0 is the leader, and a quorum is both members."""
+    yield from link.name_below(lower.elects(0, 1, 1))
+    proposed: list[int] = []
+    for name, fixed in calls:
+        if name == "deliver" and fixed["q"] not in proposed:
+            yield "propose", {"n": 0, "v": fixed["q"]}
+            yield from link.name_below([*lower.replicates(0, 1, m=len(proposed)), *lower.commits(0)])
+            heartbeat = {"m": len(proposed)}
+            yield from link.name_below([("send_heartbeat", {"n": 0, **heartbeat}), ("receive_heartbeat", {"n": 1, **heartbeat})])
+            proposed.append(fixed["q"])
+        yield name, fixed
+
+
+link.run_witnesses(
+    add_consensus, {"quorum": 1, "append": 4, "heartbeat": 4, "snapshot": 1, "term": 2}, link.lift(lower.two_of_three)
 )
 
 

@@ -2,13 +2,16 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
+
 from kubeproof.models import mvcc as lower
 from kubeproof.models import watch as upper
-from kubeproof.models.hypotheses import FAITHFUL_SNAPSHOTS
 from kubeproof.models.logic import Formula, Script
-from kubeproof.models.logic.links import Joint, Link
+from kubeproof.models.logic.links import Call, Joint, Link
 from kubeproof.models.mvcc import Key, Revision
 from kubeproof.models.watch import Member
+
+SIZES = {**lower.mvcc.universes[0], **upper.watch.universes[0]}
 
 link = Link(
     lower.mvcc,
@@ -16,8 +19,8 @@ link = Link(
     "A compaction removes only what is older than the compact revision.",
     shared={lower.revision_0.symbol: upper.revision_0.symbol},
     each=Member,
-    universes=({**lower.mvcc.universes[0], **upper.watch.universes[0]},),
-    assumes=(FAITHFUL_SNAPSHOTS,),
+    universes=(SIZES, {**SIZES, "member": 2}),
+    inputs={lower.compact: ("r",)},
 )
 mvcc = link.below
 
@@ -43,12 +46,33 @@ def remove_tombstone(do: Joint, m: Member, k: Key, p: Revision) -> None:
     do.above(upper.compact_remove, r=p, proves=("before_compact_revision",))
 
 
+@link.step
+def restore_snapshot(do: Joint, m: Member, n: Member, r: Revision) -> None:
+    """A member gets the backend of another, and restarts its store from that."""
+    do.below(lower.restart, state_of=n)
+    do.above(upper.restore_snapshot)
+
+
 @link.product.invariant
 def same_compact_revision(m: Member) -> Formula:
     return upper.compact_revision(m) == mvcc.compact_revision(m)
 
 
-link.close(below=("kept_is_recorded",), omits=(upper.restore_snapshot,))
+link.close(below=("kept_is_recorded",))
+
+
+def add_compactions(calls: list[Call]) -> Iterator[str | Call]:
+    """Yield the steps of a script of watch.py. A compaction finds two changes of a key in the store."""
+    for name, fixed in calls:
+        if name == "compact":
+            yield from link.name_below([*lower.txn(1, "txn_put_new"), *lower.txn(2, "txn_put")])
+        if name == "compact_remove":
+            yield from ("mvcc_compact_index", "remove_older")
+        else:
+            yield name, fixed
+
+
+link.run_witnesses(add_compactions, {"value": 1, "version": 2})
 
 link.product.mutant(
     "etcd_18089",

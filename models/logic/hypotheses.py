@@ -18,6 +18,13 @@ class Hypothesis:
     """Properties ("specification.property") that state it in another model. No link connects them, so it stays a hypothesis."""
     guards: tuple[str, ...] = ()
     """The guards ("specification.action.guard") that stand for it. A refinement check fails there if the code lacks it."""
+    provable: bool = False
+    """Whether it is a claim about a layer below, and not about the world, although no property states it."""
+
+    @property
+    def is_unproven_link(self) -> bool:
+        """Whether a link could prove it, and none does."""
+        return self.provable or bool(self.like)
 
     def __str__(self) -> str:
         return self.sentence

@@ -1,25 +1,28 @@
 """Links: proofs that a lower specification provides what an upper one assumes, by a forward simulation.
 
 An assumption is a guard that no code of the upper layer evaluates, such as "no other member has another entry at this index".
-A link runs both specifications side by side, *without* those guards. This product is an ordinary specification. Its actions are
-the joint steps that the link declares, and all other actions of either side. The obligations are:
+`Specification.assume_guards` marks it. A link runs both specifications side by side, *without* those guards. This product is an
+ordinary specification. Its actions are the joint steps that the link declares (joints.py), and all other actions of either
+side. The obligations are:
 
-    guards      each omitted guard holds wherever its joint step is enabled
-    invariants  the link's invariants, which relate the two states, hold initially and after every action of either side
-    cases       the cases into which a lower action is split are exhaustive, and their witnesses exist
-    axioms      the upper axioms about shared symbols follow from the lower ones
+    guards          each omitted guard holds wherever its joint step is enabled
+    invariants      the link's invariants, which relate the two states, hold initially and after every action of either side
+    receptiveness   the joint steps restrict only the inputs of the lower layer, and block no other step (receptiveness.py)
+    cases           the cases of a step without a lower action are exhaustive, and their witnesses exist
+    axioms          the upper axioms about shared symbols follow from the lower ones
 
 Soundness. A joint step has all guards and updates of its lower action, so a run of the product is a run of the lower
 specification. By induction it is one of the upper specification, too: up to any step the invariants of both hold, and they imply
-the omitted guards of the next. So the upper properties hold in the product. The same induction covers several links at once.
+the omitted guards of the next. So the upper properties hold in the product. The same induction covers several links at once. By
+receptiveness, the product has every run of the lower specification whose inputs the upper layer can provide.
 
-Trusted are the conditions that a joint step adds by `require`. They say how the upper layer calls the lower one, and are part
-of the model like any guard. `kubeproof spec LINK` prints them.
+Trusted are the conditions on inputs. They say how the upper layer calls the lower one, and are part of the model like any guard.
+`kubeproof spec LINK` prints them. The upper witnesses run in the product, which shows that these conditions can be met.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from types import SimpleNamespace
 from typing import Any
@@ -30,58 +33,32 @@ from kubeproof.models.logic.formulas import (
     Element,
     Formula,
     LanguageError,
+    Relation,
     Sort,
+    Symbol,
     Variable,
-    check_sort,
-    disjunction,
+    conjunction,
+    forall,
+    iff,
     ite,
     name_of,
 )
 from kubeproof.models.logic.hypotheses import Hypothesis
+from kubeproof.models.logic.joints import PROPHECY, SUCCESSOR, Joint
 from kubeproof.models.logic.obligations import lemma_names, names_for
+from kubeproof.models.logic.receptiveness import Conditions, find_hidden, is_on_inputs, state_receptiveness
 from kubeproof.models.logic.renaming import Renaming
-from kubeproof.models.logic.rewriting import Update, closed, for_some, substitute, symbols_of
+from kubeproof.models.logic.rewriting import Update, closed, for_some, free_variables, substitute, symbols_of
 from kubeproof.models.logic.specification import Kind, Lemma, Property, Script, Specification, Steps
+from kubeproof.models.logic.theorems import find_parameters
+
+__all__ = ["Call", "Joint", "Link"]
 
 UNUSED = 1
 """The layer of the inherited properties that a proof may assume only if it names them."""
 
-
-class Joint(Action):
-    """A step of the product. The parameters of its two actions get the values of its own parameters of the same names."""
-
-    def __init__(self, name: str, parameters: tuple[Variable, ...], says: str) -> None:
-        super().__init__(name, parameters, says)
-        self.lower: Action | None = None
-        self.upper: Action | None = None
-        self.arguments: Mapping[str, Element] = {}
-        self.proves: Sequence[str] = ()
-        self.case = TRUE
-        self.witnesses: tuple[Variable, ...] = ()
-
-    def below(self, action: Action) -> None:
-        """Take an action of the lower specification. If that has several instances, the first parameter selects one."""
-        self.lower = action
-
-    def above(self, action: Action, *, proves: Sequence[str] = (), **arguments: Element) -> None:
-        """Take an action of the upper specification. The guards `proves` become obligations; the upper layer checks the rest."""
-        self.upper = action
-        self.proves = proves
-        self.arguments = arguments
-
-    def when(self, case: Formula, *witnesses: Any) -> None:
-        """Take the step in this case only. It is proven that some step of the lower action applies, with some witnesses."""
-        self.case = case
-        self.witnesses = witnesses
-
-    def bind(self, action: Action, given: Mapping[str, Element], sorts: Mapping[Sort, Sort]) -> dict[Variable, Element]:
-        """Return the value of each parameter of an action."""
-        if unknown := given.keys() - {parameter.name for parameter in action.parameters}:
-            raise LanguageError(f"{action.name} has no parameters {', '.join(sorted(unknown))}")
-        known = {**{parameter.name: parameter for parameter in self.parameters}, **given}
-        for each in action.parameters:
-            check_sort(f"{self.name}: {each.name} of {action.name}", known.get(each.name), sorts.get(each.sort, each.sort))
-        return {each: known[each.name] for each in action.parameters}
+Call = tuple[str, Mapping[str, int]]
+"""A step of a script: the name of an action, and its fixed parameters."""
 
 
 class Link:
@@ -89,6 +66,9 @@ class Link:
 
     `sorts` maps lower sorts to upper ones, and `shared` does so for rigid symbols. With `each`, the lower specification runs
     once for each element of that sort. `assumes` are the hypotheses that the conditions of the joint steps stand for.
+
+    `inputs` are the lower actions that the upper layer calls, each with the parameters that it chooses. Without them it calls
+    all actions and chooses all parameters. `prophecy` is the sort of the elements at which steps `predict`.
     """
 
     def __init__(
@@ -102,6 +82,8 @@ class Link:
         shared: Mapping[Any, Any] | None = None,
         each: Sort | None = None,
         assumes: Sequence[Hypothesis] = (),
+        inputs: Mapping[Action, Sequence[str]] | None = None,
+        prophecy: Sort | None = None,
     ) -> None:
         self.name = f"{upper.name}_on_{lower.name}"
         self.lower = lower
@@ -109,6 +91,10 @@ class Link:
         self.uses: list[tuple[Specification, Property]] = []
         """The properties of either side that the obligations assume. They are proven in their own specifications."""
         self.steps: list[Joint] = []
+        self.input_conditions: dict[str, Formula] = {}
+        """The conditions ("step.guard") by which the upper layer calls the lower one. No obligation checks them."""
+        self.omitted: Sequence[Action] = ()
+        self.inputs = inputs
         self._own: list[Property] = []
         self._shared = shared or {}
         self._renaming = Renaming(lower, sorts or {}, self._shared, each)
@@ -122,6 +108,9 @@ class Link:
             raise LanguageError(f"{self.name}: a symbol of {upper.name} has the name of one of {lower.name} with its prefix")
         self.below = SimpleNamespace(**{old.name: new for old, new in self._renaming.symbols.items()})
         """The symbols of the lower specification, as the product has them."""
+        if prophecy is not None:
+            self.predicted = self.product.relation("predicted", prophecy, ghost=True, says="a step has fixed the values here")
+            self.product.init("prophecy", forall(prophecy, lambda x: ~self.predicted(x)))
 
     def _check_vocabulary(self) -> None:
         sorts = self._renaming.sorts
@@ -131,6 +120,8 @@ class Link:
             raise LanguageError(f"{self.name}: the map must keep sorts apart, and map ordered sorts to ordered ones")
         if not all(old.rigid and new.rigid for old, new in self._shared.items()):
             raise LanguageError(f"{self.name}: only rigid symbols are shared; relate the others by an invariant")
+        for action, names in (self.inputs or {}).items():
+            find_parameters(self.lower.find_action(action.name), tuple(names))
 
     def lift(self, expression: Any, *instance: Element) -> Any:
         """Return an expression of the lower specification as the product has it."""
@@ -146,18 +137,44 @@ class Link:
         function(step, *step.parameters)
         if not self._inherited.isdisjoint(step.updates):
             raise LanguageError(f"{step.name} may change only the history variables of the link")
+        if step.source is not None and self._renaming.each is None:
+            raise LanguageError(f"{step.name}: {self.lower.name} has one instance, so there is no other state to take")
+        if step.predictions:
+            self._check_predictions(step)
+            step.add(self.predicted, step.predicted_at)
         self.steps.append(step)
+
+    def _check_predictions(self, step: Joint) -> None:
+        """Reject a prediction that might not be possible: the lower run alone must determine it, and nothing else restrict it."""
+        if not hasattr(self, "predicted") or step.lower is None:
+            raise LanguageError(f"{step.name}: a prediction needs a lower action, and a link with the argument `prophecy`")
+        assumptions = [*(axiom.formula for axiom in self.upper.axioms.values()), *self.upper.initially.values()]
+        restricted = {*symbols_of(conjunction(*assumptions)), *self._shared.values()}
+        lower_symbols = set(self._renaming.symbols.values())
+        lower_parameters = frozenset(self._list_shared(step))
+        for symbol in step.predictions:
+            if symbol not in self.upper.symbols or not symbol.rigid or symbol in restricted:
+                raise LanguageError(f"{step.name} predicts {symbol.name}; expected a rigid upper symbol without axioms")
+        for part in (step.case, step.predicted_at, *step.predictions.values()):
+            if not lower_symbols.issuperset(symbols_of(part)) or not free_variables(part) <= lower_parameters:
+                raise LanguageError(f"{step.name}: a prediction and its case may depend only on {self.lower.name}")
 
     def close(
         self, *, below: Sequence[str], above: Sequence[str] = (), for_cases: Sequence[str] = (), omits: Sequence[Action] = ()
     ) -> None:
-        """Complete the product. Its proofs may assume the invariants `below` and `above`; that of the cases only `for_cases`.
+        """Complete the product. Its proofs may assume the invariants `below` and `above`.
 
-        The upper actions `omits` never happen. Every lower action can.
+        Those of the cases and of receptiveness may also assume `for_cases`.
+        The actions `omits` never happen. They are upper ones, or inputs of the lower layer.
         """
+        self.omitted = omits
+        for action in omits:
+            if action in self.lower.actions.values() and self._find_inputs(action) is None:
+                raise LanguageError(f"{self.name} omits {action.name}, which is no input of {self.lower.name}")
         self._reject_partly_proven_guards()
         self._inherit_axioms_and_initial_states()
-        self._require_exhaustive_cases([self._renaming.prefix + name for name in for_cases])
+        witnessed = [self._renaming.prefix + name for name in for_cases]
+        self._require_exhaustive_cases(witnessed)
         self._own = list(self.product.properties.values())
         for name in dict.fromkeys((*below, *for_cases)):
             self._inherit_lower(self.lower.properties[name], 0 if name in below else UNUSED)
@@ -166,6 +183,24 @@ class Link:
         self.uses += [(self.upper, self.upper.properties[name]) for name in above]
         for step in (*self.steps, *self._make_single_steps(omits)):
             self._add_action(step)
+        self._require_receptiveness((*self._list_usable(), *witnessed))
+
+    def run_witnesses(
+        self, translate: Callable[[list[Call]], Iterable[str | Call]], sizes: Mapping[str, int], given: Formula = TRUE
+    ) -> None:
+        """Declare each witness of the upper specification in the product, unless it has an omitted action.
+
+        `translate` adds the steps of the lower layer to a script. `sizes` and `given` are added to those of the script.
+        """
+        omitted = {name for name, action in self.upper.actions.items() if action in self.omitted}
+        for name, witness in self.upper.witnesses.items():
+            calls = witness.script.calls()
+            if witness.theorem or not omitted.isdisjoint(action for action, _ in calls):
+                continue
+            script = Script(
+                [*translate(calls)], {**witness.script.sizes, **sizes}, witness.script.given & given, witness.script.ends
+            )
+            self.product.sometimes(name, witness.sentence, script, witness.reaches)
 
     def list_obligations(self) -> list[str]:
         """Return the names of the obligations in the product, without those of the inherited properties."""
@@ -175,12 +210,31 @@ class Link:
         """Return the upper guards ("action.guard") that the link proves."""
         return list(dict.fromkeys(f"{step.upper.name}.{guard}" for step in self.steps if step.upper for guard in step.proves))
 
+    def list_used_hypotheses(self) -> list[Hypothesis]:
+        """Return the hypotheses of the properties that its proofs assume, except those that only restrict omitted actions."""
+        omitted = {f"{self.lower.name}.{action.name}.{label}" for action in self.omitted for label in action.guards}
+        found = [assumed for _, used in self.uses for assumed in used.assumes if isinstance(assumed, Hypothesis)]
+        return [hypothesis for hypothesis in found if not hypothesis.guards or not omitted.issuperset(hypothesis.guards)]
+
+    def list_unproven_guards(self) -> list[str]:
+        """Return the assumed guards ("action.guard") that a joint step neither proves nor leaves to another link."""
+        found = []
+        for step in self.steps:
+            if step.upper is not None:
+                found += [
+                    f"{step.upper.name}.{label}" for label in step.upper.guards if label not in (*step.proves, *step.leaves)
+                ]
+        return [guard for guard in dict.fromkeys(found) if guard in self.upper.assumed]
+
     def _reject_partly_proven_guards(self) -> None:
         """Reject a guard that one joint step proves and another assumes, since it would be listed as proven."""
         proven = self.list_proven_guards()
         for step in self.steps:
             if step.upper is None:
                 continue
+            for label in step.leaves:
+                if f"{step.upper.name}.{label}" not in self.upper.assumed:
+                    raise LanguageError(f"{step.name} leaves {label} to another link, but {self.upper.name} does not assume it")
             for label in step.upper.guards:
                 guard = f"{step.upper.name}.{label}"
                 if guard in proven and label not in step.proves:
@@ -216,23 +270,78 @@ class Link:
         self._add_property(Property(name, Kind.INVARIANT, proven.sentence, (*instance, *variables.values()), body, layer))
         self.uses.append((self.lower, proven))
 
+    def _list_usable(self) -> tuple[str, ...]:
+        return tuple(invariant.name for invariant in self.product.invariants() if invariant.layer < UNUSED)
+
     def _require_exhaustive_cases(self, using: Sequence[str]) -> None:
-        groups: dict[Action, list[Joint]] = {}
         for step in self.steps:
-            groups.setdefault(step.lower or step, []).append(step)
-        for action, steps in groups.items():
-            if any(step.case is TRUE for step in steps):
-                continue
-            common = {(each.name, each.sort): Variable(each.name, each.sort) for step in steps for each in step.parameters}
-            values = {each: common[each.name, each.sort] for step in steps for each in step.parameters}
-            some = substitute(disjunction(*(for_some(step.witnesses, step.case) for step in steps)), values)
-            name = f"{action.name}_has_a_case"
-            self._add_property(Property(name, Kind.COROLLARY, "", tuple(common.values()), some, using=tuple(using)))
+            if step.lower is None and step.case is not TRUE:
+                values = {parameter: Variable(parameter.name, parameter.sort) for parameter in step.parameters}
+                some = substitute(for_some(step.witnesses, step.case), values)
+                name = f"{step.name}_has_a_case"
+                self._add_property(Property(name, Kind.COROLLARY, "", tuple(values.values()), some, using=tuple(using)))
+
+    def _require_receptiveness(self, using: tuple[str, ...]) -> None:
+        hidden = find_hidden([symbol for symbol in self._renaming.symbols.values() if not symbol.rigid], self.steps)
+        groups: dict[str, list[Conditions]] = {}
+        for step in self.steps:
+            if step.lower is not None:
+                name = step.lower.name if step.source is None else step.name
+                groups.setdefault(name, []).append(self._sort_conditions(step, step.lower, hidden))
+        for name, steps in groups.items():
+            if any(step.needed for step in steps):
+                variables, body = state_receptiveness(steps)
+                self._own.append(Property(f"{name}_is_not_blocked", Kind.COROLLARY, "", variables, body, using=using))
+                self._add_property(self._own[-1])
+
+    def _sort_conditions(self, step: Joint, lower: Action, hidden: set[Symbol]) -> Conditions:
+        """Separate the conditions on inputs from those that must not block the lower action."""
+        guards = dict(self.product.actions[step.name].guards)
+        enabled = conjunction(*(guards.pop(self._renaming.prefix + label) for label in lower.guards))
+        if step.successor is not None:
+            del guards[SUCCESSOR]
+            if step.successor in free_variables(conjunction(*guards.values())) | frozenset(self._list_shared(step)):
+                raise LanguageError(f"{step.name}: {step.successor.name} is a successor, so no other condition may restrict it")
+        inputs = self._find_inputs(lower)
+        if inputs is None and step.source is not None:
+            inputs = ()  # The upper layer decides when an instance takes another's state.
+        outputs = [value for own, value in step.bind(lower, {}, self._renaming.sorts).items() if own.name not in (inputs or ())]
+        given = {}
+        needed = {}
+        for label, guard in guards.items():
+            if label == PROPHECY and step.predictions:
+                needed[label] = ~self.predicted(step.predicted_at)
+            elif self._is_provided(step, label):
+                given[label] = guard
+            elif inputs is not None and guard is not step.case and is_on_inputs(guard, outputs, hidden):
+                given[label] = self.input_conditions[f"{step.name}.{label}"] = guard
+            else:
+                needed[label] = guard
+        return Conditions(step.parameters, self._list_shared(step), enabled, given, needed)
+
+    def _find_inputs(self, lower: Action) -> Sequence[str] | None:
+        """Return the names of the parameters that the upper layer chooses, or None if it does not call the action."""
+        if self.inputs is None:
+            return [parameter.name for parameter in lower.parameters]
+        return self.inputs.get(lower)
+
+    def _is_provided(self, step: Joint, label: str) -> bool:
+        """Whether a guard of the upper action is a hypothesis, or is left to another link."""
+        if step.upper is None:
+            return False
+        return label in step.leaves or self.upper.find_hypothesis(f"{step.upper.name}.{label}") is not None
+
+    def _list_shared(self, step: Joint) -> tuple[Any, ...]:
+        """Return the parameters of a step that are the instances and the arguments of its lower action."""
+        assert step.lower is not None
+        instance = step.parameters[:1] if self._renaming.each else ()
+        source = () if step.source is None else (step.source,)
+        return (*instance, *source, *step.bind(step.lower, {}, self._renaming.sorts).values())
 
     def _make_single_steps(self, omits: Sequence[Action]) -> Iterator[Joint]:
         """Yield a step for each action that is part of no joint step. It leaves the other side as it is."""
         for action in self.lower.actions.values():
-            if all(step.lower is not action for step in self.steps):
+            if action not in omits and all(step.lower is not action or step.source is not None for step in self.steps):
                 parameters = (*self._renaming.make_instance(), *self._renaming.make_variables(action.parameters).values())
                 single = Joint(self._renaming.prefix + action.name, parameters, action.says)
                 single.below(action)
@@ -251,6 +360,10 @@ class Link:
         action.updates.update(step.updates)
         if step.case is not TRUE:
             action.require(step.case, "case")
+        if step.predictions:
+            action.require(
+                conjunction(*(_equate(symbol, step.predicted_at, to) for symbol, to in step.predictions.items())), PROPHECY
+            )
         if step.lower is not None:
             self._take_lower(action, step, self.lower.find_action(step.lower.name))
         if step.upper is not None:
@@ -263,12 +376,16 @@ class Link:
         instance = step.parameters[:1] if renaming.each else ()
         if not frozenset(step.witnesses).isdisjoint((*instance, *values.values())):
             raise LanguageError(f"{step.name}: a parameter of {lower.name} is no witness, as the lower layer chooses it")
+        source = instance if step.source is None else (step.source,)
+        updates = dict(lower.updates)
+        if step.source is not None:
+            updates = {symbol: _keep(symbol) for symbol in self.lower.symbols if not symbol.rigid} | updates
         for label, guard in lower.guards.items():
-            action.require(renaming.rewrite(guard, instance, values), renaming.prefix + label)
-        for symbol, update in lower.updates.items():
+            action.require(renaming.rewrite(guard, source, values), renaming.prefix + label)
+        for symbol, update in updates.items():
             renamed = renaming.symbols[symbol]
             variables = renaming.make_variables(update.parameters)
-            body = renaming.rewrite(update.body, instance, {**values, **variables})
+            body = renaming.rewrite(update.body, source, {**values, **variables})
             parameters = (*renaming.make_instance(), *variables.values())
             if instance:
                 body = ite(parameters[0] == instance[0], body, renamed(*parameters))
@@ -276,7 +393,7 @@ class Link:
 
     def _take_upper(self, action: Action, step: Joint, upper: Action) -> None:
         values = step.bind(upper, step.arguments, {})
-        using = tuple(each.name for each in self.product.invariants() if each.layer < UNUSED)
+        using = self._list_usable()
         for label in step.proves:
             name = f"{step.name}.{label}"
             goal = substitute(self.upper.guard(f"{upper.name}.{label}"), values)
@@ -286,3 +403,16 @@ class Link:
                 action.require(substitute(guard, values), label)
         for symbol, update in upper.updates.items():
             action.updates[symbol] = Update(update.parameters, substitute(update.body, values))
+
+
+def _keep(symbol: Any) -> Update:
+    """Return the update that gives a symbol the values that it has."""
+    parameters = tuple(Variable(f"x{position}", sort) for position, sort in enumerate(symbol.sorts))
+    return Update(parameters, symbol(*parameters))
+
+
+def _equate(symbol: Any, element: Element, value: Any) -> Any:
+    """Return the formula that a relation or function has this value at the element."""
+    if isinstance(symbol, Relation):
+        return iff(symbol(element), value)
+    return symbol(element) == value

@@ -247,6 +247,8 @@ class Specification:
     """The file and the line of each declaration, such as "action promote". "" is the specification itself."""
     hypotheses: tuple[Hypothesis, ...] = ()
     """What all of its properties assume, because its actions are built on it."""
+    assumed: list[str] = field(default_factory=list)
+    """Guards ("action.guard") that no code of this layer evaluates. Each needs a link or a hypothesis."""
 
     def __post_init__(self) -> None:
         self.note("")
@@ -570,6 +572,12 @@ class Specification:
         self.guard(guard)
         self.redundant[guard] = because
 
+    def assume_guards(self, *guards: str) -> None:
+        """Mark guards ("action.guard") that no code of this layer evaluates. A link must prove each, or a hypothesis name it."""
+        for guard in guards:
+            self.guard(guard)
+            self.assumed.append(guard)
+
     # ---- access to declarations
 
     def find_action(self, name: str) -> Action:
@@ -596,6 +604,10 @@ class Specification:
         claims: list[Property | Theorem] = [*self.properties.values(), *self.theorems.values()]
         found = [*self.hypotheses, *(assumed for claim in claims for assumed in claim.assumes)]
         return [each for each in dict.fromkeys(found) if isinstance(each, Hypothesis)]
+
+    def find_hypothesis(self, guard: str) -> Hypothesis | None:
+        """Return the hypothesis for which a guard ("action.guard") stands."""
+        return next((assumed for assumed in self.list_own_hypotheses() if f"{self.name}.{guard}" in assumed.guards), None)
 
     def lemmas_of(self, action: str) -> list[Lemma]:
         """Return the lemmas of an action, in the order of declaration."""

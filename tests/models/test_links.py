@@ -9,12 +9,25 @@ from pathlib import Path
 import pytest
 
 from kubeproof.conformance.proofs import chain
+from kubeproof.conformance.proofs.describe import list_ghost_guards
 from kubeproof.conformance.proofs.prove import prove
 from kubeproof.conformance.proofs.work import ProofOptions
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.models import catalogue
-from kubeproof.models.logic import FALSE, Action, Element, Formula, Hypothesis, LanguageError, Specification, forall, iff
+from kubeproof.models.logic import (
+    FALSE,
+    Action,
+    Element,
+    Formula,
+    Hypothesis,
+    LanguageError,
+    Script,
+    Specification,
+    forall,
+    iff,
+    satisfiable,
+)
 from kubeproof.models.logic.links import Joint, Link
 from kubeproof.models.logic.prover import Prover, Task
 from kubeproof.models.logic.teeth import Breaker, Change
@@ -99,6 +112,12 @@ def build_link(mistake: str = "") -> Link:
     return link
 
 
+def list_unproven(link: Link) -> dict[str, Status]:
+    prover = Prover({link.name: link.product})
+    found = {name: prover(Task(link.name, name)).status for name in link.list_obligations()}
+    return {name: status for name, status in found.items() if status is not Status.PROVED}
+
+
 @pytest.mark.parametrize(
     ("mistake", "refuted"),
     [
@@ -109,14 +128,11 @@ def build_link(mistake: str = "") -> Link:
         ("lower step", ["dispenser_restart: same"]),
         ("upper step", ["donate: same"]),
         ("axiom", ["(follows): all_cheap"]),
-        ("case", ["(follows): issue_has_a_case"]),
+        ("case", ["(follows): issue_is_not_blocked"]),
     ],
 )
 def test_each_mistake_fails_its_obligation(mistake: str, refuted: list[str]) -> None:
-    link = build_link(mistake)
-    prover = Prover({link.name: link.product})
-    found = {name: prover(Task(link.name, name)).status for name in link.list_obligations()}
-    assert found == dict.fromkeys(found, Status.PROVED) | dict.fromkeys(refuted, Status.REFUTED)
+    assert list_unproven(build_link(mistake)) == dict.fromkeys(refuted, Status.REFUTED)
 
 
 @pytest.mark.parametrize(
@@ -133,6 +149,188 @@ def test_each_mistake_fails_its_obligation(mistake: str, refuted: list[str]) -> 
 def test_unsound_declarations_are_rejected(mistake: str, message: str) -> None:
     with pytest.raises(LanguageError, match=message):
         build_link(mistake)
+
+
+def build_register_link(*mistakes: str) -> Link:
+    """A shop remembers the ticket that it has stored in a register, which also draws a new receipt for each."""
+    lower = Specification("register", "", (Ticket, Number))
+    content = lower.function("content", to=Ticket)
+    drawn = lower.relation("drawn", Number)
+    lower.init("none", forall(Number, lambda n: ~drawn(n)))
+
+    @lower.action
+    def store(do: Action, t: Ticket, n: Number) -> None:
+        if "repeats receipts" not in mistakes:
+            do.require(~drawn(n), "new")
+        do.add(drawn, n)
+        do.set(content, lambda: content() if "loses updates" in mistakes else t)
+
+    @lower.action
+    def report(do: Action, t: Ticket) -> None:
+        do.require(content() == t, "content")
+
+    upper = Specification("shop", "", (Ticket, Number))
+    valid = upper.relation("valid", Ticket, rigid=True)
+    receipt_for = upper.function("receipt_for", Number, to=Ticket, rigid=True)
+    last = upper.function("last", to=Ticket)
+    has_sold = upper.relation("has_sold")
+    upper.init("none", ~has_sold())
+    if "axiom" in mistakes:
+        upper.axiom("valid_receipts", forall(Number, lambda n: valid(receipt_for(n))), "")
+
+    @upper.action
+    def sell(do: Action, t: Ticket) -> None:
+        do.require(valid(t), "valid")
+        do.add(has_sold)
+        do.set(last, lambda: t)
+
+    @upper.action
+    def audit(do: Action, t: Ticket) -> None:
+        do.require(has_sold() >> (t == last()), "is_last")
+
+    upper.assume_guards("audit.is_last")
+    upper.sometimes("sale", "", Script(("sell", "audit"), {}), has_sold())
+    link = Link(lower, upper, "", universes=({},), inputs={store: ("t",)}, prophecy=Number)
+    register = link.below
+    copy = link.product.function("copy", to=Ticket)
+
+    @link.step
+    def record(do: Joint, t: Ticket, n: Number) -> None:
+        do.below(store)
+        do.above(sell)
+        do.predict(n, {receipt_for: last() if "circular" in mistakes else t})
+        do.set(copy, lambda: register.content())
+        conditions = {
+            "reads state": t != register.content(),
+            "reads a copy": t != copy(),
+            "restricts output": receipt_for(n) == t,
+            "never calls": FALSE,
+        }
+        for mistake in conditions.keys() & mistakes:
+            do.require(conditions[mistake], "wrong")
+
+    @link.step
+    def check(do: Joint, t: Ticket) -> None:
+        do.below(report)
+        leaves = ("is_last",) if "leaves" in mistakes else ()
+        do.above(audit, proves=() if {"assumes", "leaves"} & {*mistakes} else ("is_last",), leaves=leaves)
+        if "restricts no input" in mistakes:
+            do.require(valid(t), "wrong")
+
+    @link.product.invariant
+    def same_receipts(n: Number) -> Formula:
+        return link.predicted(n) >> register.drawn(n)
+
+    def same_ticket() -> Formula:
+        return has_sold() >> (last() == register.content())
+
+    if "no invariant" not in mistakes:
+        link.product.invariant(same_ticket)
+    link.close(below=(), omits=(report,) if "omits" in mistakes else ())
+    link.run_witnesses(lambda _: ["record", "check"], {})
+    return link
+
+
+@pytest.mark.parametrize(
+    ("mistakes", "refuted"),
+    [
+        ([], []),
+        (["loses updates"], ["record: same_ticket"]),
+        (["loses updates", "assumes", "no invariant"], ["(follows): report_is_not_blocked"]),
+        (["reads state"], ["(follows): store_is_not_blocked"]),
+        (["reads a copy"], ["(follows): store_is_not_blocked"]),
+        (["restricts output"], ["(follows): store_is_not_blocked"]),
+        (["restricts no input"], ["(follows): report_is_not_blocked"]),
+        (["repeats receipts"], ["(follows): store_is_not_blocked"]),
+    ],
+)
+def test_a_link_restricts_only_inputs(mistakes, refuted):
+    assert list_unproven(build_register_link(*mistakes)) == dict.fromkeys(refuted, Status.REFUTED)
+
+
+@pytest.mark.parametrize(
+    ("mistake", "message"),
+    [("axiom", "without axioms"), ("circular", "may depend only on register"), ("omits", "report, which is no input")],
+)
+def test_other_ways_to_exclude_lower_runs_are_rejected(mistake, message):
+    with pytest.raises(LanguageError, match=message):
+        build_register_link(mistake)
+
+
+def test_a_link_lists_what_it_takes_on_trust():
+    assert list(build_register_link().input_conditions) == ["record.valid"]
+    assert build_register_link().list_unproven_guards() == []
+    assert build_register_link("leaves").list_unproven_guards() == []
+    assert build_register_link("assumes").list_unproven_guards() == ["audit.is_last"]
+
+
+@pytest.mark.parametrize(("mistakes", "exists"), [([], True), (["never calls"], False)])
+def test_the_upper_witnesses_notice_inputs_that_never_come(mistakes, exists):
+    link = build_register_link(*mistakes)
+    witness = link.product.witnesses["sale"]
+    assert list_unproven(link) == {}
+    assert (satisfiable.run(link.product, witness.script, witness.reaches, 60) is not None) == exists
+
+
+def test_every_shipped_link_names_its_inputs_and_runs_the_upper_witnesses():
+    for link in map(catalogue.load_link, catalogue.LINKS):
+        assert link.inputs is not None
+        omitted = {action.name for action in link.omitted}
+        for name, witness in link.upper.witnesses.items():
+            is_possible = not witness.theorem and omitted.isdisjoint(action for action, _ in witness.script.calls())
+            assert (name in link.product.witnesses) == is_possible
+
+
+def test_every_assumed_guard_has_a_link_or_a_hypothesis():
+    assert [guard for name in catalogue.NAMES for guard in chain.list_open_guards(catalogue.load(name))] == []
+    theorem = catalogue.load(catalogue.THEOREM)
+    assert {guard.split()[0] for guard in list_ghost_guards(theorem)} <= set(theorem.assumed)
+    assert {guard for link in chain.list_direct_links(theorem) for guard in link.list_proven_guards()} <= set(theorem.assumed)
+
+
+def test_a_link_may_not_assume_what_another_proves(monkeypatch):
+    (deliver,) = (step for step in catalogue.load_link("end_to_end_on_raft").steps if step.name == "deliver")
+    monkeypatch.setattr(deliver, "proves", ("was_sent",))
+    assert chain.list_open_guards(catalogue.load(catalogue.THEOREM)) == ["end_to_end.deliver.same_entry"]
+
+
+GHOST_IN_GUARD = """
+from kubeproof.spec import Element, Hypothesis, Specification, forall
+
+class Node(Element):
+    "A replica."
+
+spec = Specification("lock", "One replica writes.", (Node,), hypotheses={hypotheses})
+writes = spec.relation("writes", Node, ghost=True)
+spec.init("idle", forall(Node, lambda n: ~writes(n)))
+
+@spec.action
+def acquire(do, n: Node):
+    do.require(forall(Node, lambda m: ~writes(m)), "quiet")
+    do.add(writes, n)
+
+spec.assume_guards({assumed})
+
+@spec.invariant
+def one_writer(n: Node, m: Node):
+    return (writes(n) & writes(m)) >> (n == m)
+"""
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(
+    ("assumed", "hypotheses", "code", "line"),
+    [
+        ("", "()", 0, "lock has guards that read ghosts, which no implementation stores: acquire.quiet reads writes"),
+        ("'acquire.quiet'", "()", 2, "assumed without a link or a hypothesis: lock.acquire.quiet"),
+        ("'acquire.quiet'", "[Hypothesis('oracle', 'it knows', guards=('lock.acquire.quiet',))]", 0, "hypotheses: oracle"),
+    ],
+    ids=["ghost", "open", "hypothesis"],
+)
+def test_a_result_names_the_guards_that_no_code_evaluates(tmp_path, assumed, hypotheses, code, line):
+    (tmp_path / "lock.py").write_text(GHOST_IN_GUARD.format(assumed=assumed, hypotheses=hypotheses))
+    done = run(["prove", str(tmp_path / "lock.py"), "--jobs", "1"])
+    assert (done.returncode, line in done.stdout) == (code, True), done.stdout + done.stderr
 
 
 def test_no_assumption_is_prose() -> None:
@@ -180,6 +378,7 @@ def test_the_theorem_has_the_obligations_and_hypotheses_of_all_layers() -> None:
     assert Task("api_on_end_to_end", "update: (lemma) update.resource_version") in tasks
     hypotheses = chain.list_hypotheses(theorem)
     assert not any(each.unmet or each.like for each in hypotheses)
+    assert [each.name for each in hypotheses if each.is_unproven_link] == ["simple_transactions"]
     assert set(hypotheses) < set(chain.list_hypotheses(catalogue.load("election")))
     section = (ROOT / "docs/proofs.md").read_text().partition("## Its hypotheses")[2].partition("##")[0]
     assert re.findall(r"^\| `(\w+)`", section, re.MULTILINE) == [each.name for each in hypotheses]
@@ -205,7 +404,7 @@ def test_a_property_does_not_hold_above_a_broken_layer(monkeypatch: pytest.Monke
 @pytest.mark.long
 def test_a_result_lists_its_hypotheses_and_the_report_draws_them(tmp_path: Path) -> None:
     done = run(["prove", "kubelets", "--jobs", "1", "--report", str(tmp_path / "proof.html")])
-    assert "hypotheses: atomic_writes, no_forced_deletion" in done.stdout
+    assert "assumed hypotheses: no_forced_deletion\nunproven links: atomic_writes\n" in done.stdout
     assert "+-- hypothesis no_forced_deletion (unmet as released)" in (tmp_path / "proof.html").read_text()
 
 

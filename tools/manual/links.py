@@ -53,4 +53,5 @@ def list_hypothesis_rows(specs: Sequence[Specification]) -> Iterator[tuple[str, 
                 if hypothesis not in common:
                     guarantees.setdefault(hypothesis, []).append(f"{spec.name}.{target.name}")
     for hypothesis, names in guarantees.items():
-        yield f"`{hypothesis.name}`", hypothesis.sentence, "unmet" if hypothesis.unmet else "", code(*names)
+        kind = "unproven link" if hypothesis.is_unproven_link else ""
+        yield f"`{hypothesis.name}`", hypothesis.sentence, kind, "unmet" if hypothesis.unmet else "", code(*names)

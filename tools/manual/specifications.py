@@ -49,8 +49,8 @@ def index(specs: list[Specification]) -> Iterator[str]:
     yield from (MADE, "# Specifications")
     yield links.draw_all(specs)
     yield (
-        "A thick arrow is a [proven link](#links), from what provides a guarantee to what assumes it. A dotted arrow is a"
-        " [named hypothesis](#hypotheses), which the other specification states in its own model only."
+        "A thick arrow is a [proven link](#links), from what provides a guarantee to what assumes it. A dotted arrow is an"
+        " [unproven link](#hypotheses), which the other specification states in its own model only."
         " [The chain of proofs](../proofs.md) explains both."
     )
     yield "`kubeproof prove NAME` proves what a specification says, for any number of elements; `kubeproof spec NAME` prints it."
@@ -71,7 +71,8 @@ def index(specs: list[Specification]) -> Iterator[str]:
     yield _table(("link", "what it proves", "guards", "obligations", "mutant below", "breaks above"), links.list_link_rows())
     yield "## Hypotheses"
     yield "A hypothesis is *unmet* if a release can break it with its default settings. Then what rests on it is no guarantee."
-    yield _table(("hypothesis", "what it says", "as released", "what rests on it"), links.list_hypothesis_rows(specs))
+    yield "An *unproven link* is a claim about a layer below that no link proves. The other hypotheses are about the world."
+    yield _table(("hypothesis", "what it says", "kind", "as released", "what rests on it"), links.list_hypothesis_rows(specs))
 
 
 def page(spec: Specification) -> Iterator[str]:
@@ -176,11 +177,17 @@ def _action(spec: Specification, action: Action) -> Iterator[str]:
         f" changes {code(*(symbol.name for symbol in action.updates))}." if action.updates else "."
     )
     guards = (
-        (f"`{guard}`", f"`{text(formula)}`", "redundant" if f"{action.name}.{guard}" in spec.redundant else "")
+        (f"`{guard}`", f"`{text(formula)}`", _mark_guard(spec, f"{action.name}.{guard}"))
         for guard, formula in action.guards.items()
     )
     if action.guards:
         yield _table(("guard", "formula", ""), guards)
+
+
+def _mark_guard(spec: Specification, guard: str) -> str:
+    if guard in spec.assumed:
+        return "assumed"
+    return "redundant" if guard in spec.redundant else ""
 
 
 def _helper(spec: Specification, each: Property) -> tuple[str, ...]:

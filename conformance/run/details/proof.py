@@ -26,6 +26,8 @@ class NamedHypothesis(Struct):
     """What it says."""
     unmet: bool
     """Whether a release can break it by itself, with its default settings."""
+    unproven_link: bool = False
+    """Whether it is a claim about a layer below that no link proves. Other hypotheses are about the world."""
 
 
 class SolverDetails(EvidenceDetails, kw_only=True):
@@ -62,6 +64,8 @@ class ProofDetails(SolverDetails):
     """The links to other specifications, whose obligations are among its own."""
     graph: list[str] | UnsetType = UNSET
     """The links and hypotheses of its specification, drawn as lines of text."""
+    ghost_guards: list[str] | UnsetType = UNSET
+    """The guards that read ghosts, which no implementation stores, such as `acquire.quiet reads writes`."""
     rests_on: list[str] | UnsetType = UNSET
     """The other properties and lemmas that its proof uses."""
     outside_epr: list[str] | UnsetType = UNSET
