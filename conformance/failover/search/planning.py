@@ -124,9 +124,9 @@ class _Planner:
         self._site = site
         self._plan = plan
         self._stated = stated
-        self._wanted = str(base.options["workload"]).lower().split("/") if "workload" in stated else []
+        self._wanted = str(base.options.get("workload", "")).lower().replace("/", " ").split() if "workload" in stated else []
         self._base = replace(base, options={key: value for key, value in base.options.items() if key != "workload"})
-        self._loses_nodes = faults.NODE in faults.read_faults(str(base.options["fault"]))
+        self._loses_nodes = faults.NODE in faults.read_faults(str(base.options.get("fault", faults.CRASH)))
         self._api = Api(site.objects, limits, site.release)
         self._owners = [*self._find_owners()]
         self._invariants = self._assess_invariants()
