@@ -28,6 +28,8 @@ def find_survivor(member: Member, loaded: Line, origin: Origin) -> int:
     if exact and exact[-1] < process.exposed:
         what = f"node {member.id} restarts without a write, although a message that it sent after that has arrived"
         raise Uncovered(loaded, what, WRITES_FIRST)
+    if exact and states[exact[-1]].commit < loaded.commit <= member.state.commit:
+        raise Uncovered(loaded, f"node {member.id} restarts with a later commit index than its stored log had", WHOLE_WRITES)
     if exact:
         return exact[-1]
     # Entries are written one by one, and then the term and the vote.

@@ -90,6 +90,8 @@ class Member:
     process: Process = field(default_factory=Process)
     is_starting: bool = False
     received: Message | None = None
+    commit_at_receipt: int = 0
+    """Its commit index at that time, as the trace has it."""
     announced: int = 0
     """The entries that it has announced as leader, and not yet shown."""
     announced_changes: int = 0

@@ -110,8 +110,12 @@ class Network:
             return None
         if message.type == "MsgApp":
             previous, previous_term = self._find_previous(message)
-            entries = f"after {previous} of term {previous_term}, up to {self.find_last_index(message)}"
-            return f"MsgApp(term {term}, {entries}, commit {commit})"
+            last = self.find_last_index(message)
+            if origin.leader and (term, last, commit) == (origin.term, origin.index, origin.index):
+                return "MsgApp(before the trace)"
+            return (
+                f"MsgApp(term {term}, to {message.to}, after {previous} of term {previous_term}, up to {last}, commit {commit})"
+            )
         if message.type == "MsgSnap":
             return f"MsgSnap(term {term}, up to {self.find_last_index(message)})"
         if message.type == "MsgHeartbeat" and commit > origin.index:
@@ -121,7 +125,7 @@ class Network:
     def _find_previous(self, append: Message) -> tuple[int, int]:
         if append.index <= self._origin.index:
             return self._origin.index, self._origin.term_0
-        return append.index, append.log_term
+        return append.index, max(append.log_term, self._origin.term_0)
 
     def get_sent(self, message: Message) -> Sent | None:
         """Return the latest element that has the contents of a message, if one was sent."""

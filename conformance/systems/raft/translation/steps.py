@@ -34,6 +34,8 @@ class Stretch:
     def __init__(self, origin: Origin, first: Line) -> None:
         self.origin = origin
         self.assumptions = 0
+        self.recount: Uncovered | None = None
+        """The first quorum of other voters than before. The stretch goes on as long as all quorums intersect."""
         self._first = first
         self._line = first
         self._events: list[Event | None] = []
@@ -200,12 +202,15 @@ class Stretch:
         """Return the majority of a node's voters whose responses support it best."""
         voters = self._line.voters
         self._voters = self._voters or voters
-        if voters != self._voters or not voters.incoming:
-            raise Uncovered(self._line, f"node {member.id} counts the voters {voters} instead of {self._voters}", FIXED_VOTERS)
         rank = partial(self._network.rank_support, (response, member.id, term), index)
-        nodes = sorted({node for half in voters for node in sorted(half, key=rank)[: len(half) // 2 + 1]})
-        quorum = f"({' '.join(nodes)})"
-        self._quorums[quorum] = nodes
+        nodes = {node for half in voters for node in sorted(half, key=rank)[: len(half) // 2 + 1]}
+        quorum = f"({' '.join(sorted(nodes))})"
+        if voters != self._voters or not nodes:
+            what = f"node {member.id} counts the voters {voters} instead of {self._voters}"
+            self.recount = self.recount or Uncovered(self._line, what, FIXED_VOTERS)
+        if self.recount and (not nodes or any(map(nodes.isdisjoint, self._quorums.values()))):
+            raise self.recount
+        self._quorums[quorum] = sorted(nodes)
         return quorum
 
     # ---- what a leader does
@@ -281,7 +286,7 @@ class Stretch:
     def _acknowledge(self, member: Member, message: Message, response: Message, sent: Sent) -> None:
         if message.term < response.term:  # This only tells a stale leader the new term.
             return
-        if message.type == "MsgSnap" or self.origin.clamp(message.index) < member.state.commit:
+        if message.type == "MsgSnap" or message.index < member.commit_at_receipt:
             action = "receive_old_snapshot" if message.type == "MsgSnap" else "acknowledge_committed"
             by, at = member.state.justification
             args = {"m": sent.element, "i": self.origin.clamp(response.index), "by": by, "at": at}
@@ -332,6 +337,7 @@ class Stretch:
 
     def _receive(self, member: Member, message: Message) -> None:
         member.received = message
+        member.commit_at_receipt = self._line.commit
         if self._network.is_undone_request(message):
             what = f"a {message.type} arrives that node {message.from_} has sent before a write which a crash has lost"
             raise Uncovered(self._line, what, WRITES_FIRST)

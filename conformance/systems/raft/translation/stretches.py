@@ -49,6 +49,8 @@ def translate(lines: Sequence[Line], limits: Limits) -> Translation:
                 departures.append(departure)
                 following = origins.find_next(position + 1)
                 break
+        if stretch.recount:
+            departures.append(stretch.recount)
         translation.logs.append(stretch.finish())
         translation.assumptions += stretch.assumptions
         origin = following

@@ -15,6 +15,7 @@ from kubeproof.conformance.systems.kubernetes.logs.translation.leases import Int
 from kubeproof.conformance.systems.kubernetes.logs.translation.steps import Election, Pause
 from kubeproof.conformance.validation.translation import CheckLog, Translation, check_translation
 
+BY_PAUSE = "the specification explains that only by a pause, and guarantees nothing for a paused leader"
 NO_LEASES = "the logs have no two consecutive writes of an election's Lease: audit `leases` at the level RequestResponse"
 
 
@@ -45,7 +46,9 @@ def translate(recordings: Iterable[Recording], limits: Limits) -> Translation:
     translation.gaps += _report_interferences(leases.interferences, files)
     if not sequences:
         translation.gaps.append(Gap(GapKind.UNCHECKED, NO_LEASES))
-    if pauses:
+    if overlaps := [pause for pause in pauses if pause.activity.successor]:
+        translation.gaps.append(_report_overlap(overlaps[0], files))
+    elif pauses:
         translation.remarks.append(_describe_pauses(pauses, files))
     if unread := sorted({sequence.lease for sequence in sequences if not sequence.has_bodies}):
         translation.remarks.append(f"the logs lack the bodies of {', '.join(unread)}, so only the order of versions is checked")
@@ -65,11 +68,18 @@ def _report_interferences(interferences: Iterable[Interference], files: Sources)
     return list(gaps.values())
 
 
+def _report_overlap(pause: Pause, files: Sources) -> Gap:
+    """Return the gap for two active leaders, since the theorem about one leader does not cover a paused one."""
+    file, line = files.locate(pause.activity.place)
+    what = f"{pause.leader} writes after {pause.activity.successor} has taken Lease {pause.lease}"
+    return Gap(GapKind.UNSETTLED, f"{file}:{line}: {what}: {BY_PAUSE}; check it without --spec", place=(file, line))
+
+
 def _describe_pauses(pauses: list[Pause], files: Sources) -> str:
     lease, leader, duration_ms, activity = max(pauses, key=lambda pause: pause.activity.after_ms - pause.duration_ms)
     file, line = files.locate(activity.place)
     others = f" (and {len(pauses) - 1:,} more like it)" if len(pauses) > 1 else ""
     return (
         f"{file}:{line}: {leader} writes {activity.after_ms / 1000:.1f} s after it renewed Lease {lease} for "
-        f"{duration_ms // 1000} s{others}: the specification explains that by a pause, and guarantees nothing for a paused leader"
+        f"{duration_ms // 1000} s{others}: {BY_PAUSE}"
     )

@@ -23,6 +23,8 @@ from kubeproof.conformance.systems.kubernetes.logs.rules.elections import get_el
 from kubeproof.conformance.systems.kubernetes.logs.rules.leaders import UNGUARDED
 from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Rule, Shared
 
+SHORTEST_LEASE_MS = 1000
+"""A record without a duration gets this one, which any wait may have reached."""
 RECORD_PRECISION_S = 1.0
 """client-go compares records with times in whole seconds, so a candidate may overlook the later renewals of one second."""
 
@@ -32,6 +34,8 @@ class Activity(NamedTuple):
 
     after_ms: int
     place: int
+    successor: str = ""
+    """The candidate that had certainly taken the Lease by then, if there is one."""
 
 
 @dataclass(slots=True)
@@ -56,6 +60,10 @@ class LeaseWrite:
     def holder(self) -> str:
         return self.spec.holder_identity or ""
 
+    @property
+    def duration_ms(self) -> int:
+        return max(1000 * (self.spec.lease_duration_seconds or 0), SHORTEST_LEASE_MS)
+
 
 class Sequence(NamedTuple):
     """Consecutive writes of a Lease. Without bodies, the logs show only who has written it, and in place of which version."""
@@ -63,6 +71,15 @@ class Sequence(NamedTuple):
     lease: str
     writes: list[LeaseWrite]
     has_bodies: bool = True
+
+
+class _Renewal(NamedTuple):
+    """A write whose request is in the logs, and the next one."""
+
+    request: Request
+    write: LeaseWrite
+    following: LeaseWrite
+    sequence: Sequence
 
 
 class Interference(NamedTuple):
@@ -111,11 +128,11 @@ class Leases(Rule):
         for sequence in self.sequences:
             for previous, write in pairwise(sequence.writes):
                 self._measure_wait(previous, write)
-        self._attribute_activities()
         with_bodies = {sequence.lease for sequence in self.sequences if len(sequence.writes) > 1}
         for lease, updates in self._without_bodies.items():
             if lease not in with_bodies:
                 self.sequences.append(self._order_updates(lease, [updates[key] for key in sorted(updates)]))
+        self._attribute_activities()
 
     def _take_version(self, version: Version, known: Version | None) -> None:
         lease = version.life.name
@@ -192,28 +209,40 @@ class Leases(Rule):
 
     def _attribute_activities(self) -> None:
         """Give each write of a Lease the last activity of its sender before that writes the Lease again."""
-        timelines: dict[str, list[tuple[Request, LeaseWrite, Sequence]]] = defaultdict(list)
+        timelines: dict[tuple[str, str], list[_Renewal]] = defaultdict(list)
         for sequence in self.sequences:
-            for write in sequence.writes:
+            for write, following in pairwise(sequence.writes):  # After the last, it may have used a server without a log.
                 if write.request is not None:
-                    timelines[write.sender].append((write.request, write, sequence))
+                    identity = write.sender if sequence.has_bodies else self.processes.make_identity(write.request.actor)
+                    timelines[sequence.lease, identity].append(_Renewal(write.request, write, following, sequence))
         for lease, requests in self._activities.items():
             for request in requests:
-                candidates = []
+                earlier = []
                 for identity in self.processes.roles(request.actor)[0].identities:
-                    index = bisect_left(timelines[identity], request.began, key=lambda entry: entry[0].ended)
-                    candidates += timelines[identity][index - 1 : index]
-                if candidates:
-                    renewal, write, sequence = max(candidates, key=lambda entry: entry[0].ended)
-                    # After the sequence, it may have renewed the Lease through a server whose log is missing.
-                    final = sequence.writes[-1].request
-                    if sequence.lease == lease and write.holder and final is not None and request.began <= final.ended:
-                        self._note_activity(write, renewal, request)
+                    timeline = timelines[lease, identity]
+                    index = bisect_left(timeline, request.began, key=_get_end)
+                    earlier += timeline[index - 1 : index]
+                if earlier:
+                    self._note_activity(max(earlier, key=_get_end), request)
 
-    def _note_activity(self, write: LeaseWrite, renewal: Request, request: Request) -> None:
-        margin = self.clocks.compute_margin(renewal.clock, request.clock, is_trusting=True)
-        activity = Activity(max(floor(1000 * (request.began - renewal.ended - margin)), 0), request.place)
+    def _note_activity(self, renewal: _Renewal, request: Request) -> None:
+        _, write, following, sequence = renewal
+        final = sequence.writes[-1].request
+        if not write.holder or final is None or final.ended < request.began:
+            return
+        margin = self.clocks.compute_margin(renewal.request.clock, request.clock, is_trusting=True)
+        activity = Activity(max(floor(1000 * (request.began - renewal.request.ended - margin)), 0), request.place)
+        if following.holder not in ("", write.holder) and self._is_after(request, following):
+            # That proves the end of its lease better than the clocks do.
+            activity = Activity(max(activity.after_ms, write.duration_ms), request.place, following.holder)
+        elif not sequence.has_bodies:
+            return  # Without the lease's duration, the time says nothing.
         write.last_activity = max(activity, write.last_activity or activity)
+
+    def _is_after(self, request: Request, write: LeaseWrite) -> bool:
+        if request.is_new and request.at:
+            return request.at > write.at
+        return write.request is not None and self.clocks.precedes(write.request, request, is_trusting=True)
 
     def _order_updates(self, lease: str, updates: list[Request]) -> Sequence:
         """Return updates without bodies as writes. Each counts as the one that has made the next version that is replaced."""
@@ -225,6 +254,10 @@ class Leases(Rule):
             at = successors[update.expected]
             writes.append(LeaseWrite(at, update.expected, update.place, LeaseSpec(sender), update, Moment(update), sender))
         return Sequence(lease, writes, has_bodies=False)
+
+
+def _get_end(renewal: _Renewal) -> float:
+    return renewal.request.ended
 
 
 def _follows(version: Version, known: Version) -> bool:

@@ -4,7 +4,7 @@ A log has the writes, and bounds on their times. What it leaves open is filled i
 
 - A candidate reads a version as soon as it is written, and waits as long as the times allow.
 - A leader has the longest renew deadline that the axiom `timing` admits, and steps down when that has passed.
-- If it still writes other objects after that, it was paused. No log can disprove a pause, so this is reported and no violation.
+- If it still writes other objects after that, it was paused. No log can disprove a pause, so that is no violation.
 
 Times are in milliseconds. One-letter keys are the specification's names of parameters.
 """
@@ -15,11 +15,8 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import NamedTuple
 
-from kubeproof.conformance.systems.kubernetes.logs.translation.leases import Activity, LeaseWrite, Sequence
+from kubeproof.conformance.systems.kubernetes.logs.translation.leases import SHORTEST_LEASE_MS, Activity, LeaseWrite, Sequence
 from kubeproof.conformance.validation.events import NOTHING, Event, Header, Named
-
-SHORTEST_LEASE_MS = 1000
-"""A candidate whose records have no duration gets this one."""
 
 
 class Pause(NamedTuple):
@@ -227,5 +224,5 @@ def _list_durations(writes: list[LeaseWrite]) -> dict[str, int]:
     written: dict[str, list[int]] = {write.sender: [] for write in writes if write.sender}
     for write in writes:
         if write.holder:
-            written[write.sender].append(max(1000 * (write.spec.lease_duration_seconds or 0), SHORTEST_LEASE_MS))
+            written[write.sender].append(write.duration_ms)
     return {candidate: min(durations, default=SHORTEST_LEASE_MS) for candidate, durations in written.items()}
