@@ -48,8 +48,8 @@ def _find_differences(sentences: Sequence[str]) -> list[str]:
     return [f"[... {hint}]" for hint in hints] if len({*hints}) == len(hints) else []
 
 
-def group_choices(choices: Iterable[Choice]) -> list[Actor]:
-    """Return the choices by actor, and by the step of which they are variants."""
+def group_choices(presenter: Presenter, choices: Iterable[Choice]) -> list[Actor]:
+    """Return the choices by actor, and by the step of which they are variants. Actors keep their order from screen to screen."""
     actors = defaultdict[str, dict[str, list[Choice]]](dict)
     for choice in choices:
         actors[choice.actor].setdefault(choice.headline, []).append(choice)
@@ -57,4 +57,4 @@ def group_choices(choices: Iterable[Choice]) -> list[Actor]:
     for actor, steps in actors.items():
         variants = [Variants(headline, sorted(own, key=lambda choice: bool(choice.variant))) for headline, own in steps.items()]
         groups.append(Actor(actor, variants))
-    return groups
+    return sorted(groups, key=lambda actor: (presenter.rank_actor(actor.name), actor.name))

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
 
 from msgspec.structs import replace
@@ -14,14 +15,20 @@ from kubeproof.conformance.interactive.presenter import Option, Place, Presenter
 from kubeproof.conformance.interactive.spaces import Space
 from kubeproof.conformance.interactive.views.failover import make_failover_view
 from kubeproof.conformance.interactive.views.parts import View
+from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.scenarios.by_hand import Walkway
 from kubeproof.conformance.systems.kubernetes.model.failover import unbounded
 from kubeproof.conformance.systems.kubernetes.model.failover.conditions import compile_condition
-from kubeproof.conformance.systems.kubernetes.model.failover.labels import label_moves
+from kubeproof.conformance.systems.kubernetes.model.failover.labels import MACHINES, label_moves
 from kubeproof.conformance.systems.kubernetes.model.failover.names import Names
 from kubeproof.conformance.systems.kubernetes.model.failover.narration import narrate_move
 from kubeproof.conformance.systems.kubernetes.model.failover.state import Left, State
 from kubeproof.conformance.systems.kubernetes.model.failover.steps import Move
+from kubeproof.conformance.systems.kubernetes.model.failover.workloads import Workload
+from kubeproof.impl.client.requests import STATEFUL_SETS
+
+_ACTORS = ("controller-manager", "scheduler", "network", "apiserver", "etcd", MACHINES, "kubelet", "clock", "user")
+"""How the names of actors start, in the order in which they are listed."""
 
 
 class FailoverPresenter(Presenter):
@@ -48,6 +55,9 @@ class FailoverPresenter(Presenter):
     def label(self, place: Place, options: Sequence[Option]) -> list[Label]:
         return [*label_moves(_get_names(place), _get_state(place.state), [*map(_get_move, options)])]
 
+    def rank_actor(self, actor: str) -> int:
+        return next((rank for rank, start in enumerate(_ACTORS) if actor.startswith(start)), len(_ACTORS))
+
     def is_fault(self, option: Option) -> bool:
         return _get_move(option).fault is not None
 
@@ -66,7 +76,16 @@ class FailoverPresenter(Presenter):
         return lambda option: _omit_budgets(_get_move(option).after) == wanted
 
     def compile_condition(self, expression: str) -> Callable[[GlobalState], bool]:
-        holds = compile_condition(expression, CONDITION, self._cluster.bounded.settings.workload)
+        workload = self._cluster.bounded.settings.workload
+        if name := _find_display_name(expression, workload):
+            problem = f"pods and nodes are interchangeable, and only the picture numbers them: expected no name such as {name}"
+            raise InvalidInput(CONDITION, None, problem)
+        try:
+            holds = compile_condition(expression, CONDITION, workload)
+        except InvalidInput as error:
+            problem = str(error).replace(f"{CONDITION}: ", "")
+            hint = f"; a condition reads objects(KIND), as in {self.make_example()}" if "undeclared" in problem else ""
+            raise InvalidInput(CONDITION, None, problem + hint) from None
         return lambda state: holds(_get_state(state))
 
     def make_example(self) -> str:
@@ -80,6 +99,13 @@ class FailoverPresenter(Presenter):
         first = replace(_get_state(place.state), left=Left(**budgets))
         bounds = {unbounded.KINDS: self._cluster.bounded.fault, **budgets}
         return Space(self._model, first, expand, lambda state: GlobalState((state,), (), place.state.budgets), bounds)
+
+
+def _find_display_name(expression: str, workload: Workload) -> str | None:
+    """Return a string of an expression that names a node or a pod as `Names` does. No state has that name, or not always."""
+    prefixes = "node" if workload.resource == STATEFUL_SETS else f"node|{re.escape(workload.name)}"
+    found = re.search(rf"""["']((?:{prefixes})-\d{{1,4}})["']""", expression)
+    return found[1] if found else None
 
 
 def _omit_budgets(state: State) -> tuple[object, ...]:

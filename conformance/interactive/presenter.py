@@ -116,6 +116,11 @@ class Presenter:
         argument = move.events[0][1].argument
         return actor, f"{actor}: {move.name}" if argument is None else f"{actor}: {move.name} {argument}"
 
+    def rank_actor(self, actor: str) -> int:
+        """Return the place of an actor in a list. Components come first, in the model's order."""
+        names = self._model.component_names
+        return names.index(actor) if actor in names else len(names)
+
     def is_fault(self, option: Option) -> bool:
         """Whether a step is a fault of the network, or one that the model names."""
         names = (option.move.name, *list_budget_names(option.move.costs))

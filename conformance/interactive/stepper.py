@@ -8,6 +8,7 @@ made for another scenario or by another version of the model.
 from __future__ import annotations
 
 import os
+import re
 from collections.abc import Callable, Generator, Iterator, Mapping, Sequence
 from functools import cached_property, lru_cache
 from itertools import pairwise
@@ -211,8 +212,8 @@ class Position:
             address=self.address,
             view=self.view,
             path=self.steps,
-            actors=group_choices([choice for choice in choices if not choice.is_fault]),
-            faults=group_choices([choice for choice in choices if choice.is_fault]),
+            actors=group_choices(self.stepper.presenter, [choice for choice in choices if not choice.is_fault]),
+            faults=group_choices(self.stepper.presenter, [choice for choice in choices if choice.is_fault]),
             reached=self.reached,
             goals=[*self.stepper.goals.all.values()],
             budgets=dict(self.place.budgets),
@@ -251,7 +252,7 @@ class Position:
     def take(self, choice: Choice | int | str) -> Position:
         """Take a step: a choice, its number, or words of its sentence. Raises InvalidInput unless they name one step.
 
-        Words select a plain step rather than its variants.
+        Words select an ordinary step rather than a fault, and a plain step rather than its variants.
         """
         choices = self.stepper.list_choices(self)
         if isinstance(choice, str):
@@ -403,27 +404,33 @@ class Position:
 
     # ---- saving
 
-    def write(self, file: LineSink) -> None:
-        """Write the path as a Run. If it ends in a hazard or a violation, the Run is a counterexample of that."""
+    def write(self, file: LineSink, goal: str | None = None) -> None:
+        """Write the path as a Run, as `save` does. Raises InvalidInput."""
+        violated = self._list_violated()
+        if goal is not None and goal not in violated:
+            raise InvalidInput("goal", None, shortened(f"expected a hazard or a violation at the end of the path, got {goal!r}"))
         walkway = self.stepper.walkway
-        scenario = structs.replace(walkway.scenario, forbid=self._list_violated()[:1])
+        scenario = structs.replace(walkway.scenario, forbid=[goal] if goal else violated[-1:])
         way = [position._last[1].reached for position in self._list_positions() if position._last is not None]
         recorded.write(file, "kubeproof explore --interactive", scenario, walkway.model, way, turns=self.trail.text)
 
-    def save(self, path: str | os.PathLike[str]) -> None:
-        """Save the path as a Run, which `replay`, `report`, `show` and `verify` take."""
+    def save(self, path: str | os.PathLike[str], goal: str | None = None) -> None:
+        """Save the path as a Run, which `replay`, `report`, `show` and `verify` take.
+
+        If it ends in hazards or violations, the Run is a counterexample of the `goal`, or else of the one that was reached last.
+        """
         with write_atomically(os.fspath(path)) as file:
-            self.write(file)
+            self.write(file, goal)
 
     def _list_violated(self) -> list[str]:
-        """Return the hazards and violated invariants, the latest first. Two leaders are mostly just the way to another one."""
+        """Return the hazards and violated invariants, in the order in which they were reached."""
         positions = self._list_positions()
 
         def find_last_absence(id_: str) -> int:
             return max((other.depth for other in positions if all(goal.id != id_ for goal in other.reached)), default=-1)
 
         ids = [goal.id for goal in self.reached if goal.kind in ("hazard", "invariant")]
-        return sorted(ids, key=find_last_absence, reverse=True)
+        return sorted(ids, key=find_last_absence)
 
 
 def open_run(path: str, own: OwnModel | None = None, node: str | None = None) -> Position:
@@ -453,7 +460,9 @@ def _choose_workload(scenario: Scenario) -> Scenario:
 
 def _select_choice(choices: Sequence[Choice], words: str) -> Choice:
     matches = [choice for choice in choices if choice.sentence == words]
-    matches = matches or [choice for choice in choices if words in choice.sentence]
+    whole_words = re.compile(rf"(?<![\w-]){re.escape(words)}(?![\w-])")
+    matches = matches or [choice for choice in choices if whole_words.search(choice.sentence)]
+    matches = [choice for choice in matches if not choice.is_fault] or matches
     matches = [choice for choice in matches if not choice.variant] or matches
     if matches and all(choice.sentence.startswith(matches[0].sentence) for choice in matches):
         return matches[0]

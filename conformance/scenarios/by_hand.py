@@ -21,7 +21,7 @@ from kubeproof.conformance.explore import plain
 from kubeproof.conformance.explore.plain import GlobalState, Reached
 from kubeproof.conformance.explore.system import DROP, DUPLICATE, Model, System
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import InvalidInput, shortened
+from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.scenarios.scenario import Scenario
 from kubeproof.conformance.systems.kubernetes.model.failover import faults, narration
 from kubeproof.conformance.systems.kubernetes.model.failover.names import Names
@@ -52,7 +52,7 @@ def parse_turns(text: str) -> list[Turn]:
     for word in words:
         found = _TURN.fullmatch(word)
         if found is None:
-            raise InvalidInput("path", None, shortened(f"step {len(turns) + 1}: expected a number, got {word!r}"))
+            raise InvalidInput("path", None, f"step {len(turns) + 1}: expected a number, got {word[:20]!r}")
         turns.append(Turn(int(found[2]), bool(found[1])))
     return turns
 

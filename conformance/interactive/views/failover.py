@@ -56,7 +56,7 @@ def make_failover_view(names: Names, state: State) -> FailoverView:
     nodes = [_show_node(names, state.items, node, pods.pop(node.name, [])) for node in select_collection(state.items, "nodes")]
     lagging = [delay for delay in state.delays if not delay.is_in_flight]
     return FailoverView(
-        machines=[Machine(name=f"master-{number}", is_lost=number in names.lost) for number in range(names.masters)],
+        machines=[Machine(name=f"cp-{number}", is_lost=number in names.lost) for number in range(names.masters)],
         etcd=_show_etcd(names),
         leases=[_show_lease(names, state, task) for task in faults.LEADERS.values()],
         objects=[
