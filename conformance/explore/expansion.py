@@ -7,9 +7,10 @@ from __future__ import annotations
 
 from array import array
 from collections import defaultdict
-from collections.abc import Iterable, Sequence
+from collections.abc import Hashable, Iterable, Sequence
 from functools import partial
-from typing import Any, Protocol
+from operator import ge
+from typing import Any, Protocol, runtime_checkable
 
 from kubeproof.conformance.explore.system import Costs, Local
 
@@ -44,25 +45,67 @@ class Whole(Protocol):
         """Return all events of a state with their steps."""
 
 
+@runtime_checkable
+class Budgeted(Protocol):
+    """A system in which a state can do all that it can do with less of its budgets, and in which no property reads these."""
+
+    def split_budgets(self, state: Any) -> tuple[Hashable, Sequence[int]]:
+        """Return a state without these budgets, and what is left of each."""
+
+
+class Covers:
+    """A state-space reduction: finds an earlier state that *covers* a new one, as it differs only by having more budgets left.
+
+    The new state need not be expanded. Whatever follows it also follows the earlier one, and after no more steps. Such states
+    are common, since most faults leave no trace once the system has recovered. Recovery is checked without using budgets, so
+    it is possible from both states or from neither.
+    """
+
+    def __init__(self, system: Budgeted) -> None:
+        self._system = system
+        self._known: dict[Hashable, list[tuple[Sequence[int], int]]] = {}
+
+    def find_or_add(self, state: Local, number: int) -> int:
+        """Return the number of a state that covers this one. If there is none, remember this one by `number`, and return that."""
+        rest, budgets = self._system.split_budgets(state)
+        known = self._known.setdefault(rest, [])
+        for others, other in known:
+            if all(map(ge, others, budgets)):
+                return other
+        known.append((budgets, number))
+        return number
+
+
 class Expansion:
     """What expanding states has found.
 
-    `states` are the new ones, and `parents` has the number of the first predecessor of each. `edges` are grouped by the name of
-    their event and by what it costs. `dropped` counts the steps beyond each bound, and `ends` the states without any move.
+    `states` are the new ones, whose numbers start at `first`, and `parents` has the number of the first predecessor of each.
+    `edges` are grouped by the name of their event and by what it costs. `dropped` counts the steps beyond each bound, and `ends`
+    the states without any move.
     """
 
-    def __init__(self) -> None:
+    def __init__(self, first: int = 0, covers: Covers | None = None) -> None:
+        self._first = first
+        self._covers = covers
         self.states: list[Local] = []
         self.parents = array("i")
         self.edges = defaultdict[tuple[str, Costs], "array[int]"](partial(array, "q"))
         self.dropped = defaultdict[str, int](int)
         self.ends = 0
 
+    def add(self, state: Local, parent: int) -> int:
+        """Add a new state, and return its number, or that of a state which covers it."""
+        number = self._first + len(self.states)
+        if self._covers is not None and (cover := self._covers.find_or_add(state, number)) != number:
+            return cover
+        self.states.append(state)
+        self.parents.append(parent)
+        return number
+
     def expand(self, system: Whole, numbers: dict[Local, int], sources: Iterable[tuple[int, Local]]) -> None:
         """Take all moves of these numbered states. `numbers` has all known states, and gets the new ones."""
         edges = self.edges
         dropped = self.dropped
-        new = len(numbers)
         for source, state in sources:
             moves = system.list_moves(state)
             if not moves:
@@ -72,9 +115,7 @@ class Expansion:
                 if move.beyond is not None:
                     dropped[move.beyond] += 1
                     continue
-                target = numbers.setdefault(move.after, new)
-                if target == new:
-                    self.states.append(move.after)
-                    self.parents.append(source)
-                    new += 1
+                target = numbers.get(move.after)
+                if target is None:
+                    target = numbers[move.after] = self.add(move.after, source)
                 edges[move.name, move.costs].append(shifted + target)

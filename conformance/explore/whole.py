@@ -14,7 +14,7 @@ from typing import Any, cast
 
 import numpy as np
 
-from kubeproof.conformance.explore.expansion import SOURCE_SHIFT, Expansion, Whole
+from kubeproof.conformance.explore.expansion import SOURCE_SHIFT, Budgeted, Covers, Expansion, Whole
 from kubeproof.conformance.explore.explorer import Statistics
 from kubeproof.conformance.explore.graph import Way, replay_states
 from kubeproof.conformance.explore.judge import Broken
@@ -35,10 +35,19 @@ PARALLEL_FROM = 30_000
 class WholeExploration:
     """A search that offers the same results as an `Exploration`. `progress` is called after every level.
 
-    A large search of a system that is `Divisible` has so many `processes` compute its moves.
+    A large search of a system that is `Divisible` has so many `processes` compute its moves. With `skips_covered`, one of a
+    system that is `Budgeted` has the same outcome with fewer states (`Covers`).
     """
 
-    def __init__(self, model: Model, limits: Limits, progress: Callable[[Any], object] | None = None, processes: int = 1) -> None:
+    def __init__(
+        self,
+        model: Model,
+        limits: Limits,
+        progress: Callable[[Any], object] | None = None,
+        processes: int = 1,
+        *,
+        skips_covered: bool = False,
+    ) -> None:
         unsupported = (
             model.symmetry or model.eventually or model.may_end or model.joint_events or model.messages_max or model.labels
         )
@@ -52,7 +61,7 @@ class WholeExploration:
         self._progress = progress
         self._processes = processes
         self._workers: Workers | None = None
-        self._found = Expansion()
+        self._found = Expansion(covers=Covers(model.system) if skips_covered and isinstance(model.system, Budgeted) else None)
         self._numbers: dict[Local, int] = {}
         self._expanded = 0
         self._witnesses: dict[str, int] = {}
@@ -60,9 +69,7 @@ class WholeExploration:
     def run(self) -> None:
         """Explore all states and check all properties. Raises Broken for the first that does not hold, or LimitReached."""
         (first,) = self.model.system.initial()
-        self._found.states.append(first)
-        self._found.parents.append(0)
-        self._numbers[first] = 0
+        self._numbers[first] = self._found.add(first, 0)
         with pause_collector():
             try:
                 while self._expanded < len(self._found.states):

@@ -65,20 +65,24 @@ class _Codec:
 class _Worker:
     """A forked process. It numbers the states that it finds by itself, and `translation` has the search's number for each."""
 
-    def __init__(self, pool: Processes, number: int, system: Whole, numbers: dict[Local, int], limits: Limits) -> None:
+    def __init__(
+        self, pool: Processes, number: int, system: Whole, numbers: dict[Local, int], count: int, limits: Limits
+    ) -> None:
         codec = _Codec()
 
         def expand(batch: tuple[list[int], bytes]) -> tuple[Expansion, bytes]:
+            nonlocal count
             limits.check()
             sources, data = batch
-            found = Expansion()
+            found = Expansion(count)
             found.expand(system, numbers, zip(sources, codec.decode(data), strict=True))
+            count += len(found.states)
             data = codec.encode(found.states)
             found.states = []
             return found, data
 
         self.process = pool.start(expand, number)
-        self.translation = array("q", range(len(numbers)))
+        self.translation = array("q", range(count))
         self._codec = codec
 
     def send(self, sources: list[int], states: Sequence[Local]) -> None:
@@ -102,7 +106,8 @@ class Workers:
         self._system = system
         self._found = found
         self._numbers = numbers
-        self._workers = [_Worker(pool, number + 1, system, numbers, limits) for number in range(min(pool.size, WORKERS_MAX))]
+        size = min(pool.size, WORKERS_MAX)
+        self._workers = [_Worker(pool, number + 1, system, numbers, len(found.states), limits) for number in range(size)]
         self._owners: dict[Hashable, int] = {}
 
     def expand(self, sources: range) -> Iterator[int]:
@@ -136,10 +141,9 @@ class Workers:
         found = self._found
         discoveries = [worker.list_discoveries(*result) for worker, result in zip(self._workers, results, strict=True)]
         for parent, state, translation in merge(*discoveries, key=itemgetter(0)):
-            number = self._numbers.setdefault(state, len(found.states))
-            if number == len(found.states):
-                found.states.append(state)
-                found.parents.append(parent)
+            number = self._numbers.get(state)
+            if number is None:
+                number = self._numbers[state] = found.add(state, parent)
             translation.append(number)
         for worker, (part, _) in zip(self._workers, results, strict=True):
             for event, packed in part.edges.items():

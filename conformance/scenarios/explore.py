@@ -91,6 +91,8 @@ class How:
     keeps_own_steps: bool = False
     forbids: tuple[str, ...] = ()
     invariants: Mapping[str, object] = field(default_factory=dict)
+    skips_covered: bool = False
+    """Whether a search of whole states omits those that others cover. Its counts are then not the pinned ones."""
 
 
 class Counterexample(NamedTuple):
@@ -146,6 +148,8 @@ def explore_scenario(name: str, scenario: Scenario, limits: Limits, how: How = H
     """Explore a scenario. `name` is its name in the result."""
     started = time.perf_counter()
     scenario = msgspec.structs.replace(scenario, forbid=[*scenario.forbid, *how.forbids])
+    if how.skips_covered:
+        scenario.distinct = []
     model = scenario.model()
     mapping_files = [spec for spec in how.refines if is_file_name(spec)]
     requested_specs = [spec for spec in how.refines if spec not in mapping_files]
@@ -282,7 +286,7 @@ def _make_search(name: str, model: Model, limits: Limits, how: How, checkpoint: 
             how.progress(exploration)
 
     if model.is_whole and checkpoint is None and how.cluster is None:
-        return WholeExploration(model, limits, how.progress, how.threads)
+        return WholeExploration(model, limits, how.progress, how.threads, skips_covered=how.skips_covered)
     if how.cluster is None:
         return Exploration(model, limits, threads=how.threads, exact=how.exact, progress=finish_level)
     if model.recoverable or model.eventually:

@@ -62,7 +62,7 @@ class Table:
         self.name = name
         self.release = read_release(scenario.release)
         self.settings = settings
-        self._how = replace(how, forbids=forbids)
+        self._how = replace(how, forbids=forbids, skips_covered=True)
         self._sharing = Sharing()
         self.cells = {" ".join((name, *cell.settings)): cell for cell in _select_cells(settings)}
         """The cells by the subjects of their results."""

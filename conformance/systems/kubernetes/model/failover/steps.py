@@ -11,7 +11,7 @@ budgets. Asynchrony is bounded too, by the budget `delays`. Each unit of it allo
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Hashable, Iterator, Sequence
 from functools import cache, lru_cache, partial
 from typing import NamedTuple
 
@@ -203,6 +203,16 @@ class Steps:
     def list_enabled_syncs(self, state: State) -> Sequence[Sync]:
         """Return the syncs that the current leaders and the kubelets can start with an up-to-date cache."""
         return [sync for sync, _ in self._list_unblocked(state)]
+
+    def find_cover_key(self, state: State) -> Hashable:
+        """Return all that matters in a state, except for the budgets of which more only allows more moves.
+
+        That of delays is not among these, since a recovery may use it. Lost machines matter only to the next fault.
+        """
+        past = state.past
+        if past.lost_machines and not state.left.faults:
+            past = _forget_machines(past)
+        return state.items, state.delays, past, state.marks, state.left.delays, self._choose_outcomes(state)
 
     def _list_atomic_syncs(self, state: State) -> list[Move]:
         """Return the fresh syncs of a state in which no delay can begin. Most moves are such, so this skips `complete_move`."""
@@ -426,6 +436,11 @@ def _update_past(past: Past, successes: int, delays_left: int) -> Past:
     if past.former and not delays_left:
         past = past._replace(former=("leader",))
     return past._replace(successes=past.successes + successes)
+
+
+@cache
+def _forget_machines(past: Past) -> Past:
+    return past._replace(lost_machines=0)
 
 
 @lru_cache(1 << 16)

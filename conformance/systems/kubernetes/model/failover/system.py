@@ -7,7 +7,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Hashable, Mapping, Sequence
 from functools import cached_property, partial
 from typing import Any, cast
 
@@ -90,6 +90,10 @@ class Cluster:
     def get_locality(self, state: State) -> Items:
         """Return the objects of a state, by which its syncs are memoized."""
         return state.items
+
+    def split_budgets(self, state: State) -> tuple[Hashable, Left]:
+        """Return what two states must have in common for the one with more budgets to cover the other, and these budgets."""
+        return self.steps.find_cover_key(state), state.left
 
     def get_move(self, state: State, event: Event) -> Move:
         """Return the move of an event."""
