@@ -87,11 +87,17 @@ def read_counterexample(path: str, limits: Limits) -> Counterexample:
         raise InvalidInput(path, 2, "args.objects: expected a first step with the objects at the start")
     broken = plain.find_violated_invariant(model, way[-1][1])
     violated = broken.id if broken else next(iter(scenario.forbid), "")
-    # Only the loss of machines depends on the size of etcd. One member is enough for everything else.
-    loses_members = scenario.options.get("fault") == faults.MACHINE and any(step.action == faults.RESTORE for step in steps)
-    return Counterexample(
-        violated, steps, scenario.size["masters"] if loses_members else 1, _compile_invariant(scenario, violated)
-    )
+    return Counterexample(violated, steps, _count_members(scenario, way), _compile_invariant(scenario, violated))
+
+
+def _count_members(scenario: Scenario, way: recorded.Way) -> int:
+    """Return the size of etcd for a replay. Only the loss of machines depends on it. One member is enough for everything else."""
+    kinds = faults.read_faults(str(scenario.options.get("fault", faults.CRASH)))
+    # A path that was taken by hand may have any kind of fault.
+    loses_machines = faults.MACHINE in kinds or any(action.name == faults.MACHINE for action, _ in way)
+    if loses_machines and any(action.name == faults.RESTORE for action, _ in way):
+        return scenario.size["masters"]
+    return 1
 
 
 def _compile_invariant(scenario: Scenario, name: str) -> Callable[[Sequence[Object]], bool] | None:
