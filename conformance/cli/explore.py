@@ -64,6 +64,7 @@ class _Explore(Command):
 )
 @click.option("--group", type=click.Choice(["quick", "full", "bugs"]), help="All scenarios of a group.")
 @click.option("--all", "all_", is_flag=True, help="Explore a failover with each workload and fault, and print a table.")
+@click.option("--pairs", is_flag=True, help="With --all: also try pairs of faults.")
 @set_option
 @click.option("--faults", cls=Option, stands_for="--set fault=NAME", multiple=True, metavar="NAME")
 @release_option
@@ -100,6 +101,7 @@ def explore(
     list_: bool,
     group: str | None,
     all_: bool,
+    pairs: bool,
     settings: tuple[str, ...],
     faults: tuple[str, ...],
     release: Release | None,
@@ -173,6 +175,8 @@ def explore(
         raise click.UsageError("expected one SCENARIO or --model with --checkpoint")
     if cluster is not None and (exact or checkpoint):
         raise click.UsageError("expected no --exact or --checkpoint with --ray")
+    if pairs and not all_:
+        raise click.UsageError("expected --all with --pairs; a single pair is --set fault=FIRST,SECOND faults=2")
     if all_ and len(scenarios) != 1:
         raise click.UsageError("expected one SCENARIO with --all: kubeproof explore failover --all")
     if all_ and (models or node or walks or checkpoint or refines):
@@ -188,7 +192,7 @@ def explore(
         from kubeproof.conformance.scenarios.failover_table import Table
         from kubeproof.conformance.workers.processes import make_local_executor
 
-        table = Table(scenarios[0], settings, How(exact=exact, forbids=forbid))
+        table = Table(scenarios[0], settings, How(exact=exact, forbids=forbid), has_pairs=pairs)
         return explore_all(table, cluster or make_local_executor(jobs or available_processors()), report)
     subjects = (*scenarios, *models)
     # All workers share a single search; of several, each is done by one worker.

@@ -7,12 +7,12 @@ distinct failure once.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Mapping
 
 from kubeproof.conformance.cli.output import Report, count_inputs
 from kubeproof.conformance.jobs.job import Job
 from kubeproof.conformance.report.exploration import format_exploration
-from kubeproof.conformance.report.failover_table import NO_HAZARD, assign_letters, make_legend, make_rows
+from kubeproof.conformance.report.failover_table import NO_HAZARD, assign_letters, make_legend, make_pair_rows, make_rows
 from kubeproof.conformance.report.lines import abridge
 from kubeproof.conformance.report.results import format_verdict, make_printable
 from kubeproof.conformance.report.tables import tabulate
@@ -30,13 +30,16 @@ KIND = "exploration"
 def explore_all(table: Table, executor: Executor, report: Report) -> int:
     """Print a JSON result for each cell, or else the table. Return the exit code of all cells."""
     subjects = [*table.cells]
-    if report.as_json:
-        return report.check_all(KIND, subjects, table.explore_cell, executor=executor)
-    ahead = Ahead(KIND, table.explore_cell, subjects, lambda: Limits(report.time_limit, report.memory_limit), executor)
+    ahead = Ahead(
+        KIND, table.explore_cell, subjects, lambda: Limits(report.time_limit, report.memory_limit), executor, table.get_batch
+    )
     # The workers apply the limits. A Job is used only to turn a cell's exception into its result.
-    results = [
-        report.required.apply(Job(KIND, subject, lambda each, _: ahead(each)).run(Limits())) for subject in count_inputs(subjects)
-    ]
+    jobs = [Job(KIND, subject, lambda subject, _: ahead(subject)) for subject in subjects]
+    if report.as_json:
+        return report.run_all(*jobs)
+    results = [report.required.apply(job.run(Limits())) for job in count_inputs(jobs)]
+    cells = dict(zip(table.cells.values(), results, strict=True))
+    singles = {(cell.workload, cell.fault): result for cell, result in cells.items() if not cell.pair}
     letters = assign_letters(HAZARDS)
     worst = max((result.verdict for result in results), key=SEVERITY.__getitem__)
     figures = f"{format_count(len(results), 'exploration')}, Kubernetes {table.release.label.partition(':')[0]}"
@@ -44,7 +47,8 @@ def explore_all(table: Table, executor: Executor, report: Report) -> int:
     command = " ".join(("kubeproof explore", table.name, "-v --set", *shared, *Cell("WORKLOAD", "FAULT").settings))
     lines = [
         f"{format_verdict(worst)}  {make_printable(table.name)}  ({figures})",
-        *tabulate(make_rows(dict(zip(table.cells.values(), results, strict=True)), letters), heads=1),
+        *tabulate(make_rows(singles, letters), heads=1),
+        *_format_pairs(cells, letters),
         "",
         "A letter is a hazard that this fault can cause. Kubernetes allows these:",
         *tabulate([*make_legend(results, letters), (NO_HAZARD, "", "No hazard is reachable within the bounds.")]),
@@ -55,6 +59,20 @@ def explore_all(table: Table, executor: Executor, report: Report) -> int:
     for result in results:
         report.annotate(result)
     return report.end(results)
+
+
+def _format_pairs(cells: Mapping[Cell, Result], letters: Mapping[str, str]) -> Iterator[str]:
+    """Yield the hazards that only pairs of faults cause, if pairs were explored."""
+    pairs = [cell for cell in cells if cell.pair]
+    if not pairs:
+        return
+    yield ""
+    rows = make_pair_rows({(cell.workload, cell.fault): result for cell, result in cells.items()}, letters)
+    if not rows:
+        yield "No pair of faults has reached a hazard that its faults do not cause alone."
+        return
+    yield from tabulate([("workload", "hazard", "needs both faults of"), *rows], heads=1)
+    yield "A pair is `--set fault=FIRST,SECOND faults=2`; with a node, `--set fault=FIRST outages=1 deletions=0`."
 
 
 def _format_failures(results: Iterable[Result]) -> Iterator[str]:

@@ -38,8 +38,14 @@ def throttle_collector() -> Iterator[None]:
 def exempt_from_collector() -> Iterator[None]:
     """Pause the collector, and never let it traverse what exists afterwards. For work that leaves large caches behind.
 
-    Reference counting still frees these objects, but their cycles stay until the process exits.
+    Reference counting still frees these objects, but their cycles stay until `collect_exempted`.
     """
     with pause_collector():
         yield
         gc.freeze()
+
+
+def collect_exempted() -> None:
+    """Free the cycles among the objects that `exempt_from_collector` has hidden."""
+    gc.unfreeze()
+    gc.collect()

@@ -6,7 +6,8 @@ ahead of that output, and `Ahead` keeps their results until they are requested, 
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Hashable, Sequence
+from itertools import groupby
 
 from kubeproof.conformance.catalogue import load_model_factory
 from kubeproof.conformance.explore.explorer import Exploration
@@ -36,31 +37,41 @@ class Ahead:
     """Returns the result of a subject when called, also repeatedly. The executor checks the subjects in their order.
 
     `limits` is called when the work on a subject starts. An exception of `check` is raised where the result is requested. If a
-    worker is lost, its subject is `unknown`.
+    worker is lost, its subject is `unknown`. With `batch`, one worker checks all consecutive subjects for which that returns the
+    same value, so that they can share its memory.
     """
 
     def __init__(
-        self, kind: str, check: Check, subjects: Sequence[str], limits: Callable[[], Limits], executor: Executor | None = None
+        self,
+        kind: str,
+        check: Check,
+        subjects: Sequence[str],
+        limits: Callable[[], Limits],
+        executor: Executor | None = None,
+        batch: Callable[[str], Hashable] | None = None,
     ) -> None:
-        def work(task: tuple[str, Limits]) -> tuple[str, Result | Exception]:
-            subject, its_limits = task
-            try:
-                return subject, check(subject, its_limits)
-            except Exception as error:
-                return subject, keep_traceback(error)
+        def work(task: tuple[list[str], Limits]) -> dict[str, Result | Exception]:
+            its_subjects, its_limits = task
+            results: dict[str, Result | Exception] = {}
+            for subject in its_subjects:
+                try:
+                    results[subject] = check(subject, its_limits)
+                except Exception as error:
+                    results[subject] = keep_traceback(error)
+                its_limits = its_limits.restart()
+            return results
 
-        subjects = [*dict.fromkeys(subjects)]
-        executor = executor or make_warm_executor(len(subjects))
+        batches = [[*grouped] for _, grouped in groupby(dict.fromkeys(subjects), batch)]
+        executor = executor or make_warm_executor(len(batches))
         self._kind = kind
-        self._results = executor.map_unordered(work, ((subject, limits()) for subject in subjects), lambda: None)
+        self._results = executor.map_unordered(work, ((grouped, limits()) for grouped in batches), lambda: None)
         self._ready: dict[str, Result | Exception] = {}
         self._lost = ""
 
     def __call__(self, subject: str) -> Result:
         while subject not in self._ready and not self._lost:
             try:
-                done, result = next(self._results)
-                self._ready[done] = result
+                self._ready |= next(self._results)
             except WorkerLost as lost:
                 self._lost = str(lost)
         found = self._ready.get(subject)

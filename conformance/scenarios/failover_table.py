@@ -3,15 +3,18 @@
 Rows are workloads and columns are faults. Each cell is a separate exploration of the failover model
 (systems/kubernetes/model/failover), whose result lists the *hazards* that it reaches: harmful situations that Kubernetes does
 not rule out. This module selects the cells and explores one at a time; the command line prints them.
+
+With pairs, each row also has a cell for every two faults. The cells of a row share what they have memoized.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
+from itertools import combinations_with_replacement
 from typing import NamedTuple
 
-from kubeproof.conformance.run.collector import exempt_from_collector
+from kubeproof.conformance.run.collector import collect_exempted, exempt_from_collector
 from kubeproof.conformance.run.details.exploration import ExplorationDetails
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.names import explain_unknown_value
@@ -29,32 +32,44 @@ FAULTS = (faults.NONE, *[fault for fault in faults.NAMES if fault != faults.NONE
 """The columns. The first one tells which hazards need no fault at all."""
 SMALLER = {"cronjob": ("deletions=0",)}
 """Settings that keep a row fast, unless the user overrides them. The row of Jobs covers the deletion of a Job's pod."""
+SHARED_STATES_MAX = 1_000_000
+"""After so many states, the memos of earlier cells are freed."""
 
 
 class Cell(NamedTuple):
-    """A workload under a fault."""
+    """A workload under a fault. That may be a mix of kinds, or a `pair` of them."""
 
     workload: str
     fault: str
+    pair: tuple[str, ...] = ()
 
     @property
-    def settings(self) -> tuple[str, str]:
+    def settings(self) -> tuple[str, ...]:
         """The arguments of `--set` that select it."""
-        return f"workload={self.workload}", f"fault={self.fault}"
+        workload = f"workload={self.workload}"
+        if not self.pair:
+            return workload, f"fault={self.fault}"
+        if self.pair[1] == faults.NODE:
+            # A mix would also lose two nodes. That, or the deletion of a pod, makes each of these searches ten times as large.
+            return workload, f"fault={self.pair[0]}", "faults=1", "outages=1", "deletions=0"
+        return workload, f"fault={','.join(dict.fromkeys(self.pair))}", "faults=2"
 
 
 class Table:
     """The explorations of a scenario. A `workload` or a `fault` among the settings selects a single row or column.
 
+    With `has_pairs`, there are columns for pairs of faults as well, and a `fault` among the settings lists the kinds to pair.
     The hazards that `how` forbids are violations in the cells that have them. Raises InvalidInput.
     """
 
-    def __init__(self, name: str, settings: Sequence[str], how: How) -> None:
+    def __init__(self, name: str, settings: Sequence[str], how: How, *, has_pairs: bool = False) -> None:
         scenario = load(name, settings)
         if scenario.system != "failover":
             raise InvalidInput("--all", None, f"expected a scenario of the system failover, got one of {scenario.system}")
         if scenario.forbid:
             raise InvalidInput("--all", None, f"expected --forbid instead of `forbid` in {name}, as cells have different hazards")
+        if has_pairs and scenario.size["faults"] != 1:
+            raise InvalidInput("--pairs", None, f"expected faults=1, which a pair doubles, got faults={scenario.size['faults']}")
         forbids = tuple([translate_id(id_, HAZARDS) for id_ in how.forbids])
         for hazard in forbids:
             if hazard not in HAZARDS:
@@ -64,17 +79,28 @@ class Table:
         self.settings = settings
         self._how = replace(how, forbids=forbids, skips_covered=True)
         self._sharing = Sharing()
-        self.cells = {" ".join((name, *cell.settings)): cell for cell in _select_cells(settings)}
+        self._shared_states = 0
+        self.cells = {" ".join((name, *cell.settings)): cell for cell in _select_cells(settings, has_pairs=has_pairs)}
         """The cells by the subjects of their results."""
+        self._has_one_row = len({cell.workload for cell in self.cells.values()}) == 1
 
     def explore_cell(self, subject: str, limits: Limits) -> Result:
         """Explore one cell. Its result has the `workload` and the `fault`."""
         cell = self.cells[subject]
         settings = (*SMALLER.get(cell.workload, ()), *self.settings, *cell.settings)
+        if self._shared_states > SHARED_STATES_MAX or limits.has_memory_limit:
+            self._sharing = Sharing()
+            self._shared_states = 0
+            collect_exempted()
         with self._sharing.activate(), exempt_from_collector():
             result = explore(self.name, settings, limits, self._select_forbidden(settings))
+        self._shared_states += result.get_details(ExplorationDetails).distinct or 0
         details = ExplorationDetails(workload=cell.workload, fault=cell.fault) | result.details
         return replace(result, subject=subject, details=details)
+
+    def get_batch(self, subject: str) -> str:
+        """Return the same value for the cells that one worker should explore: those of a row, unless there is only one."""
+        return subject if self._has_one_row else self.cells[subject].workload
 
     def _select_forbidden(self, settings: Sequence[str]) -> How:
         """Return how to explore a cell, which may lack some of the forbidden hazards."""
@@ -84,10 +110,17 @@ class Table:
         return replace(self._how, forbids=tuple([id_ for id_ in self._how.forbids if id_ in own]))
 
 
-def _select_cells(settings: Sequence[str]) -> Iterator[Cell]:
+def _select_cells(settings: Sequence[str], *, has_pairs: bool) -> Iterator[Cell]:
     given = {key: value for key, _, value in [setting.partition("=") for setting in settings]}
     rows = [given["workload"]] if given.get("workload") else [*WORKLOADS]
     columns = [given["fault"]] if "fault" in given else [*FAULTS]
+    pairs = []
+    if has_pairs:
+        kinds = faults.read_faults(",".join(columns))
+        columns = [faults.NONE, *kinds]
+        pairs = [pair for pair in combinations_with_replacement(kinds, 2) if pair[0] != faults.NODE]
     for workload in rows:
         for fault in columns:
             yield Cell(workload, fault)
+        for pair in pairs:
+            yield Cell(workload, ",".join(pair), pair)

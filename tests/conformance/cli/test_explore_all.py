@@ -77,9 +77,27 @@ def test_a_cell_that_reaches_a_limit_is_unknown(tmp_path):
         (["failover", "--walks", "1"], "with --all"),
         (["failover", "--forbid", "more_pod"], "more_pods"),
         (["failover", "--set", "workload=pod"], "replicaset"),
+        (["failover", "--pairs", "--set", "faults=2"], "expected faults=1"),
     ],
 )
 def test_what_has_no_table_is_refused(arguments, problem):
     done = commands.run(["explore", "--all", *arguments])
     assert done.returncode == 3
     assert problem in done.stderr
+
+
+@pytest.mark.long
+def test_a_mix_is_one_column(tmp_path):
+    done = explore_all(tmp_path, *SMALL, "fault=pause,restore", "faults=2", "nodes=1")
+    assert (done.returncode, printed_rows(done.stdout)) == (0, [["workload", "pause,restore"], ["replicaset", "ABEF"]])
+
+
+@pytest.mark.long
+def test_pairs_add_the_hazards_that_neither_fault_causes_alone(tmp_path):
+    done = explore_all(tmp_path, "--pairs", *SMALL, "fault=machine,pause", "nodes=1")
+    assert printed_rows(done.stdout) == [["workload", "none", "pause", "machine"], ["replicaset", "-", "AB", "A"]]
+    _, *rows, _ = done.stdout.split("\n\n")[1].splitlines()
+    assert [row.split() for row in rows] == [
+        ["replicaset", "E", "outage", "machine,machine"],
+        ["replicaset", "F", "lost_write", "machine,machine"],
+    ]

@@ -10,7 +10,7 @@ from __future__ import annotations
 from functools import cache, partial
 from itertools import takewhile
 
-from kubeproof.conformance.systems.kubernetes.model.failover import reductions
+from kubeproof.conformance.systems.kubernetes.model.failover import reductions, scopes
 from kubeproof.conformance.systems.kubernetes.model.failover import state as states
 from kubeproof.conformance.systems.kubernetes.model.failover.effects import Effect, Outcome
 from kubeproof.conformance.systems.kubernetes.model.failover.items import Item, Items, Renaming, intern_tuple, intern_value
@@ -41,7 +41,8 @@ class DelayCarrier:
         automorphism = None
         beyond = None
         if is_touched or kept or has_begun or outcome.removals:
-            delays, beyond = self._pruned(delays, outcome.items)
+            items = scopes.select_for_workloads(outcome.items) if _are_caches(delays) else outcome.items
+            delays, beyond = self._pruned(delays, items)
         if outcome.same and delays:
             delays, automorphism = states.canonicalize_delays(delays, outcome.same)
         return delays, (renaming, automorphism), beyond
@@ -79,3 +80,9 @@ class DelayCarrier:
             if reductions.depends_only_on_cache(stale.collection, owner):
                 return not self._syncs.list_stale(items, stale.task, stale.collection, stale.items)
         return False
+
+
+@cache
+def _are_caches(delays: Delays) -> bool:
+    """Whether all delays are stale caches, which depend only on the objects that concern the workload controllers."""
+    return all(delay.collection for delay in delays)

@@ -11,6 +11,7 @@ search only takes longer.
 from __future__ import annotations
 
 from bisect import bisect
+from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import cache
 from itertools import chain, groupby, islice, permutations, product
@@ -26,7 +27,10 @@ BY_SHAPE = attrgetter("shape")
 
 def canonicalize(items: Sequence[Item]) -> tuple[Items, Renaming]:
     """Return the renamed objects in the order of their keys, and the renaming."""
-    renaming = next(_generate_renamings(items, lambda tokens, key: [sorted(tokens, key=key)]))
+    shapes, node_by_pod, nodes, pods = _describe_tokens(items)
+    nodes.sort(key=shapes.__getitem__)
+    pods.sort(key=_rank_pods(shapes, node_by_pod, nodes, pods).__getitem__)
+    renaming = _number_in_order(tuple(nodes), tuple(pods))
     return rename_items(items, renaming), renaming
 
 
@@ -42,9 +46,7 @@ def compact(items: Sequence[Item]) -> tuple[Items, Renaming]:
 def find_automorphisms(items: Items) -> tuple[Renaming, ...]:
     """Return the renamings that leave canonical objects as they are, except for the identity."""
     candidates = [
-        renaming
-        for renaming in islice(_generate_renamings(items, _generate_orders), AUTOMORPHISMS_MAX)
-        if [*renaming] != [*renaming.values()]
+        renaming for renaming in islice(_generate_renamings(items), AUTOMORPHISMS_MAX) if [*renaming] != [*renaming.values()]
     ]
     return tuple([renaming for renaming in candidates if rename_items(items, renaming) == items])
 
@@ -54,24 +56,34 @@ def rename_items(items: Iterable[Item], renaming: Renaming) -> Items:
     return tuple(sorted(map(renaming.item, items), key=BY_KEY))
 
 
-def _generate_renamings(
-    items: Sequence[Item], orders: Callable[[list[str], Callable[[str], Any]], Iterable[list[str]]]
-) -> Iterator[Renaming]:
-    """Yield renamings that sort nodes by what mentions them, and then pods by that and by their nodes."""
-    shapes: dict[str, list[int]] = {}
-    node_by_pod: dict[str, str] = {}
+def _describe_tokens(items: Sequence[Item]) -> tuple[dict[str, list[int]], dict[str, str], list[str], list[str]]:
+    """Return the shapes of the objects that mention each token, the node of each pod, all nodes, and all pods."""
+    shapes = defaultdict[str, list[int]](list)
+    node_by_pod = {}
     for item in sorted(items, key=BY_SHAPE):
         for token in item.tokens:
-            shapes.setdefault(token, []).append(item.shape)
+            shapes[token].append(item.shape)
         if item.node in shapes:
             node_by_pod[item.uid] = item.node
     tokens = sorted(shapes)
     # All tokens "node-N" sort before all tokens "pod-N".
     first_pod = bisect(tokens, "pod")
-    for nodes in orders(tokens[:first_pod], shapes.__getitem__):
-        ranks = {pod: (shapes[pod], nodes.index(node_by_pod[pod]) if pod in node_by_pod else -1) for pod in tokens[first_pod:]}
-        for pods in orders(tokens[first_pod:], ranks.__getitem__):
-            yield _number_in_order(tuple(nodes), tuple(pods))
+    return shapes, node_by_pod, tokens[:first_pod], tokens[first_pod:]
+
+
+def _rank_pods(
+    shapes: dict[str, list[int]], node_by_pod: dict[str, str], nodes: list[str], pods: list[str]
+) -> dict[str, tuple[list[int], int]]:
+    """Return the sort key of each pod: what mentions it, and then the position of its node."""
+    return {pod: (shapes[pod], nodes.index(node_by_pod[pod]) if pod in node_by_pod else -1) for pod in pods}
+
+
+def _generate_renamings(items: Sequence[Item]) -> Iterator[Renaming]:
+    """Yield the renamings that sort nodes and pods as `canonicalize` does, with each way to break ties."""
+    shapes, node_by_pod, nodes, pods = _describe_tokens(items)
+    for node_order in _generate_orders(nodes, shapes.__getitem__):
+        for pod_order in _generate_orders(pods, _rank_pods(shapes, node_by_pod, node_order, pods).__getitem__):
+            yield _number_in_order(tuple(node_order), tuple(pod_order))
 
 
 def _generate_orders(tokens: list[str], key: Callable[[str], Any]) -> Iterator[list[str]]:

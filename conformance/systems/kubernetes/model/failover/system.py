@@ -25,6 +25,7 @@ from kubeproof.conformance.systems.kubernetes.model.failover.items import OUTAGE
 from kubeproof.conformance.systems.kubernetes.model.failover.names import Names
 from kubeproof.conformance.systems.kubernetes.model.failover.narration import describe, narrate
 from kubeproof.conformance.systems.kubernetes.model.failover.properties import Properties, list_preventions
+from kubeproof.conformance.systems.kubernetes.model.failover.sharing import share
 from kubeproof.conformance.systems.kubernetes.model.failover.state import BACKUP, REPLICA, Left, State
 from kubeproof.conformance.systems.kubernetes.model.failover.steps import DELAYS, FAULTS, FIXES, Move, Settings, Steps
 from kubeproof.conformance.systems.kubernetes.model.failover.syncs import Task
@@ -62,7 +63,7 @@ class Cluster:
         self.settings = steps.settings
         self.kinds = faults.kinds
         self.fault = ",".join(faults.kinds) or of_faults.NONE
-        self._history = History(self.settings.workload)
+        self._history = share(History, self.settings.workload)
         self._last: tuple[State | None, list[Move]] = None, []
         # Only with claims does a controller depend on objects that others change, and for which it has no event handler.
         has_claims = isinstance(self.settings.workload, StatefulSetWithClaims)
@@ -196,9 +197,9 @@ def model(
     # Alone, the kind `node` has all its faults in the budget of outages.
     has_node_faults = of_faults.NODE in kinds and not is_node_fault
     settings = Settings(chosen, nodes, replicas, lag, symmetry, keepers, allowed, has_shortcuts, own_fixes, has_node_faults)
-    steps = Steps(settings, injected)
+    steps = share(Steps, settings, injected)
     cluster = Cluster(steps, Faults(steps, kinds, masters, etcd), left)
-    properties = Properties(steps, injected.fixes)
+    properties = share(Properties, steps, injected.fixes)
     may_stop = of_faults.MACHINE in kinds or of_faults.RESTORE in kinds
     budgets = (*left._fields, UPDATES)
     return Model(

@@ -6,10 +6,12 @@ from itertools import combinations
 
 import pytest
 
+from kubeproof.conformance.explore.judge import Broken
 from kubeproof.conformance.explore.whole import WholeExploration
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.model.failover import faults, model
+from kubeproof.conformance.systems.kubernetes.model.failover.sharing import Sharing
 from kubeproof.conformance.systems.kubernetes.model.failover.state import CURRENT, REPLICA
 
 KINDS = faults.read_faults(",".join(faults.NAMES))
@@ -61,3 +63,53 @@ def test_only_the_kind_after_which_a_client_accepts_a_stale_list_gives_it_one():
     lagging = [move for state, move in moves if move.fault and any(delay.holder == REPLICA for delay in state.delays)]
     assert {move.fault for move in lagging} == {"crash", "apiserver"}
     assert {move.fault for move in lagging if any(delay.holder == CURRENT for delay in move.after.delays)} == {"crash"}
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(
+    "settings",
+    [
+        {"workload": "replicaset", "fault": "pause,machine", "faults": 2, "nodes": 1, "deletions": 1},
+        pytest.param({"workload": "replicaset", "fault": "etcd-leader,node", "faults": 2}, marks=pytest.mark.slow),
+        pytest.param({"workload": "job", "fault": "partition,restore", "faults": 2, "deletions": 1}, marks=pytest.mark.slow),
+        pytest.param({"workload": "statefulset-claims", "fault": "pause", "deletions": 1}, marks=pytest.mark.slow),
+        pytest.param({"workload": "disruption-budget", "fault": "node", "delays": 0}, marks=pytest.mark.slow),
+    ],
+)
+def test_skipping_covered_states_loses_no_situation_and_no_shortest_path(settings):
+    def search(skips_covered):
+        exploration = WholeExploration(model(**settings), Limits(), skips_covered=skips_covered)
+        exploration.run()
+        situations = {
+            (state.items, state.delays, state.past._replace(lost_machines=0), state.marks) for state in exploration._found.states
+        }
+        return exploration.statistics.distinct, situations, exploration.witnessed, exploration.applies
+
+    with Sharing().activate():
+        few, *reduced = search(skips_covered=True)
+        many, *plain = search(skips_covered=False)
+    assert reduced == plain
+    assert few < many
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(
+    ("guarantee", "bug", "settings"),
+    [
+        ("bound_once", "bound_pods_bound_again", {"workload": "replicaset", "fault": "crash,pause"}),
+        ("no_lost_pod", "containers_forgotten", {"workload": "statefulset", "fault": "crash,restore"}),
+    ],
+)
+def test_a_bug_is_found_although_covered_states_are_skipped(guarantee, bug, settings):
+    with pytest.raises(Broken, match=guarantee):
+        WholeExploration(model(**settings, bugs=[bug]), Limits(), skips_covered=True).run()
+
+
+@pytest.mark.long
+def test_models_that_share_their_memos_have_their_own_states():
+    cases = [{"fault": "pause"}, {"fault": "restore"}, {"fault": "pause", "lag": 1, "bugs": ["own_writes_not_awaited"]}]
+    alone = [explore(**settings, nodes=1) for settings in cases]
+    with Sharing().activate():
+        shared = [explore(**settings, nodes=1) for settings in cases]
+    assert [search._found.states for search in shared] == [search._found.states for search in alone]
+    assert shared[0].model.system.steps.syncs is shared[1].model.system.steps.syncs is not alone[0].model.system.steps.syncs
