@@ -41,7 +41,7 @@ COUNT = click.IntRange(min=1)
     multiple=True,
     metavar="EVENT",
     shell_complete=make_id_completer("event", "manifests.md"),
-    help="install, rollout, next_rollout, bad_rollout, undo, drain, upgrade, node_loss, zone_loss, scale or failover; "
+    help="install, rollout, next_rollout, bad_rollout, undo, drain, upgrade, node_loss, zone_loss, scale or failover (crash); "
     "A+B concurrently, A,B in turn. "
     "Repeatable. Default: install, rollout, drain, upgrade, node_loss and zone_loss; with --from, also next_rollout.",
 )

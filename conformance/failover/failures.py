@@ -21,7 +21,8 @@ KINDS = (
     *("process", "machine", "silent-machine", "worker", "zone", "partition", "disk-stall"),
     *("rolling-restart", "rolling-upgrade", "member-replacement", "cold-start"),
 )
-ALIASES = {"upgrade": "rolling-upgrade", "replace-member": "member-replacement"}
+ALIASES = {"crash": "process", "node": "worker", "upgrade": "rolling-upgrade", "replace-member": "member-replacement"}
+"""`crash` and `node` are the names that all commands have for these faults."""
 PLANNED = ("rolling-restart", "rolling-upgrade", "member-replacement")
 """An administrator does only one of these at a time."""
 STALL_S = 12.0

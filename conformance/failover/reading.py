@@ -46,7 +46,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.properties import PROPER
 from kubeproof.conformance.systems.kubernetes.manifests.reading import Inputs, NoWorkload, OnlyLeftOut, read_inputs
 from kubeproof.conformance.systems.kubernetes.manifests.world.topology import iter_strings
 from kubeproof.conformance.systems.kubernetes.objects import fields
-from kubeproof.conformance.systems.kubernetes.objects.references import Json
+from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref
 from kubeproof.conformance.systems.kubernetes.outages import CONTROL_PLANE_ROLES
 from kubeproof.impl.apiserver.schema.strict import find_repeated_keys
 from kubeproof.impl.release import FEATURES_SINCE, Release
@@ -207,6 +207,7 @@ def _read(tree: Tree, origin: Origin, facts: Facts, limits: Limits) -> ClusterSp
     invariants = tuple(read_described_invariants(given, origin))
     workloads = None
     omitted = []
+    stand_ins: list[Ref] = []
     assumptions = [f"{name} makes no difference" for name in given.ignore]
     assumptions += dict.fromkeys(facts.assumptions)
     assumptions += [f"without effect on these failures and limits: {text}" for name, text in gaps if name in harmless]
@@ -222,6 +223,7 @@ def _read(tree: Tree, origin: Origin, facts: Facts, limits: Limits) -> ClusterSp
     else:
         objects = inputs.objects if facts.nodes else replace_nodes(inputs, given, plane)
         workloads = Workloads(Problem(objects, None, invariants, strict=True, release=plane.release), limits)
+        stand_ins += [stand_in.ref for stand_in in inputs.stand_ins]
         omitted += [*workloads.omitted, *map(describe, find_unaccepted(inputs.left_out, inputs.accepted, "node_loss"))]
         if "release" not in given.ignore:
             omitted += _list_newer_fields(objects, plane)
@@ -245,6 +247,7 @@ def _read(tree: Tree, origin: Origin, facts: Facts, limits: Limits) -> ClusterSp
         tuple(assumptions),
         unresolved=tuple(unresolved),
         are_members_known=bool(facts.members) or "zones" not in dict(gaps),
+        stand_ins=frozenset(stand_ins),
         long_form=_detach(tree, facts, paths, needs_objects=bool(profiles or omitted or invariants)),
     )
     return replace(spec, accepted=read_accepted(given, spec))

@@ -14,6 +14,8 @@ from math import ceil, inf
 from statistics import median
 from typing import NamedTuple
 
+from msgspec import structs
+
 from kubeproof.conformance.failover.bounds import Bounds
 from kubeproof.conformance.failover.caveats import (
     doubt_times,
@@ -27,7 +29,6 @@ from kubeproof.conformance.failover.describing import summarize_plane
 from kubeproof.conformance.failover.failures import Failure
 from kubeproof.conformance.failover.faults import Manner, Schedule
 from kubeproof.conformance.failover.fixes import exceeds, find_fix
-from kubeproof.conformance.failover.hazards import list_hazards
 from kubeproof.conformance.failover.outages import (
     OutageBound,
     bound_failure,
@@ -115,11 +116,24 @@ def check_failover(
     except LimitReached as limit:
         gap = Gap(GapKind.LIMIT, f"{limit} after {format_count(len(results), 'failure')}")
         return [*results, report_gap(subject, KIND, gap)]
+    if spec.workloads:
+        results = _add_hazards(results, spec, failures, paths, limits)
     for kind in spec.kinds:
         if kind.is_requested and not any(kind.name in failure.kinds for failure in failures):
             gap = Gap(GapKind.UNCHECKED, f"this cluster can have no failure `{kind.name}`")
             results.append(report_gap(subject, KIND, gap))
     return results
+
+
+def _add_hazards(
+    results: Sequence[Result], spec: ClusterSpec, failures: Sequence[Failure], paths: Sequence[str], limits: Limits
+) -> list[Result]:
+    """Add the hazards to each row. They change no verdict, so they get only the time that is left."""
+    from kubeproof.conformance.failover.hazards import find_hazards  # The model of failover takes a while to import.
+
+    show_progress("hazards of the workloads")
+    rows = zip(results, find_hazards(spec, failures, paths, limits), strict=True)
+    return [replace(result, details=structs.replace(result.get_details(FailoverDetails), hazards=own)) for result, own in rows]
 
 
 class Checker:
@@ -176,7 +190,6 @@ class Checker:
             else:
                 account.extend(objection.make_account())
         decision = decide(account)
-        objects = spec.workloads.problem.objects if spec.workloads else ()
         read_chance = _find_read_chance(spec.plane, failure.schedule, outages.values())
         details = FailoverDetails(
             failure=failure.name,
@@ -184,7 +197,7 @@ class Checker:
             times={name: _summarize(spec, outage, runs, read_chance) for name, outage in outages.items()},
             excesses=[objection.describe() for objection in objections],
             notes=[*list_notes(spec, failure, outages)],
-            hazards=[*list_hazards(spec.plane, objects, failure.schedule)],
+            hazards=[],
             assumptions_made=[*list_assumptions(spec)],
             not_modelled=[*unread, *spec.omitted],
             layout=summarize_plane(spec) if with_layout else None,

@@ -14,6 +14,7 @@ from kubeproof.conformance.failover.workloads import Profile, Workloads
 from kubeproof.conformance.run.configuration import reject_key
 from kubeproof.conformance.run.names import explain_unknown_value
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
+from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 
 API_WRITES = "api-writes"
 SERVICE_WRITES = "service-writes"
@@ -47,6 +48,8 @@ class ClusterSpec:
     """What is unknown about an endpoint that no candidate uses. Nothing holds, but the outage of a leader stays certain."""
     are_members_known: bool = True
     """False if the machines are only assumed, so that not even a lost majority is certain."""
+    stand_ins: frozenset[Ref] = frozenset()
+    """The workloads that take the place of custom resources."""
     long_form: Tree = field(default_factory=dict)
     """The description from which the plane was built, with the origin of each value, for output only."""
 

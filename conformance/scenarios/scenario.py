@@ -319,6 +319,7 @@ def _validate(scenario: Scenario, settings: Iterable[str]) -> Scenario:
     _require_known("size", scenario.size, sizes)
     hint = "; the node's own options belong in node_options" if "node" in known else ""
     _require_known("options", scenario.options, options, hint)
+    scenario.options = {key: _resolve_aliases(scenario, key, option) for key, option in scenario.options.items()}
     for key, option in scenario.options.items():
         _require_fits(scenario, "options.", key, option, options[key])
     scenario.size = sizes | scenario.size
@@ -411,6 +412,14 @@ def _require_known(field: str, given: Iterable[str], known: Iterable[str], hint:
             raise InvalidInput(f"{field}.{key}", None, explain_unknown_key(key, known) + hint)
 
 
+def _resolve_aliases(scenario: Scenario, key: str, value: bool | str) -> bool | str:
+    """Return the value of an option with the main name of each choice."""
+    aliases = getattr(scenario.maker(), "aliases", {}).get(key)
+    if not aliases or not isinstance(value, str):
+        return value
+    return ",".join(aliases.get(part, part) for part in value.split(","))
+
+
 def _require_fits(scenario: Scenario, prefix: str, key: str, value: object, default: object) -> None:
     """Require a value of the default's type, or one of the choices. The empty choice stands for "not set", and is not listed.
 
@@ -440,6 +449,7 @@ def _set(scenario: Scenario, text: str, options: Mapping[str, bool | str], range
         hint = f"; an option of the node is {OF_NODE}{key}" if scenario.node else ""
         raise InvalidInput("--set", None, f"{key}: {explain_unknown_key(key, [*scenario.size, *options])}{hint}")
     if equals and isinstance(options.get(key), str):
+        value = str(_resolve_aliases(scenario, key, value))
         _require_fits(scenario, "--set ", key, value, options[key])
         if scenario.options.get(key, options[key]) != value:
             scenario.options = scenario.options | {key: value}

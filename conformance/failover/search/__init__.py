@@ -2,9 +2,9 @@
 
 reading         the files: a control plane, workloads and invariants, each of which may be absent
 control_plane   the settings of the model that follow from a control plane
-placement       where the pods of a workload can run
-owners          one workload at its real size, and what the model takes of it at a smaller one
 invariants      which invariants need which search
 planning        the searches: one for each workload and each thing that happens to it
 result          runs them at growing sizes, and merges their results; the entry point
+
+systems/kubernetes/shrinking makes each workload small.
 """

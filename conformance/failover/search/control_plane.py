@@ -40,12 +40,11 @@ class Translation:
 
 def translate_plane(site: Site) -> Translation:
     """Return what the files of a control plane mean for the model."""
-    translation = Translation()
-    translation.gaps = [text for name, text in site.gaps if name not in (*WITHOUT_EFFECT, GATES_FLAG, "workloads")]
     plane = site.plane
+    translation = size_plane(plane) if plane else Translation()
+    translation.gaps += [text for name, text in site.gaps if name not in (*WITHOUT_EFFECT, GATES_FLAG, "workloads")]
     if plane is None:
         return translation
-    _count_machines(plane, translation)
     translation.gaps += _list_unelected(plane)
     if any(name == GATES_FLAG for name, _ in site.gaps):
         _read_gates(site, translation)
@@ -54,8 +53,9 @@ def translate_plane(site: Site) -> Translation:
     return translation
 
 
-def _count_machines(plane: Plane, translation: Translation) -> None:
-    """Choose a size at which the same number of lost nodes stops the cluster."""
+def size_plane(plane: Plane) -> Translation:
+    """Return the size at which the same number of lost nodes stops the cluster."""
+    translation = Translation()
     servers = {process.host for process in plane.list_running(API_SERVER)}
     members = len(plane.list_hosts(ETCD))
     running = {process.host for process in plane.list_running(ETCD)}
@@ -66,7 +66,7 @@ def _count_machines(plane: Plane, translation: Translation) -> None:
         translation.summary += f" ({members - len(running)} down)"
     if not (servers and candidates) or (members and fatal < 1):
         translation.gaps.append("a control plane that is down already")
-        return
+        return translation
     masters = len(servers)
     etcd = STACKED if members and fatal <= len(running & servers) else EXTERNAL
     if etcd == STACKED and masters - masters // 2 != fatal:
@@ -76,6 +76,7 @@ def _count_machines(plane: Plane, translation: Translation) -> None:
     if candidates == 1 < masters:
         translation.reductions.append("each leader has a standby, although one of yours has none and would only restart")
     translation.settings |= {"masters": masters, "etcd": etcd}
+    return translation
 
 
 def _list_unelected(plane: Plane) -> Iterator[str]:

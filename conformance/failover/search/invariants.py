@@ -9,7 +9,6 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any
 
-from kubeproof.conformance.failover.search.owners import KINDS, Owner
 from kubeproof.conformance.systems.kubernetes.invariants import ALWAYS, EVENTUALLY, Invariant
 from kubeproof.conformance.systems.kubernetes.invariants.expressions import list_words
 from kubeproof.conformance.systems.kubernetes.manifests.events import includes_any, parse_event
@@ -18,6 +17,7 @@ from kubeproof.conformance.systems.kubernetes.model.failover.given import DELETI
 from kubeproof.conformance.systems.kubernetes.objects import fields
 from kubeproof.conformance.systems.kubernetes.objects.references import Json
 from kubeproof.conformance.systems.kubernetes.objects.sentences import join_with_and
+from kubeproof.conformance.systems.kubernetes.shrinking.owners import KINDS, Owner
 from kubeproof.impl.apiserver.label_selectors import OPERATORS
 from kubeproof.impl.apiserver.selectors import Requirement
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Collection, Sequence
 from dataclasses import dataclass, field
 
 import msgspec
@@ -11,8 +11,6 @@ from msgspec.structs import replace
 
 from kubeproof.conformance.failover.search import invariants as of_invariants
 from kubeproof.conformance.failover.search.control_plane import Translation, translate_plane
-from kubeproof.conformance.failover.search.owners import JOBS, KINDS, Owner, get_job_spec
-from kubeproof.conformance.failover.search.placement import find_placement
 from kubeproof.conformance.failover.search.reading import Site
 from kubeproof.conformance.run.decision import Account
 from kubeproof.conformance.run.gaps import Gap, GapKind
@@ -25,13 +23,13 @@ from kubeproof.conformance.systems.kubernetes.invariants.static import assess
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.api import Api
 from kubeproof.conformance.systems.kubernetes.manifests.left_out import report_left_out
 from kubeproof.conformance.systems.kubernetes.model.failover import faults
-from kubeproof.conformance.systems.kubernetes.model.failover.given import EVICTION, PODS_PER_NODE_MAX, SCALING, Activity
-from kubeproof.conformance.systems.kubernetes.objects import fields
-from kubeproof.conformance.systems.kubernetes.objects.references import Json, make_ref
-from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count, format_object_name, join_with_and
+from kubeproof.conformance.systems.kubernetes.model.failover.given import Activity
+from kubeproof.conformance.systems.kubernetes.objects.references import Ref, make_ref
+from kubeproof.conformance.systems.kubernetes.objects.sentences import format_object_name, join_with_and
+from kubeproof.conformance.systems.kubernetes.shrinking.discovery import discover_owners
+from kubeproof.conformance.systems.kubernetes.shrinking.owners import Owner, omit_names
 from kubeproof.impl.release import MIXED
 
-DEFAULT_FAULTS = (faults.CRASH, faults.PAUSE, faults.PARTITION, faults.API_SERVER, faults.ETCD_LEADER)
 REPLICAS_MAX = 3
 """A search grows up to this size, unless the user sets one."""
 FULL_REPLICAS_MAX = 8
@@ -57,13 +55,8 @@ class Search:
     @property
     def key(self) -> str:
         """What is equal for searches that differ only in the names of their objects."""
-        scenarios = msgspec.to_builtins(self.scenarios)
-        for scenario in scenarios:
-            given = scenario["given"]
-            given.pop("name", None)
-            given.get("budget", {}).pop("name", None)
-            given["unchecked"] = sorted(given.get("unchecked", ()))
-        return json.dumps(scenarios, sort_keys=True)
+        nameless = [replace(scenario, given=omit_names(scenario.given)) for scenario in self.scenarios]
+        return json.dumps(msgspec.to_builtins(nameless), sort_keys=True)
 
 
 @dataclass
@@ -106,8 +99,8 @@ def _choose_faults(scenario: Scenario) -> tuple[str, ...]:
     masters = scenario.size["masters"]
     lost = scenario.size["faults"]
     if lost >= masters or faults.loses_quorum(masters, lost, str(scenario.options.get("etcd", faults.STACKED))):
-        return *DEFAULT_FAULTS, faults.MACHINE
-    return DEFAULT_FAULTS
+        return *faults.OF_CONTROL_PLANE, faults.MACHINE
+    return faults.OF_CONTROL_PLANE
 
 
 def _apply_settings(scenario: Scenario, settings: dict[str, int | str], stated: Collection[str]) -> Scenario:
@@ -127,19 +120,24 @@ class _Planner:
         self._wanted = str(base.options.get("workload", "")).lower().replace("/", " ").split() if "workload" in stated else []
         self._base = replace(base, options={key: value for key, value in base.options.items() if key != "workload"})
         self._loses_nodes = faults.NODE in faults.read_faults(str(base.options.get("fault", faults.CRASH)))
-        self._api = Api(site.objects, limits, site.release)
-        self._owners = [*self._find_owners()]
+        self._found = discover_owners(site.objects, Api(site.objects, limits, site.release).admit)
+        self._owners = self._found.owners
         self._invariants = self._assess_invariants()
 
     def add_searches(self) -> None:
         plan = self._plan
+        plan.not_modelled += [f"{ref}, as {reason}" for ref, reason in self._found.idle.items() if self._is_wanted(ref)]
+        unmodelled = [
+            f"{ref} is not searched: {reason}" for ref, reason in self._found.unmodelled.items() if self._is_wanted(ref)
+        ]
+        plan.account.gaps += [Gap(GapKind.UNREAD, text) for text in unmodelled]
         names = []
         for owner in self._owners:
             for activity in owner.list_activities():
                 names += [owner.ref.name, owner.ref.kind.lower(), activity]
-                if {*self._wanted} <= {owner.ref.name, owner.ref.kind.lower(), owner.ref.namespace, activity}:
+                if self._is_wanted(owner.ref, activity):
                     self._add_search(owner, activity)
-        if self._wanted and not plan.searches:
+        if self._wanted and not (plan.searches or unmodelled or plan.not_modelled):
             raise InvalidInput("--set workload", None, explain_unknown_value("/".join(self._wanted), dict.fromkeys(names)))
         searched = {name for search in plan.searches for name in search.scenarios[0].invariants}
         open_ = {name for gap in plan.account.gaps for name in gap.properties or ()}
@@ -147,48 +145,8 @@ class _Planner:
             if invariant.name not in (*searched, *open_, *plan.account.checked):
                 plan.account.outside[invariant.name] = "it applies to none of these workloads and searches"
 
-    def _find_owners(self) -> Iterator[Owner]:
-        """Yield the workloads that can be searched, and account for the others."""
-        idle = []
-        for value in self._site.objects:
-            kind = value["kind"]
-            if any(reference.get("kind") in KINDS for reference in fields.owners(value)):
-                continue
-            if kind == "Pod" and not fields.owners(value):
-                idle.append(f"{make_ref(value)}, which has no controller")
-            elif kind == "ReplicationController":
-                self._add_gap(value, "its controller is not modelled")
-            elif kind in KINDS and _is_idle(value):
-                idle.append(f"{make_ref(value)}, which runs no pods")
-            elif kind in KINDS and (owner := self._place(value)):
-                if owner.replicas:
-                    yield owner
-                else:
-                    idle.append(f"{owner.ref}, which runs on no node")
-        self._plan.not_modelled += idle
-
-    def _place(self, value: Json) -> Owner | None:
-        template = get_job_spec(value)["template"]
-        metadata = {"name": "pod", "labels": fields.labels(template)}
-        pod = self._api.admit(fields.namespace(value), {"metadata": metadata, "spec": _complete(value, template["spec"])})
-        if isinstance(pod, str):
-            return self._add_gap(value, f"the API server rejects its pods: {pod}")
-        if pod["spec"].get("schedulerName", "default-scheduler") != "default-scheduler":
-            return self._add_gap(value, f"its scheduler {pod['spec']['schedulerName']} is not modelled")
-        if get_job_spec(value).get("managedBy", "kubernetes.io/job-controller") != "kubernetes.io/job-controller":
-            return self._add_gap(value, "the controller in its `managedBy` is not modelled")
-        pod["spec"] = pod["spec"] | {"volumes": template["spec"].get("volumes", [])}
-        placement = find_placement(pod, template, self._site.objects, is_daemon=value["kind"] == "DaemonSet")
-        owner = Owner(value, placement, self._site.objects)
-        if placement.capacity < owner.replicas and (placement.apart or placement.pods_per_node < PODS_PER_NODE_MAX):
-            pods = format_count(owner.replicas, "pod")
-            return self._add_gap(value, f"only {placement.capacity} of its {pods} find a node (`kubeproof manifests` says why)")
-        return owner
-
-    def _add_gap(self, value: Json, reason: str) -> None:
-        ref = make_ref(value)
-        if {*self._wanted} <= {ref.name, ref.kind.lower(), ref.namespace}:
-            self._plan.account.gaps.append(Gap(GapKind.UNREAD, f"{ref} is not searched: {reason}"))
+    def _is_wanted(self, ref: Ref, activity: str = "") -> bool:
+        return {*self._wanted} <= {ref.name, ref.kind.lower(), ref.namespace, activity}
 
     def _assess_invariants(self) -> list[Invariant]:
         """Evaluate the invariants that need no search, and return those that a search can check."""
@@ -217,13 +175,13 @@ class _Planner:
             reason = f"{owner.ref} has too many replicas for {join_with_and(names)}: choose fewer, as with --set replicas=3"
             self._plan.account.gaps.append(Gap(GapKind.LIMIT, reason, names))
             invariants = []
-        least = 2 if activity == EVICTION or (activity == SCALING and -1 in owner.scale_steps) else 1
+        least = owner.count_least_replicas(activity)
         if "replicas" in self._stated:
             sizes: Sequence[int] = [max(least, self._base.size["replicas"])]
         elif invariants:
             sizes = [owner.replicas]
         else:
-            sizes = range(min(least, owner.replicas), min(owner.replicas, REPLICAS_MAX) + 1)
+            sizes = range(least, min(owner.replicas, REPLICAS_MAX) + 1)
         self._plan.searches.append(Search([self._build(owner, activity, size, invariants) for size in sizes], owner, activity))
         if unmodelled := owner.list_unmodelled(is_detailed=bool(invariants)):
             text = f"{join_with_and(unmodelled)} of {owner.ref}"
@@ -239,18 +197,3 @@ class _Planner:
         if owner.ref.kind in ("CronJob", "DaemonSet"):
             size["scalings"] = 0
         return replace(scenario, size=size, given=msgspec.to_builtins(given), invariants=of_invariants.write_table(invariants))
-
-
-def _is_idle(value: Json) -> bool:
-    spec = get_job_spec(value)
-    if value["kind"] not in JOBS:
-        return spec.get("replicas") == 0
-    is_finished = fields.has(value, "Complete") or fields.has(value, "Failed")
-    return bool(is_finished or value["spec"].get("suspend") or 0 in (spec.get("parallelism"), spec.get("completions")))
-
-
-def _complete(value: Json, spec: Json) -> Json:
-    """Return the spec of a pod with the volumes that a StatefulSet adds, which its containers mount."""
-    claims = [fields.name(claim) for claim in value["spec"].get("volumeClaimTemplates", ())]
-    volumes = [volume for volume in spec.get("volumes", ()) if volume["name"] not in claims]
-    return spec | {"volumes": [*volumes, *[{"name": name, "persistentVolumeClaim": {"claimName": name}} for name in claims]]}

@@ -5,6 +5,7 @@ The foundations are `objects/` (writes and their history), `rules/` (Kubernetes'
 build on them:
 
 - `model/` explores small clusters and failovers exhaustively, and `refinement/` maps them to the specifications.
+- `shrinking/` makes a user's workloads small enough for the model of failover.
 - `simulation/` runs larger clusters with random faults, and `scripted/` runs fixed scripts.
 - `logs/` checks the logs of a real cluster, and `answers/` compares recorded responses with the reference.
 - `manifests/` checks what rollouts, drains and failures can do to a user's workloads.

@@ -13,5 +13,6 @@ or a drain that never finishes.
 4. `incidents/` turns the `outcomes` into explanations and suggested fixes.
 
 Before the search, `review` finds what pods will lack (`changing`, `resolving`, `ordering`), and accounts for all `fields/`.
-`wiring` and `traffic` check what needs no search. `risks`, `left_out` and `caveats` report what the search does not cover.
+`failover_hazards` asks the model of failover. `wiring` and `traffic` check what needs no search.
+`risks`, `left_out` and `caveats` report what the search does not cover.
 """

@@ -17,6 +17,7 @@ from pathlib import Path
 from typing import Any
 
 import msgspec
+from msgspec import structs
 
 from kubeproof.conformance.run.decision import report_gap
 from kubeproof.conformance.run.details.manifests import ManifestsDetails
@@ -45,7 +46,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.accepted import (
 from kubeproof.conformance.systems.kubernetes.manifests.base import Base, render_application
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.workloads import KINDS
 from kubeproof.conformance.systems.kubernetes.manifests.discovery import find_versions, name_some
-from kubeproof.conformance.systems.kubernetes.manifests.events import parse_event
+from kubeproof.conformance.systems.kubernetes.manifests.events import parse_event, resolve_aliases
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.changed_lines import point_at_changes
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.results import (
     KIND,
@@ -57,6 +58,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.incidents.values import 
 from kubeproof.conformance.systems.kubernetes.manifests.left_out import (
     describe,
     is_accepted,
+    list_event_names,
     report_application,
 )
 from kubeproof.conformance.systems.kubernetes.manifests.old_errors import read_change
@@ -105,6 +107,7 @@ def check_applications(
         base = None
     started = time.perf_counter()
     # Mistakes in the arguments are reported first, since rendering a chart and exploring it take time.
+    settings = structs.replace(settings, events=[*map(resolve_aliases, settings.events)])
     for event in settings.events:
         parse_event(event)
     if settings.only_new and not (settings.deployed or base):
@@ -266,6 +269,11 @@ def _check_application(
         where, _, problem_ = error.args
         origins = [origin for ref, origin in inputs.origins.items() if str(ref) == where]
         raise origins[0].make_error(f"{where}: {problem_}") if len(origins) == 1 else error from None
+    if any("failover" in list_event_names(event) for event in events):
+        # The model of failover takes a while to import, and no default event needs it.
+        from kubeproof.conformance.systems.kubernetes.manifests.failover_hazards import add_hazards
+
+        results = add_hazards(results, inputs, problem.release, limits)
     results = point_at_changes(results, inputs, base.folder if base else None)
     return _count_coverage(base, subject, inputs, results) if base else results
 

@@ -27,6 +27,8 @@ EVENTS = {
     "scale": "Every autoscaler scales its workload to maxReplicas, and at any later time to any lower number that it allows.",
     "failover": "The leader of the scheduler or controller manager is lost after any write, and its successor is late or stale.",
 }
+ALIASES = {"crash": "failover", "node": "node_loss"}
+"""The names that all commands have for these faults. Results keep the names of the events."""
 DEFAULT_EVENTS = ("install", "rollout", "drain", "upgrade", "node_loss", "zone_loss")
 DEFAULT_EVENTS_OF_CHANGE = tuple(dict.fromkeys(["rollout", *DEFAULT_EVENTS, "next_rollout"]))
 """The default events with `--from`. The rollout, which applies the change, comes first."""
@@ -97,7 +99,12 @@ def parse_event(text: str) -> tuple[Stage, ...]:
 
 def generalize_event(event: str) -> str:
     """Return an event with rollout in the place of next_rollout. They take the same steps, from different versions."""
-    return event.replace("next_rollout", "rollout")
+    return resolve_aliases(event).replace("next_rollout", "rollout")
+
+
+def resolve_aliases(event: str) -> str:
+    """Return an event with the names that results have for its parts."""
+    return re.sub(r"[^+,\s]+", lambda name: ALIASES.get(name[0], name[0]), event)
 
 
 def includes_any(stages: Sequence[Stage], events: Iterable[str]) -> bool:

@@ -61,6 +61,10 @@ MACHINE = "machine"
 RESTORE = "restore"
 NONE = "none"
 NAMES = CRASH, PAUSE, PARTITION, API_SERVER, ETCD_LEADER, MACHINE, RESTORE, NODE, NONE
+OF_CONTROL_PLANE = CRASH, PAUSE, PARTITION, API_SERVER, ETCD_LEADER
+"""The faults of single components of the control plane, which users' workloads get by default."""
+ALIASES = {"process": CRASH, "failover": CRASH, "silent-machine": MACHINE, "worker": NODE, "node_loss": NODE}
+"""The other names that `kubeproof failover` and `kubeproof manifests` have for these faults."""
 STACKED, EXTERNAL = TOPOLOGIES = "stacked", "external"
 LEADERS = {MANAGER: Task("replicasets", NAME), SCHEDULER: Task(SCHEDULER)}
 """A task for each kind of process that needs a Lease."""

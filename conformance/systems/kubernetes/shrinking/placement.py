@@ -71,7 +71,7 @@ def find_placement(pod: Json, template: Json, objects: Sequence[Json], *, is_dae
         [_rewrite(term) for term in required if _selects(term, pod)],
         [entry | {"podAffinityTerm": _rewrite(term)} for entry in preferred if _selects(term := entry["podAffinityTerm"], pod)],
         [_rewrite(rule, "maxSkew", "whenUnsatisfiable", "minDomains") for rule in spread if _selects(rule, pod)],
-        [*_list_other_rules(pod, required, objects)],
+        [*_list_other_rules(pod, template, objects)],
     )
 
 
@@ -113,8 +113,9 @@ def _rewrite(term: Json, *kept: str) -> Json:
     return rewritten | {"matchLabelKeys": keys} if keys else rewritten
 
 
-def _list_other_rules(pod: Json, required: Sequence[Json], objects: Sequence[Json]) -> Iterator[str]:
-    spec = pod["spec"]
+def _list_other_rules(pod: Json, template: Json, objects: Sequence[Json]) -> Iterator[str]:
+    spec = template["spec"]
+    required = fields.items(spec, "affinity", "podAntiAffinity", fields.REQUIRED)
     if fields.items(spec, "affinity", "podAffinity", fields.REQUIRED):
         yield "pod affinity"
     if not all(_selects(term, pod) for term in required):

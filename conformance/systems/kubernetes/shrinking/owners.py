@@ -10,11 +10,11 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
 from functools import cached_property
 
-from kubeproof.conformance.failover.search.placement import PREFERRED, Placement
 from kubeproof.conformance.systems.kubernetes.inputs.references import find_scale_target
 from kubeproof.conformance.systems.kubernetes.model.failover.given import (
     DELETION,
     EVICTION,
+    NAME,
     PODS_PER_NODE_MAX,
     ROLLOUT,
     RUN,
@@ -29,6 +29,7 @@ from kubeproof.conformance.systems.kubernetes.model.failover.workloads import DE
 from kubeproof.conformance.systems.kubernetes.objects import fields
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, make_ref
 from kubeproof.conformance.systems.kubernetes.objects.sentences import join_with_and
+from kubeproof.conformance.systems.kubernetes.shrinking.placement import PREFERRED, Placement
 
 KINDS = ("Deployment", "StatefulSet", "DaemonSet", "ReplicaSet", "Job", "CronJob")
 JOBS = ("Job", "CronJob")
@@ -143,6 +144,12 @@ class Owner:
         if 0 in (self.value["spec"].get("successfulJobsHistoryLimit"), self.value["spec"].get("failedJobsHistoryLimit")):
             names.append("the deletion of finished Jobs")
         return names
+
+    def count_least_replicas(self, activity: Activity) -> int:
+        """Return the fewest replicas with which an activity still does what it does at the real size."""
+        if activity == EVICTION or (activity == SCALING and -1 in self.scale_steps):
+            return min(2, self.replicas)
+        return 1
 
     def count_budgets(self, activity: Activity, replicas: int) -> dict[str, int]:
         """Return how often users delete or evict pods, and scale."""
@@ -309,6 +316,16 @@ class Owner:
 
 def _select_labels(node: Json, keys: set[str]) -> dict[str, str]:
     return {key: escape_name(value) for key, value in fields.labels(node).items() if key in keys and key != fields.HOSTNAME}
+
+
+def omit_names(given: Json) -> Json:
+    """Return a `Given` in JSON without the names of its objects, on which no step depends."""
+    nameless = {key: value for key, value in given.items() if key != "name"}
+    if "budget" in given:
+        nameless["budget"] = given["budget"] | {"name": NAME}
+    if "unchecked" in given:
+        nameless["unchecked"] = dict.fromkeys(given["unchecked"], "")
+    return nameless
 
 
 def escape_name(name: str) -> str:

@@ -1,0 +1,57 @@
+"""Adds to the results of the event `failover` the hazards that the search of `kubeproof explore failover` finds.
+
+That search has the caches and the requests in flight that the states here lack. So it also covers a leader that is paused or cut
+off, and a write without a response, though for one workload at a time.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from contextlib import suppress
+from dataclasses import replace
+
+import msgspec
+
+from kubeproof.conformance.run.details.manifests import ManifestsDetails
+from kubeproof.conformance.run.limits import LimitReached, Limits
+from kubeproof.conformance.run.verdict import Result
+from kubeproof.conformance.systems.kubernetes.manifests.cluster.api import Api
+from kubeproof.conformance.systems.kubernetes.manifests.left_out import list_event_names
+from kubeproof.conformance.systems.kubernetes.manifests.reading import Inputs
+from kubeproof.conformance.systems.kubernetes.model.failover.faults import OF_CONTROL_PLANE
+from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count, join_with_and
+from kubeproof.conformance.systems.kubernetes.shrinking.discovery import discover_owners
+from kubeproof.conformance.systems.kubernetes.shrinking.survey import survey_hazards
+from kubeproof.impl.release import Release
+
+STATES_MAX = 600
+"""A note should cost no more than the event itself."""
+
+
+def add_hazards(results: Sequence[Result], inputs: Inputs, release: Release, limits: Limits) -> list[Result]:
+    """Return the results, of which those of a failover have a note for each hazard."""
+    notes: list[str] = []
+    with suppress(LimitReached):
+        notes += _describe_hazards(inputs, release, limits)
+    changed = []
+    for result in results:
+        details = result.details
+        if isinstance(details, ManifestsDetails) and "failover" in list_event_names(details.event):
+            result = replace(result, details=msgspec.structs.replace(details, notes=[*(details.notes or ()), *notes]))
+        changed.append(result)
+    return changed
+
+
+def _describe_hazards(inputs: Inputs, release: Release, limits: Limits) -> Iterator[str]:
+    stand_ins = {stand_in.ref for stand_in in inputs.stand_ins}
+    owners = discover_owners(inputs.objects, Api(inputs.objects, limits, release).admit).owners
+    owners = [owner for owner in owners if owner.ref not in stand_ins]
+    workloads: dict[str, dict[str, None]] = {}
+    for sighting in survey_hazards(owners, [",".join(OF_CONTROL_PLANE)], {}, release, limits, STATES_MAX):
+        workloads.setdefault(sighting.hazard, {})[str(sighting.owner.ref)] = None
+    hazards = []
+    for hazard, (first, *others) in workloads.items():
+        hazards.append(f"{hazard} ({first} and {format_count(len(others), 'other')})" if others else f"{hazard} ({first})")
+    if hazards:
+        advice = "`kubeproof explore failover FILE -v` prints the steps, and looks for more"
+        yield f"with other faults too, such as a pause, a failover has the hazards {join_with_and(hazards)}: {advice}"

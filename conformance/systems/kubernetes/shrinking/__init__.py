@@ -1,0 +1,9 @@
+"""Makes a user's workloads small enough for the model of failover (model/failover).
+
+    discovery   the workloads among the user's objects, and why others cannot be searched
+    placement   where the pods of a workload can run
+    owners      one workload at its real size, and what the model takes of it at a smaller one
+    survey      a short search for the hazards of workloads, which `kubeproof failover` and `kubeproof manifests` print
+
+`kubeproof explore failover FILE...` (conformance/failover/search) searches the same models completely.
+"""
