@@ -22,6 +22,7 @@ setup(
         "kubeproof.conformance.conform": ["plans/*/*.yaml"],
         "kubeproof.conformance.conform.generated": ["families/*.yaml"],
         "kubeproof.conformance.systems.kubernetes.inputs": ["kinds.toml"],
+        "kubeproof.conformance.interactive.page": ["*.html", "*.css", "*.js"],
         "kubeproof.conformance.nodes": ["*.schema.json"],
         "kubeproof.conformance.nodes.etcd_raft_go": ["*.go", "go.mod", "go.sum"],
         "kubeproof.conformance.nodes.hashicorp_raft": ["*.go", "go.mod", "go.sum"],

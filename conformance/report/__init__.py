@@ -7,7 +7,7 @@ Nothing here decides a verdict. The command line and the library share these mod
 - exploration.py, hazards.py, failover_table.py, outages.py, manifests.py, operators.py, components.py, apiserver.py, store.py,
   placement.py, proofs.py and timing.py format the results of single commands.
 - history.py reads a Run, kubeproof's trace file, for display. text.py prints it, and exports.py converts it.
-- pictures.py chooses the diagram of a Run. sequence.py and objects.py prepare that of a failover, and raft.py that of Raft.
+- pictures.py chooses the diagram of a Run. sequence.py prepares that of a failover, and raft.py that of Raft.
 - page.py fills the Jinja templates of `--report`. time_axis.py supplies the timeline of a control plane's logs, and
   outage_charts.py the charts of `kubeproof failover`.
 """

@@ -1,5 +1,4 @@
 // Space-time diagrams: a lane for each actor, events from left to right. Only the visible part is drawn, so that long Runs stay fast.
-"use strict";
 const STEP_MIN = 44, STEP_MAX = 120, LANE = 62, TOP = 22, NAMES_MIN = 86, LETTER = 7.3, LABEL_LETTER = 6.1;
 
 function diagram(place) {
@@ -11,6 +10,7 @@ function diagram(place) {
   const links = [...place.closest(".drawn").querySelectorAll(".evidence button")];
   const eventOf = ({ dataset }) => (dataset.step ? Number(dataset.step) : events.findIndex((event) => event.line === Number(dataset.line)));
   const targets = links.map(eventOf);
+  const drawFrame = readFrames(place), frame = element("div");
   let now = run.violation ?? 0, wanted = "";
 
   const bar = element("div", { class: "bar" }), lanes = element("div", { class: "lanes" }), below = element("div", { class: "now-shown", "aria-live": "polite" });
@@ -31,7 +31,7 @@ function diagram(place) {
     draw();
   };
   const picture = svg("svg", { height, role: "img", "aria-label": "space-time diagram" });
-  all.append(picture); lanes.append(all); place.append(bar, lanes, below);
+  all.append(picture); lanes.append(all); place.append(bar, lanes, below, frame);
 
   const matches = (number) => !wanted || texts[number].includes(wanted);
   const x = (number) => names + number * spacing - lanes.scrollLeft + spacing, y = (actor) => TOP + actor * LANE + 27;
@@ -103,6 +103,11 @@ function diagram(place) {
       raw.append(element("summary", {}, "JSON"), ...parts);
       what.append(raw);
     } else what.append(...parts);
+    if (drawFrame) {
+      below.replaceChildren(what);
+      frame.replaceChildren(drawFrame(now));
+      return;
+    }
     const states = holders.flatMap((name, actor) => {
       const shown = shownBy[actor].filter((number) => number <= now);
       return shown.length ? [stateOf(name, events[shown.at(-1)].states[name], events[shown.at(-2)]?.states[name], shown.at(-1) === now)] : [];
@@ -152,13 +157,6 @@ function raftLog(entries, commit) {
 function shortened(name, length) {
   const end = Math.floor(length / 2);
   return name.length > length ? `${name.slice(0, length - end - 1)}…${name.slice(-end)}` : name;
-}
-
-function element(name, attributes = {}, text = "") {
-  const made = document.createElement(name);
-  for (const [key, value] of Object.entries(attributes)) made.setAttribute(key, value);
-  if (text) made.textContent = text;
-  return made;
 }
 
 function svg(name, attributes = {}, text = "") {

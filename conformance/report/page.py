@@ -19,6 +19,7 @@ import msgspec
 from jinja2 import Environment, FileSystemLoader, StrictUndefined
 from msgspec import UNSET, structs
 
+from kubeproof.conformance.interactive.page import ASSETS
 from kubeproof.conformance.report import outage_charts, outages
 from kubeproof.conformance.report.apiserver import format_guarantees
 from kubeproof.conformance.report.comparison import format_differences
@@ -128,7 +129,9 @@ def _is_listed_proof(result: Result) -> bool:
 @cache
 def _load_template() -> Any:
     """Return page.html, with the functions that the templates call."""
-    environment = Environment(loader=FileSystemLoader(FOLDER), autoescape=True, undefined=StrictUndefined, trim_blocks=True)
+    environment = Environment(
+        loader=FileSystemLoader([FOLDER, ASSETS]), autoescape=True, undefined=StrictUndefined, trim_blocks=True
+    )
     # Templates test the type of details before they read a field: `details is CheckDetails`.
     for type_ in (
         CampaignDetails,

@@ -1,7 +1,7 @@
 """Chooses and prepares the picture of a Run for the HTML page.
 
 A failover gets a sequence diagram (sequence.py), a run of a specification a table of its states, and every other Run a
-space-time diagram, which diagram.js draws.
+space-time diagram, which diagram.js draws. With a counterexample comes the picture of the state after each step (frames.js).
 """
 
 from __future__ import annotations
@@ -12,6 +12,7 @@ from typing import NamedTuple
 
 from msgspec import structs
 
+from kubeproof.conformance.interactive.screen import Frame
 from kubeproof.conformance.report.fields import get_line, get_run
 from kubeproof.conformance.report.history import (
     FACTS,
@@ -41,6 +42,8 @@ class Picture(NamedTuple):
     space_time: Mapping[str, object] | None = None
     sequence: Diagram | None = None
     states: Sequence[SpecificationState] = ()
+    frames: Sequence[Frame] = ()
+    """For a counterexample, the state after each step, as the interactive page draws it."""
     steps: Mapping[int, int] = {}
     """The step of the picture for each position in the evidence that describes one."""
 
@@ -122,9 +125,23 @@ def _draw_steps(path: str, history: History, evidence: Sequence[Evidence]) -> Pi
     steps = {}
     if len(positions) == len(history.events):
         steps = {position: step for step, position in enumerate(positions)}
+    frames = _list_frames(path, history)
     if sequence := draw_sequence(history):
-        return Picture(path, sequence=sequence, steps=steps)
-    return Picture(path, _lay_out_events(history, history.lines[-1]), steps=steps)
+        return Picture(path, sequence=sequence, frames=frames, steps=steps)
+    return Picture(path, _lay_out_events(history, history.lines[-1]), frames=frames, steps=steps)
+
+
+def _list_frames(path: str, history: History) -> Sequence[Frame]:
+    """Return the state after each event, or nothing if that takes a user's code or a third party's."""
+    from kubeproof.conformance.interactive.stepper import open_run
+
+    if history.header.options.get("node"):
+        return ()
+    try:
+        _, *frames = open_run(path).list_frames()
+    except InvalidInput:
+        return ()
+    return frames if len(frames) == len(history.events) else ()
 
 
 def _tabulate_states(history: History) -> list[SpecificationState]:

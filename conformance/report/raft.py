@@ -7,7 +7,7 @@ events for each step, and is drawn from the model's steps instead.
 from __future__ import annotations
 
 from contextlib import suppress
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from kubeproof.conformance.report.history import LABEL, SENTENCE, History
 from kubeproof.conformance.run.format import CannotBeJudged, Rejected
@@ -17,7 +17,6 @@ from kubeproof.conformance.run.run import Event, RunReader
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.raft.facts.events import ENTRIES_SHOWN
 from kubeproof.conformance.systems.raft.formats import open_run
-from kubeproof.conformance.systems.raft.model.state import Running
 from kubeproof.conformance.systems.raft.paper import RunChecker
 from kubeproof.conformance.systems.raft.paper.sentences import describe_raft_event
 from kubeproof.conformance.systems.raft.trace import RaftChecker, raft_events
@@ -104,22 +103,9 @@ def _describe_event(event: Event, typed: raft_events.Event) -> str:
 
 
 def annotate_steps(events: list[Event], model: Model, way: Way) -> None:
-    """Give the event of each step the states of all members, and the type of its message as a label."""
-    for event, (action, state) in zip(events, way, strict=True):
-        event.state = {name: _describe_member(local) for name, local in zip(model.component_names, state.locals, strict=True)}
+    """Put the event of each step that has a message on the lane of its receiver, with the type as a label."""
+    for event, (action, _) in zip(events, way, strict=True):
         if action.message is not None and isinstance(action.message.body, Message):
             event.actor = model.component_names[action.message.to]
             if action.taken:
                 event.args = (event.args or {}) | {LABEL: action.message.body.type.name}
-
-
-def _describe_member(member: object) -> dict[str, Any] | str:
-    if not isinstance(member, Running):
-        return str(member)
-    return {
-        "role": ROLE_NAMES[member.role.name],
-        "term": member.term,
-        "vote": member.node.raft.vote or "none",
-        "commit": member.commit,
-        "log": [(entry.index, entry.term) for entry in member.log if entry.index][-ENTRIES_SHOWN:],
-    }

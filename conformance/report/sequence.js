@@ -1,10 +1,12 @@
 // Sequence diagrams: a click on a step, in the diagram or in the list of steps, shows the state after it.
 function failover(place) {
-  const states = [...place.querySelectorAll(".state")], links = place.closest(".drawn").querySelectorAll("[data-step]");
+  const drawFrame = readFrames(place);
+  const links = place.closest(".drawn").querySelectorAll("[data-step]");
+  const last = place.querySelectorAll(".number").length - 1;
   let now;
   function select(step) {
-    now = Math.max(0, Math.min(states.length - 1, step));
-    states.forEach((state, number) => { state.hidden = number !== now; });
+    now = Math.max(0, Math.min(last, step));
+    if (drawFrame) place.querySelector("aside").replaceChildren(drawFrame(now));
     for (const link of links) link.classList.toggle("now", Number(link.dataset.step) === now);
   }
   for (const link of links) link.onclick = () => { select(Number(link.dataset.step)); place.focus(); };

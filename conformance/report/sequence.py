@@ -2,7 +2,7 @@
 
 To understand a failover, one has to see who wrote what while holding the Lease. So each process gets a lane, with coloured
 bands for the periods in which it is leader, paused, active without the Lease, or down. Writes are labelled arrows to the API
-server. Reads, and successful writes that change nothing, are omitted. Beside the diagram is the state after the selected step.
+server. Reads, and successful writes that change nothing, are omitted.
 """
 
 from __future__ import annotations
@@ -14,14 +14,12 @@ from http import HTTPStatus
 from typing import Any, NamedTuple
 
 from kubeproof.conformance.report.history import History
-from kubeproof.conformance.report.objects import summarize_object
 from kubeproof.conformance.run.run import Event
 from kubeproof.conformance.systems.kubernetes.objects import sentences
 from kubeproof.impl.apiserver.messages import Request
 from kubeproof.impl.apiserver.strategy import Object
 
 API_SERVER = "API server"
-STORED = "Stored objects"
 ELECTED = ("controller-manager-", "scheduler-")
 """The prefixes of the names of the processes that take part in a leader election."""
 LEGEND = {"leader": "holds the Lease", "paused": "paused", "former": "active without the Lease", "down": "down"}
@@ -51,23 +49,12 @@ class Band:
     end: int | None = None
 
 
-class Fact(NamedTuple):
-    """A line of the state after a step, such as an object with its summary. `is_new` if the step has changed it."""
-
-    group: str
-    name: str
-    text: str
-    is_new: bool = False
-
-
 class Diagram(NamedTuple):
     """All that sequence.html draws."""
 
     lanes: Sequence[str]
     rows: Sequence[Row]
     bands: Sequence[Band]
-    states: Sequence[Sequence[Fact]]
-    """The state after each step."""
 
     @property
     def legend(self) -> dict[str, str]:
@@ -84,42 +71,7 @@ def draw_sequence(history: History) -> Diagram | None:
         drawing.add_step(number, event, history.sentence(event) or event.action)
     lanes = {row.lane for row in drawing.rows} - {API_SERVER}
     elected = sorted(lane for lane in lanes if lane.startswith(ELECTED))
-    states = [*_list_states(history.events, drawing)]
-    return Diagram([*elected, API_SERVER, *sorted(lanes.difference(elected))], drawing.rows, drawing.bands, states)
-
-
-def _list_states(events: Sequence[Event], drawing: _Drawing) -> Iterator[list[Fact]]:
-    """Yield the state after each step, with its changes marked."""
-    first = events[0].args or {}
-    before = [*_describe_state({"stored": first["objects"], "containers": first.get("containers", ())}, drawing.bands, 0)]
-    for number, event in enumerate(events, 1):
-        row = sum(row.step <= number for row in drawing.rows)
-        facts = [*_describe_state(event.args or {}, drawing.bands, row)]
-        stored = {fact.name for fact in facts if fact.group == STORED}
-        deleted = [Fact(STORED, fact.name, "deleted") for fact in before if fact.group == STORED and fact.name not in stored]
-        yield [fact._replace(is_new=fact not in before) for fact in facts + deleted]
-        before = facts
-
-
-def _describe_state(fields: Fields, bands: Sequence[Band], row: int) -> Iterator[Fact]:
-    """Yield the phases of the processes in a row, and what the fields of a step say, the stored objects last."""
-    for lane in sorted({band.lane for band in bands}):
-        begun = [band for band in bands if band.lane == lane and band.begin <= row]
-        yield Fact("Processes", lane, LEGEND[begun[-1].kind] if begun else "standby")
-    for cache in fields.get("stale", ()):
-        holder = "a lagging API server" if cache["holder"] == "replica" else cache["holder"]
-        group = "Backup" if holder == "backup" else f"Stale cache of {cache.get('collection', 'objects')} in {holder}"
-        if not cache.get("objects"):
-            yield Fact(group, "", "empty")
-        for value in cache.get("objects", ()):
-            yield Fact(group, _identify(value), summarize_object(value))
-    for request in fields.get("in_flight", ()):
-        if clause := _describe_request(request):
-            yield Fact("Delayed requests", request["sender"], _label(clause))
-    for running in fields.get("containers", ()):
-        yield Fact("Running containers", running["pod"], f"on {running['node']}")
-    for value in sorted(fields.get("stored", ()), key=_identify):
-        yield Fact(STORED, _identify(value), summarize_object(value))
+    return Diagram([*elected, API_SERVER, *sorted(lanes.difference(elected))], drawing.rows, drawing.bands)
 
 
 class _Drawing:

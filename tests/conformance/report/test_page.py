@@ -4,8 +4,7 @@ from __future__ import annotations
 
 import json
 import re
-import shutil
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from io import BytesIO
 from pathlib import Path
 
@@ -27,23 +26,10 @@ from tests.conformance.systems.kubernetes.manifests.incidents import shops
 
 pytestmark = pytest.mark.long
 
-
-playwright = pytest.importorskip("playwright.sync_api")
 ROOT = Path(__file__).parents[3]
 EXAMPLES = ROOT / "conformance/cli/examples"
-CHROMIUM = shutil.which("chromium") or shutil.which("google-chrome")
 HOSTILE = "</script><script>window.hostile = 1</script><img src=x onerror='window.hostile = 1'>"
 SCHEMES = [("light", 1280), ("dark", 800), ("light", 380)]
-
-
-@pytest.fixture(scope="module")
-def browser() -> Iterator[object]:
-    if CHROMIUM is None:
-        pytest.skip("no Chromium is installed")
-    with playwright.sync_playwright() as started:
-        launched = started.chromium.launch(executable_path=CHROMIUM)
-        yield launched
-        launched.close()
 
 
 def write(path: Path, *results: Result) -> Path:
@@ -322,16 +308,15 @@ def test_a_failover_opens_with_its_sentences_and_has_a_state_for_each_step(brows
     sentences = page.locator("h2 + .hint, .opening p").all_inner_texts()
     assert [sentence in printed for sentence in sentences] == [True] * 3
     assert not re.search("resumed|terminal|generated", page.inner_text("body"))
-    assert "data-web-1 Terminating" in page.inner_text(".state:visible .is-new")
+    assert "data-web-1 being deleted" in " ".join(page.inner_text(".state [data-change=changed]").split())
+    assert "deleted_claim" in page.inner_text(".reached >> nth=0")
     page.click(".evidence button >> nth=1")
-    stale, _, stored = page.inner_text(".state:visible").partition("Stored objects")
-    assert "StatefulSet web replicas 1" in stale
-    assert "StatefulSet web replicas 2" in stored
-    assert "data-web-1" not in stored
+    assert page.locator(".cache .differs").all_inner_texts() == ["replicas 1", "replicas 2"]
+    assert "data-web-1" not in page.inner_text(".view")
     page.click(".sequence >> text=creates pod web-1")
-    assert "Pod web-1 Pending" in page.inner_text(".state:visible")
+    assert page.inner_text(".pod-box[data-change=added] .row").split() == ["web-1", "Pending"]
     page.keyboard.press("ArrowRight")
-    assert "Pod web-1 deleted" in page.inner_text(".state:visible")
+    assert page.inner_text(".pod-box[data-change=removed] b") == "web-1"
     assert page.evaluate("document.documentElement.scrollWidth <= innerWidth")
     assert errors == []
 
@@ -339,7 +324,7 @@ def test_a_failover_opens_with_its_sentences_and_has_a_state_for_each_step(brows
 def test_a_counterexample_of_raft_has_a_dot_for_each_step_and_the_logs(browser: object, tmp_path: Path) -> None:
     page, errors, printed = open_command(browser, tmp_path, "explore", "raft-vote-for-shorter-log", "--jobs", 1, "--json")
     assert [page.locator(f".lanes {name}").count() for name in (".event", ".label", ".step")] == [13] * 3
-    assert sorted(page.locator(".raft-log i").all_inner_texts()) == ["t1", "t1", "t2"]
+    assert sorted(page.locator(".entry i").all_inner_texts()) == ["t1", "t1", "t2"]
     page.click(".evidence button >> nth=3")
     assert page.inner_text(".what b") in page.inner_text(".evidence .now")
     assert errors == []

@@ -1,0 +1,246 @@
+// Draws the picture of a state: a failover, a Raft cluster, or a tree. The data is a `View` of views/parts.py.
+// The interactive page and the static report both call `drawView`.
+
+function drawView(view) {
+  const draw = { failover: drawFailover, raft: drawRaft, tree: drawTree }[view.kind];
+  return element("div", { class: "view" }, draw(view));
+}
+
+// Returns the element of a `Part`, marked with what the last step did to it.
+function drawPart(tag, classes, part, ...children) {
+  return element(tag, { class: classes, "data-change": part.change || null }, children);
+}
+
+function drawTier(title, note, ...children) {
+  return element("div", { class: "tier" }, element("h4", {}, title, note && element("small", {}, " ", note)), children);
+}
+
+function drawTag(text, tone = "plain") {
+  return element("span", { class: `tag is-${tone}` }, text);
+}
+
+function isPresent(part) {
+  return part.change !== "removed";
+}
+
+// A failover, from top to bottom as a write travels: leaders, requests, the store, and the nodes that act on it.
+
+function drawFailover(view) {
+  const hasStaleCache = view.caches.some(isPresent);
+  return [
+    drawTier("Leader election", "", element("div", { class: "cards" }, view.leases.map(drawLease))),
+    element(
+      "div",
+      { class: "delays" },
+      drawTier("Requests in flight", view.requests.some(isPresent) ? "" : "none", view.requests.map(drawRequest)),
+      drawTier("Caches", hasStaleCache ? "all others equal the store" : "all equal the store", view.caches.map(drawCache)),
+    ),
+    drawTier("The store", describeEtcd(view.etcd), element("div", { class: "card" }, drawMachines(view), view.objects.map(drawObject))),
+    drawTier("Nodes and pods", "", element("div", { class: "cards" }, view.nodes.map(drawNode), drawUnscheduled(view.unscheduled))),
+  ];
+}
+
+function drawLease(lease) {
+  const warning = lease.believers.length > 1 && drawTag(`${lease.believers.length} believe they hold it`, "bad");
+  const title = element("h5", {}, element("span", {}, "Lease ", element("b", {}, lease.name)), warning);
+  const active = lease.processes.filter((process) => process.role !== "standby");
+  const standbys = lease.processes.filter((process) => process.role === "standby");
+  const rows = active.map((process) => drawProcess(process, process.name === lease.holder ? "holds the Lease" : "paused, lost the Lease"));
+  const names = standbys.map((process) => [" ", drawPart("span", "", process, process.name)]);
+  return element("div", { class: "card" }, title, rows, standbys.length > 0 && element("small", { class: "standbys" }, "standby:", names));
+}
+
+function drawProcess(process, role) {
+  return drawPart("div", `row process is-${process.role}`, process, element("b", {}, process.name), " ", element("span", {}, role));
+}
+
+function drawRequest(request) {
+  let stage = request.is_sent ? "on the network" : "decided, not yet sent";
+  if (!isPresent(request)) stage = "no longer in flight";
+  const sender = element("span", {}, element("b", {}, request.sender), " ", element("small", {}, request.controller.replace(/^the (scheduler$)?/, "")));
+  const arrow = element("span", { class: "flight" }, element("span", {}, request.summary), " ", element("small", {}, stage));
+  return drawPart("div", "write", request, sender, " ", arrow, " ", element("b", {}, "store"));
+}
+
+function drawCache(cache) {
+  const owner = {
+    informer: ["Cache of ", cache.collection, " in ", element("b", {}, cache.holder), cache.controller && ` (${cache.controller})`],
+    apiserver: ["Cache of ", cache.collection, " in ", element("b", {}, "an API server that lags")],
+    backup: [element("b", {}, "Latest backup"), " of etcd"],
+  }[cache.kind];
+  const title = element("h5", {}, element("span", {}, owner), isPresent(cache) ? drawTag("stale", "warning") : drawTag("no longer stale"));
+  if (!isPresent(cache)) return drawPart("div", "card cache", cache, title);
+  const heads = ["", cache.kind === "backup" ? "in the backup" : "in the cache", "in the store"];
+  const head = element("tr", {}, heads.map((text) => element("th", { scope: "col" }, text)));
+  return drawPart("div", "card cache", cache, title, element("table", {}, head, cache.objects.filter(isPresent).map(drawDifference)));
+}
+
+function drawDifference(object) {
+  const drawCell = (summary, other) => {
+    if (summary === null) return element("td", {}, element("em", { class: "differs" }, "absent"));
+    const shared = other === null ? [] : other.split(", ");
+    const fields = (summary || "present").split(", ");
+    return element("td", {}, fields.map((field, index) => [
+      index > 0 && ", ",
+      element("span", { class: object.is_stale && !shared.includes(field) && "differs" }, field),
+    ]));
+  };
+  const name = element("th", { scope: "row" }, object.name);
+  return drawPart("tr", "", object, name, drawCell(object.cached, object.stored), drawCell(object.stored, object.cached));
+}
+
+function describeEtcd({ topology, elections, restores }) {
+  const facts = [`${topology} etcd`];
+  if (elections > 0) facts.push(`after ${formatCount(elections, "election")}`);
+  if (restores > 0) facts.push(`after ${formatCount(restores, "restore")}`);
+  return facts.join(", ");
+}
+
+function drawMachines({ machines, etcd }) {
+  const drawMember = (name) => {
+    let role = name === etcd.leader ? "leader" : "follower";
+    if (etcd.lost.includes(name)) role = "lost";
+    const part = { change: role === "leader" && etcd.change };
+    return drawPart("span", `process is-${role}`, part, element("b", {}, name), " ", element("span", {}, role));
+  };
+  const isStacked = etcd.topology === "stacked";
+  const boxes = machines.map((machine, index) => {
+    const name = element("span", {}, element("b", {}, machine.name), " ", element("small", {}, machine.is_lost ? "lost" : "API server"));
+    return drawPart("div", `row machine${machine.is_lost ? " is-lost" : ""}`, machine, name, " ", isStacked && drawMember(etcd.members[index]));
+  });
+  const rows = isStacked ? [boxes] : [boxes, etcd.members.map(drawMember)];
+  return rows.map((row) => element("div", { class: "cards is-narrow" }, row));
+}
+
+function drawObject(object) {
+  const summary = isPresent(object) ? object.summary : "deleted";
+  return drawPart("div", "row object", object, element("b", {}, object.name), " ", element("span", {}, summary));
+}
+
+function drawNode(node) {
+  const tags = [!node.is_connected && drawTag("disconnected", "bad"), !node.is_ready && drawTag("NotReady", "bad")];
+  const title = element("h5", {}, element("b", {}, node.name), element("span", {}, tags));
+  const taints = node.taints.map((taint) => element("small", {}, `taint ${taint}`));
+  const pods = node.pods.length ? node.pods.map(drawPod) : element("small", {}, "no pods");
+  return drawPart("div", `card worker${node.is_connected ? "" : " is-lost"}`, node, title, taints, pods);
+}
+
+function drawUnscheduled(pods) {
+  if (!pods.length) return null;
+  return element("div", { class: "card worker is-unscheduled" }, element("h5", {}, "not scheduled"), pods.map(drawPod));
+}
+
+function drawPod(pod) {
+  let status = pod.status || "not in the store";
+  let tone = "warning";
+  if (pod.is_ready && status === "Running") tone = "good";
+  if (["Completed", "Succeeded"].includes(status)) tone = "plain";
+  if (!pod.status || /Failed|Error|OutOf/.test(status)) tone = "bad";
+  if (!isPresent(pod)) [status, tone] = ["no longer here", "plain"];
+  const facts = [pod.owner || (pod.status && "no owner"), pod.image, pod.is_running && isPresent(pod) && status !== "Running" && "its containers run"];
+  if (status === "Running" && !pod.is_ready) facts.push("not ready");
+  if (status === "Running" && !pod.is_running) facts.push("no containers run");
+  const line = element("div", { class: "row" }, element("b", {}, pod.name), " ", element("span", {}, status));
+  return drawPart("div", `pod-box is-${tone}`, pod, line, element("small", {}, facts.filter(Boolean).join(" · ")));
+}
+
+// Raft, as in its paper: a row for each member, with the logs aligned by index.
+
+function drawRaft(view) {
+  const indexes = view.members.flatMap((member) => member.log.map((entry) => entry.index));
+  const first = Math.min(...indexes);
+  const note = "a box is an entry of the log with its term; it is filled once the member knows it to be committed";
+  return [
+    drawTier("Members", note, view.members.map((member) => drawRaftMember(member, first))),
+    drawMessages(view.messages),
+    view.others.length > 0 && drawTier("Other components", "", drawComponents(view.others)),
+  ];
+}
+
+function drawRaftMember(member, first) {
+  const facts = { term: member.term, "voted for": member.vote || "none", leader: member.leader || "unknown", commit: member.commit, applied: member.applied };
+  if (member.applied === null) delete facts.applied;
+  const list = element("dl", {}, Object.entries(facts).map(([name, value]) => element("div", {}, element("dt", {}, name), element("dd", {}, value))));
+  const name = element("div", { class: `process is-${member.role}` }, element("b", {}, member.name), " ", element("span", {}, member.role));
+  const notes = member.notes.map((note) => element("small", {}, note));
+  return drawPart("div", "card member", member, name, list, drawLog(member, first), notes);
+}
+
+function drawLog(member, first) {
+  const entries = member.log.map((entry) => {
+    const box = element("i", { class: `term-${entry.term % 6}${entry.is_committed ? " is-committed" : ""}` }, `t${entry.term}`);
+    const label = element("small", {}, entry.index, entry.is_membership_change && " conf");
+    const drawn = drawPart("span", "entry", entry, label, box);
+    drawn.style.gridColumn = entry.index - first + 2;
+    return drawn;
+  });
+  let label = entries.length ? "log" : "empty log";
+  if (member.compacted > 0) label = `snapshot to ${member.compacted}`;
+  return element("div", { class: "entries" }, element("small", {}, label), entries);
+}
+
+function drawMessages(messages) {
+  const rows = messages.map((message) => {
+    const arrow = element("span", { class: "flight" }, element("span", {}, message.summary), !isPresent(message) && element("small", {}, " no longer in flight"));
+    return drawPart("div", "write is-message", message, element("b", {}, message.sender), " ", arrow, " ", element("b", {}, message.receiver));
+  });
+  return drawTier("Messages in flight", messages.some(isPresent) ? "" : "none", rows);
+}
+
+// Any other model: a tree for each component.
+
+const OPEN_LEVELS = 2;
+
+function drawTree(view) {
+  return [drawTier("Components", "", drawComponents(view.components)), drawMessages(view.messages)];
+}
+
+function drawComponents(components) {
+  const cards = components.map((component) => {
+    const value = component.value && element("div", { class: "leaf" }, component.value);
+    const branches = component.children.map((branch) => drawBranch(branch, 1));
+    return drawPart("div", "card tree", component, element("h5", {}, element("b", {}, component.name)), value, branches);
+  });
+  return element("div", { class: "cards" }, cards);
+}
+
+function drawBranch(branch, level) {
+  const label = [element("span", {}, branch.name), " ", element("b", {}, branch.value)];
+  if (!branch.children.length) return drawPart("div", "leaf", branch, label);
+  const children = branch.children.map((child) => drawBranch(child, level + 1));
+  return element("details", { open: level < OPEN_LEVELS || hasChanged(branch) }, drawPart("summary", "", branch, label), children);
+}
+
+function hasChanged(branch) {
+  return Boolean(branch.change) || branch.children.some(hasChanged);
+}
+
+// Hazards and violations in the state, each a `Goal` of screen.py.
+
+// What the last step has reached comes first. What was reached before it is folded.
+function drawReached(goals, earlierIds = []) {
+  const isNew = (goal) => !earlierIds.includes(goal.id);
+  return goals.filter(isHarmful).sort((one, other) => isNew(other) - isNew(one)).map((goal) => {
+    const tone = chooseTone(goal);
+    const label = goal.kind === "hazard" ? "Hazard" : "Violated";
+    const line = [element("b", {}, `${label}: ${goal.id}`), " ", goal.kind === "invariant" && "Expected: ", formatCode(goal.sentence)];
+    const notes = [goal.detail, goal.prevention && `Prevention: ${goal.prevention}`].filter(Boolean);
+    if (!notes.length) return element("div", { class: `reached is-${tone}` }, line);
+    const paragraphs = notes.map((note) => element("p", {}, formatCode(note)));
+    return element("details", { class: `reached is-${tone}`, open: isNew(goal) }, element("summary", {}, line), paragraphs);
+  });
+}
+
+// A witness only shows that a model is not vacuous.
+function isHarmful(goal) {
+  return goal.kind !== "witness";
+}
+
+function chooseTone(goal) {
+  return goal.kind === "hazard" ? "warning" : "bad";
+}
+
+// Sentences have code in backticks, as in the terminal.
+function formatCode(text) {
+  return text.split(/`([^`]+)`/).map((part, index) => (index % 2 ? element("code", {}, part) : part));
+}
