@@ -18,6 +18,7 @@ from kubeproof.conformance.catalogue import MAPS
 from kubeproof.conformance.cli import manual
 from kubeproof.conformance.cli.command import Command, Option
 from kubeproof.conformance.cli.completion import complete_scenario, make_completer
+from kubeproof.conformance.cli.interactive import interactive_option, reject_other_options, serve_model, serve_scenario
 from kubeproof.conformance.cli.options import (
     add_engine_options,
     cluster_option,
@@ -93,6 +94,7 @@ class _Explore(Command):
     "--walks", type=click.IntRange(min=1), metavar="N", help="Take N random walks instead, for systems that are too large."
 )
 @click.option("--seed", type=click.IntRange(min=0), default=1, help="Seed of the random walks.")
+@interactive_option
 @out_option
 @cluster_option
 @add_engine_options
@@ -117,6 +119,7 @@ def explore(
     keep_steps: bool,
     walks: int | None,
     seed: int,
+    interactive: bool,
     out: Path | None,
     cluster: Cluster | None,
     report: Report,
@@ -137,10 +140,13 @@ def explore(
       kubeproof explore failover --set workload=job fault=pause --forbid more_pods
       kubeproof explore failover cluster.yaml app.yaml --set fault=pause,etcd-leader faults=2
       kubeproof explore failover --all
+      kubeproof explore failover --interactive
       kubeproof explore raft-crash --refines raft
       kubeproof explore raft-elections --node "python my_raft.py"
       kubeproof explore --model my_system.py --set clients=3
     """
+    if interactive:
+        reject_other_options("--set", "--faults", "--release", "--node", "--model", "--always", "--eventually")
     if list_:
         print_scenarios(scenarios, group, report)
         return 0
@@ -181,6 +187,12 @@ def explore(
         raise click.UsageError("expected one SCENARIO with --all: kubeproof explore failover --all")
     if all_ and (models or node or walks or checkpoint or refines):
         raise click.UsageError("expected no --model, --node, --walks, --checkpoint or --refines with --all")
+    if interactive:
+        if len(scenarios) + len(models) != 1:
+            raise click.UsageError("expected one SCENARIO or --model with --interactive")
+        if models:
+            return serve_model(models[0], settings)
+        return serve_scenario(load_input(scenarios[0], settings, inputs, node))
     from kubeproof.conformance.explore.progress import progress_line
     from kubeproof.conformance.scenarios.explore import How, explore_scenario
     from kubeproof.conformance.scenarios.own_model import import_model

@@ -12,6 +12,7 @@ from contextlib import closing
 import click
 
 from kubeproof.conformance.cli.command import Command
+from kubeproof.conformance.cli.interactive import interactive_option, reject_other_options, serve_run
 from kubeproof.conformance.cli.options import add_engine_options
 from kubeproof.conformance.cli.output import Report
 
@@ -21,8 +22,9 @@ from kubeproof.conformance.cli.output import Report
 @click.option("--node", metavar="NODE", help="The implementation of the Run. Required for a custom one.")
 @click.option("--model", metavar="FILE.py[:NAME]", help="The custom model or specification, if the Run was made with one.")
 @click.option("--real", is_flag=True, help="Replay a Run of `explore failover` on the etcd and Kubernetes from the PATH.")
+@interactive_option
 @add_engine_options
-def replay(runs: tuple[str, ...], node: str | None, model: str | None, real: bool, report: Report) -> int:
+def replay(runs: tuple[str, ...], node: str | None, model: str | None, real: bool, interactive: bool, report: Report) -> int:
     """Reproduce a recorded Run, and compare it.
 
     Runs of the simulator and of the explorer are compared event by event. RUN is a file (compressed, too)
@@ -36,7 +38,11 @@ def replay(runs: tuple[str, ...], node: str | None, model: str | None, real: boo
     Example:
       kubeproof replay *.ndjson
       kubeproof replay failover-more_pods.ndjson --real
+      kubeproof replay failover-more_pods.ndjson --interactive
     """
+    if interactive:
+        reject_other_options("--node", "--model")
+        return serve_run(runs, node, model)
     if real:
         if node or model:
             raise click.UsageError("--real replays Runs of `explore failover`, which have no --node or --model")

@@ -1,0 +1,88 @@
+"""`--interactive` of `explore` and `replay`: serves the page for stepping by hand, until Ctrl-C."""
+
+from __future__ import annotations
+
+import os
+import sys
+import threading
+from collections.abc import Sequence
+from contextlib import nullcontext, suppress
+from typing import TYPE_CHECKING, TextIO
+
+import click
+from click.core import ParameterSource
+
+from kubeproof.conformance.cli.table import print_text
+
+if TYPE_CHECKING:
+    from kubeproof.conformance.interactive.stepper import Stepper
+    from kubeproof.conformance.scenarios.scenario import Scenario
+
+interactive_option = click.option("--interactive", is_flag=True, help="Step through it by hand, on a page in your browser.")
+
+
+def reject_other_options(*accepted: str) -> None:
+    """Raise a UsageError for any option on the command line that has no meaning on the page."""
+    context = click.get_current_context()
+    for parameter in context.command.params:
+        is_given = context.get_parameter_source(parameter.name or "") is ParameterSource.COMMANDLINE
+        if isinstance(parameter, click.Option) and is_given and parameter.opts[0] not in ("--interactive", *accepted):
+            raise click.UsageError(f"expected no {parameter.opts[0]} with --interactive")
+
+
+def serve_run(runs: Sequence[str], node: str | None, model: str | None) -> int:
+    """Serve the page at the end of a stored path."""
+    from kubeproof.conformance.interactive.stepper import open_run
+    from kubeproof.conformance.scenarios.own_model import import_model
+
+    if len(runs) != 1:
+        raise click.UsageError("expected one RUN with --interactive")
+    output = sys.stdout  # While a custom model is imported, that name stands for standard error.
+    with import_model(model) if model else nullcontext() as own:
+        position = open_run(runs[0], own=own, node=node)
+        return _serve(position.stepper, position.address, output)
+
+
+def serve_scenario(scenario: Scenario) -> int:
+    """Serve the page for a scenario."""
+    from kubeproof.conformance.interactive.stepper import Stepper
+
+    return _serve(Stepper(scenario), None, sys.stdout)
+
+
+def serve_model(model: str, settings: Sequence[str]) -> int:
+    """Serve the page for a custom model."""
+    from kubeproof.conformance.interactive.stepper import Stepper
+    from kubeproof.conformance.scenarios.own_model import import_model
+
+    output = sys.stdout
+    with import_model(model) as own:
+        return _serve(Stepper(own.make_scenario(settings=settings)), None, output)
+
+
+def _serve(stepper: Stepper, path: str | None, output: TextIO) -> int:
+    """Serve until interrupted. Without a `path`, the page opens with the documented hazards, or else in the initial state."""
+    from kubeproof.conformance.interactive.page.server import PageServer
+    from kubeproof.conformance.interactive.page.site import Place, Site
+    from kubeproof.conformance.record.interruption import interrupt_on_signals
+
+    site = Site(stepper)
+    site.show(Place())  # A mistake in the model is reported here, like by any other command.
+    with suppress(KeyboardInterrupt), interrupt_on_signals(), PageServer(site) as server:
+        url = server.url
+        if path is not None or not site.has_hazards:
+            url += f"#path={path or ''}"
+        print(url, file=output, flush=True)  # It is not fitted into the terminal, which would break it.
+        print_text(["Open this address in a browser. Ctrl-C stops the server."], sys.stderr)
+        if output.isatty():
+            _open_browser(url)
+        server.serve_forever()
+    return 0
+
+
+def _open_browser(url: str) -> None:
+    """Open a graphical browser. Without a display, `webbrowser` would give the terminal to one that has no JavaScript."""
+    import webbrowser
+
+    if sys.platform == "darwin" or any(os.environ.get(name) for name in ("DISPLAY", "WAYLAND_DISPLAY", "BROWSER")):
+        threading.Thread(target=webbrowser.open, args=[url], daemon=True).start()  # Some browsers block until they exit.

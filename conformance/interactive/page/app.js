@@ -1,0 +1,68 @@
+// Shows what the address names. Every step is a link to another address, so reloading and the browser's history just work.
+
+let latestRequest = 0;
+
+async function showPlace() {
+  const place = readPlace();
+  const isStart = place.path === null;
+  const number = ++latestRequest;
+  cancelSearch();
+  document.body.setAttribute("aria-busy", "true");
+  try {
+    const response = await requestJson(isStart ? "start" : "screen", formatPlace(place));
+    if (number !== latestRequest) return;  // The address has changed again meanwhile.
+    showMain(isStart ? "start" : "stepping");
+    if (isStart) showStart(response);
+    else showSteps(response);
+  } catch (error) {
+    if (number !== latestRequest) return;
+    showMain(null);
+    showError(`This address cannot be shown. ${error.message}`);
+  }
+  document.body.removeAttribute("aria-busy");
+}
+
+function showMain(id) {
+  for (const main of document.querySelectorAll("main")) main.hidden = main.id !== id;
+  byId("save").hidden = id !== "stepping";
+  byId("error").hidden = true;
+}
+
+function showError(message) {
+  fill("error", message, " ", element("a", { href: "#" }, "Go to the first screen"));
+  byId("error").hidden = false;
+}
+
+function showTitle(title, tooltip = "") {
+  fill("title", title);
+  byId("title").title = tooltip;
+  document.title = `${title} · kubeproof`;
+}
+
+function handleKey(event) {
+  if (byId("stepping").hidden || event.ctrlKey || event.metaKey || event.altKey) return;
+  const actions = { Escape: cancelSearch };
+  if (event.target === byId("filter")) {
+    Object.assign(actions, { ArrowDown: () => moveFocus(1), Enter: () => moveFocus(1) });
+  } else if (!event.target.matches("input:not([type=checkbox]), textarea, select")) {
+    Object.assign(actions, {
+      ArrowLeft: () => moveBy(-1),
+      ArrowRight: () => moveBy(1),
+      Home: () => moveBy(-Infinity),
+      End: () => moveBy(Infinity),
+      ArrowDown: () => moveFocus(1),
+      ArrowUp: () => moveFocus(-1),
+      "/": () => byId("filter").select(),
+      r: runOn,
+      f: () => byId("goal").focus(),
+      s: () => byId("save").click(),
+    });
+  }
+  if (!Object.hasOwn(actions, event.key)) return;
+  if (event.key !== "Escape") event.preventDefault();
+  actions[event.key]();
+}
+
+addEventListener("hashchange", showPlace);
+addEventListener("keydown", handleKey);
+showPlace();

@@ -1,0 +1,119 @@
+// The shortest way from the present state to a hazard or a CEL condition. Closing the connection cancels a search.
+
+const CONDITION = "";
+const GOAL_GROUPS = {
+  hazard: "To a hazard",
+  invariant: "To a violation of",
+  recovery: "To a state that cannot recover",
+  witness: "To a situation",
+  deadlock: "To a deadlock",
+};
+let runningSearch = null;
+let searchedPlace = "";  // the place for which the form is filled, without its settings
+let foundAt = null;  // the address to which the last search has led, where its outcome stays visible
+
+function showSearch({ screen, settings, condition_example: example }) {
+  const place = formatPlace({ ...readPlace(), set: [] });
+  const isSameState = place === searchedPlace;  // Only the kinds of fault have changed, and the entered budgets stay.
+  const hasOtherHazard = readPlace().hazard !== new URLSearchParams(searchedPlace).get("hazard");
+  const chosen = (hasOtherHazard && readPlace().hazard) || byId("goal").selectedOptions[0]?.value;
+  searchedPlace = place;
+  const groups = Object.entries(GOAL_GROUPS).map(([kind, label]) => {
+    const goals = screen.goals.filter((goal) => goal.kind === kind);
+    return goals.length > 0 && element("optgroup", { label }, goals.map(({ id }) => element("option", { value: id, selected: id === chosen }, id)));
+  });
+  fill("goal", groups, element("option", { value: CONDITION, selected: chosen === CONDITION }, "a condition in CEL…"));
+  byId("condition").placeholder = example;
+  byId("goal").onchange = () => describeGoal(screen.goals);
+  describeGoal(screen.goals);
+
+  const mixed = settings.filter((setting) => setting.is_mixed);
+  const focused = byId("search-faults").querySelector(":focus")?.value;
+  fill("search-faults", mixed.map(drawChoices));
+  [...byId("search-faults").querySelectorAll("input")].find((input) => input.value === focused)?.focus();
+  byId("search-faults").onchange = () => { location.hash = linkTo({ set: readSettings(byId("search"), mixed), at: readPlace().at }); };
+  if (!isSameState || !mixed.length) fill("budgets", Object.entries(screen.budgets).map(([name, value]) => drawField({ name, value })));
+  byId("budgets").oninput = () => describeBounds(mixed);
+  byId("bounds").hidden = !mixed.length && !listBudgets().length;
+  describeBounds(mixed);
+  if (location.hash !== foundAt) showOutcome("");
+}
+
+function describeGoal(goals) {
+  const goal = goals.find(({ id }) => id === byId("goal").value);
+  byId("condition").hidden = Boolean(goal);
+  if (!goal) fill("goal-sentence", "What is to become true, such as ", element("code", {}, byId("condition").placeholder));
+  else if (["invariant", "recovery"].includes(goal.kind)) fill("goal-sentence", "A state that violates: ", formatCode(goal.sentence));
+  else fill("goal-sentence", formatCode(goal.sentence));
+}
+
+function listBudgets() {
+  return [...byId("budgets").querySelectorAll("input")].map((input) => `${input.name}=${input.value}`);
+}
+
+function describeBounds(mixed) {
+  const bounds = [...mixed.map(({ name, value }) => `${name}=${value}`), ...listBudgets()];
+  byId("bounds").querySelector("summary").textContent = `Within ${bounds.join(" ")}`;
+}
+
+async function search() {
+  cancelSearch();
+  const query = new URLSearchParams(formatPlace(readPlace()));
+  if (byId("goal").value === CONDITION) query.set("condition", byId("condition").value.trim() || byId("condition").placeholder);
+  else query.set("goal", byId("goal").value);
+  for (const budget of listBudgets()) query.append("budget", budget);
+  const controller = new AbortController();
+  setRunningSearch(controller);
+  showOutcome("Searching…");
+  try {
+    for await (const report of readLines(await request("search", query, controller.signal))) {
+      if (report.outcome) endSearch(report);
+      else showOutcome(`Searching: ${formatCount(report.states, "state")}, none within ${formatCount(report.depth, "step")}`);
+    }
+  } catch (error) {
+    if (!controller.signal.aborted) showOutcome(error.message, "is-bad");
+  }
+  if (runningSearch === controller) setRunningSearch(null);
+}
+
+function endSearch({ outcome, message, path }) {
+  setRunningSearch(null);
+  showOutcome(message, { found: "is-good", invalid: "is-bad" }[outcome] ?? "is-warning");
+  if (outcome === "unreachable" && !byId("bounds").hidden) {
+    byId("bounds").open = true;
+    byId("outcome").append(". Allow more above, or go back some steps.");
+  }
+  if (outcome === "found") {
+    foundAt = linkTo({ path });
+    location.hash = foundAt;
+  }
+}
+
+function cancelSearch() {
+  if (!runningSearch) return;
+  runningSearch.abort();
+  setRunningSearch(null);
+  showOutcome("The search was cancelled.");
+}
+
+function setRunningSearch(controller) {
+  runningSearch = controller;
+  if (!controller && document.activeElement === byId("cancel")) byId("find").focus();
+  byId("cancel").hidden = byId("search").querySelector("progress").hidden = !controller;
+}
+
+function showOutcome(message, tone = "") {
+  byId("outcome").className = tone;
+  fill("outcome", message);
+}
+
+byId("cancel").onclick = cancelSearch;
+byId("search").onsubmit = (event) => {
+  event.preventDefault();
+  search();
+};
+byId("search").onkeydown = (event) => {
+  if (event.key !== "Enter" || event.shiftKey || !event.target.matches("select, textarea")) return;
+  event.preventDefault();
+  byId("search").requestSubmit();
+};

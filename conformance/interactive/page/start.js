@@ -1,0 +1,64 @@
+// The first screen: the settings to start with, and the documented hazards.
+
+const QUESTIONS = {
+  workload: ["Workload", ""],
+  fault: ["Faults for searches", "By hand you can always inject every kind."],
+};
+
+function showStart({ system, settings, hazards }) {
+  showTitle(system);
+  fill("system", system === "failover" ? "a Kubernetes failover" : system);
+  byId("documented").hidden = !hazards.length;
+  fill("hazards", hazards.map(drawHazard));
+  const isDescribed = (setting) => Object.values(setting.choices).some(Boolean);
+  const others = settings.filter((setting) => !isDescribed(setting));
+  const summary = element("summary", {}, "Sizes and options");
+  const fields = element("div", { class: "numbers" }, others.map(drawField));
+  const described = settings.filter(isDescribed).sort((one, other) => one.is_mixed - other.is_mixed);
+  fill("fields", described.map(drawChoices), others.length > 0 && element("details", { open: !hazards.length }, summary, fields));
+  byId("settings").onsubmit = (event) => {
+    event.preventDefault();
+    location.hash = linkTo({ set: readSettings(event.target, settings), path: "" });
+  };
+}
+
+function drawHazard(hazard) {
+  const link = element(
+    "a",
+    { href: `#${formatPlace({ hazard: hazard.id, path: hazard.address })}` },
+    element("b", {}, hazard.title),
+    element("span", {}, formatCode(hazard.sentence)),
+    element("small", {}, element("code", {}, hazard.id), " ", formatCount(hazard.address.split(".").length, "step")),
+  );
+  return element("li", {}, link);
+}
+
+// Radio buttons, or checkboxes if the choices can be mixed, each with its sentence.
+function drawChoices(setting) {
+  const [question, hint] = QUESTIONS[setting.name] ?? [setting.name, ""];
+  const chosen = setting.value.split(",");
+  const type = setting.is_mixed ? "checkbox" : "radio";
+  const offered = Object.entries(setting.choices).filter(([choice]) => !(setting.is_mixed && choice === "none"));
+  const labels = offered.map(([choice, sentence]) => {
+    const input = element("input", { type, name: setting.name, value: choice, checked: chosen.includes(choice) });
+    return element("label", { title: sentence }, input, element("b", {}, choice), " ", element("span", {}, sentence));
+  });
+  return element("fieldset", {}, element("legend", {}, question, " ", element("small", {}, hint)), labels);
+}
+
+function drawField({ name, value, choices }) {
+  if (typeof value === "number") return element("label", {}, name, element("input", { type: "number", name, value, min: 0, required: true }));
+  const options = [...new Set([value, ...Object.keys(choices)])].map((choice) => element("option", { value: choice }, choice || "not set"));
+  return element("label", {}, name, element("select", { name }, options));
+}
+
+// Returns the settings of the address, with those that were changed in a form.
+function readSettings(form, settings) {
+  const entered = new FormData(form);
+  const changed = new Map(readPlace().set.map((setting) => [setting.split("=")[0], setting]));
+  for (const { name, value, is_mixed: isMixed } of settings) {
+    const text = entered.getAll(name).join(",") || (isMixed ? "none" : "");
+    if (text !== String(value)) changed.set(name, `${name}=${text}`);
+  }
+  return [...changed.values()];
+}

@@ -1,0 +1,138 @@
+// A state with the path to it and the next steps.
+
+let shown = null;  // the server's last response: a `Shown` of site.py
+
+function showSteps(response) {
+  const hadFocus = ["choices", "path"].find((id) => byId(id).contains(document.activeElement));
+  shown = response;
+  const { screen } = shown;
+  showTitle(shown.title, screen.title);
+  showSearch(shown);
+  showPath();
+  fill("caption", drawCaption(screen.path.at(-1), screen.path.length), drawReached(screen.reached, screen.path.at(-2)?.reached));
+  fill("picture", drawView(screen.view));
+  byId("filter").value = "";
+  showChoices();
+  byId("ordinary").scrollTop = byId("faults").scrollTop = 0;
+  byId("run-on").disabled = screen.is_at_rest;
+  byId("save").href = `run.ndjson?${formatPlace(readPlace())}`;
+  byId("save").download = `${shown.title.split(",")[0].replace(/\W+/g, "-")}-${screen.path.length}-steps.ndjson`;
+  if (hadFocus === "choices") listFocusable()[0]?.focus({ preventScroll: true });
+  if (hadFocus === "path") byId("path").querySelector("[aria-current]").focus();
+}
+
+// Going back keeps the later steps in the address, until another step branches off.
+function linkToStep(count) {
+  return linkTo({ at: count < shown.steps.length ? count : null });
+}
+
+function moveBy(distance) {
+  const now = Number(readPlace().at ?? shown.steps.length);
+  const target = Math.max(0, Math.min(shown.steps.length, now + distance));
+  if (target !== now) location.hash = linkToStep(target);
+}
+
+function showPath() {
+  const now = shown.screen.path.length;
+  const steps = [{ headline: "the initial state", reached: [] }, ...shown.steps];
+  fill("path", steps.map((step, number) => {
+    const isNew = ({ id }) => step.reached.includes(id) && !steps[number - 1]?.reached.includes(id);
+    const reached = shown.screen.goals.filter(isHarmful).filter(isNew).map((goal) => drawTag(goal.id, chooseTone(goal)));
+    const actor = step.actor && !step.headline.includes(step.actor) && element("small", {}, step.actor, " ");
+    const attributes = { href: linkToStep(number), title: step.sentence, "aria-current": number === now && "step" };
+    const link = element("a", attributes, actor, step.headline, " ", step.is_fault && drawTag("fault", "bad"), reached);
+    return element("li", { class: number > now && "is-ahead" }, link);
+  }));
+  const current = byId("path").children[now];
+  byId("path").scrollTop = current.offsetTop - byId("path").clientHeight / 2;
+  const targets = { first: 0, back: now - 1, forward: now + 1, last: shown.steps.length };
+  for (const [id, target] of Object.entries(targets)) {
+    const isPossible = target !== now && target >= 0 && target <= shown.steps.length;
+    byId(id).href = linkToStep(isPossible ? target : now);
+    byId(id).setAttribute("aria-disabled", !isPossible);
+  }
+}
+
+function drawCaption(step, number) {
+  if (!step) return element("p", { class: "last-step" }, element("b", {}, "The initial state."), " Choose a next step or a fault, or search for the shortest way to a hazard.");
+  return element("p", { class: "last-step" }, element("b", {}, `After step ${number}:`), " ", step.sentence);
+}
+
+function showChoices() {
+  const { actors, faults, hidden, is_at_rest: isAtRest } = shown.screen;
+  const words = byId("filter").value.toLowerCase().split(/\s+/).filter(Boolean);
+  const drawActors = (group) => {
+    const drawn = group.map((actor) => drawActor(actor, words)).filter(Boolean);
+    return drawn.length ? drawn : drawHint(words.length ? "None has these words." : "None is possible.");
+  };
+  const restHint = isAtRest && actors.length > 0 && drawHint("Nothing more happens by itself.");
+  const boundsHint = hidden.length > 0 && drawHint(`The model's own bounds hide further steps: ${hidden.join(", ")}.`);
+  fill("ordinary", restHint, drawActors(actors), boundsHint);
+  fill("faults", drawActors(faults));
+  byId("faults").hidden = byId("faults-title").hidden = !faults.length;
+  byId("variants-hint").hidden = !byId("choices").querySelector("button");
+}
+
+function drawHint(text) {
+  return element("p", { class: "hint" }, text);
+}
+
+// Returns the steps of an actor that contain all the words, or null if there are none.
+function drawActor(actor, words) {
+  const matches = (choice) => {
+    const text = [actor.name, choice.headline, choice.variant, choice.sentence].join(" ").toLowerCase();
+    return words.every((word) => text.includes(word));
+  };
+  const steps = actor.steps.map((step) => ({ ...step, choices: step.choices.filter(matches) })).filter((step) => step.choices.length);
+  if (!steps.length) return null;
+  return element("div", { class: "actor" }, element("h3", {}, actor.name), steps.map((step) => drawVariants(step, words.length > 0)));
+}
+
+// The plain step is a link, with a button that unfolds its variants. Without a plain step, the headline is part of that button.
+function drawVariants({ headline, choices }, isFiltered) {
+  const plain = choices.find((choice) => !choice.variant);
+  const variants = choices.filter((choice) => choice !== plain);
+  if (!variants.length) return element("div", { class: "step" }, drawChoice(plain, headline));
+  const list = element("div", { class: "variants" }, variants.map((choice) => drawChoice(choice, choice.variant)));
+  const label = `${formatCount(variants.length, "variant")} of: ${headline}`;
+  const button = element("button", { "aria-label": label, title: label }, !plain && element("span", {}, headline), element("small", {}, `+${variants.length}`));
+  const unfold = (isOpen) => {
+    list.hidden = !isOpen;
+    button.setAttribute("aria-expanded", isOpen);
+  };
+  button.onclick = () => unfold(list.hidden);
+  unfold(variants.some(isAhead) || (isFiltered && !plain));
+  return element("div", { class: "step" }, plain && drawChoice(plain, headline), button, list);
+}
+
+function isAhead(choice) {
+  return choice.address === shown.steps[shown.screen.path.length]?.address;
+}
+
+function drawChoice(choice, text) {
+  const href = isAhead(choice) ? linkToStep(shown.screen.path.length + 1) : linkTo({ path: choice.address });
+  return element("a", { class: "choice", href, title: choice.sentence }, text, isAhead(choice) && [" ", drawTag("next on the path")]);
+}
+
+function listFocusable() {
+  return [...byId("choices").querySelectorAll("button, .choice:not([hidden] > *)")];
+}
+
+function moveFocus(direction) {
+  const targets = listFocusable();
+  const now = targets.indexOf(document.activeElement);
+  targets.at(now < 0 ? Math.min(direction, 0) : (now + direction) % targets.length)?.focus();
+}
+
+async function runOn() {
+  const origin = location.hash;
+  try {
+    const path = await requestJson("run-on", formatPlace(readPlace()));
+    if (location.hash === origin) location.hash = linkTo({ path });
+  } catch (error) {
+    showError(error.message);
+  }
+}
+
+byId("filter").oninput = showChoices;
+byId("run-on").onclick = runOn;

@@ -1,0 +1,267 @@
+"""The interactive page in Chromium, used as a person would use it."""
+
+import json
+import re
+import threading
+from pathlib import Path
+
+import pytest
+from click.testing import CliRunner
+
+from kubeproof.conformance.cli.main import cli
+from kubeproof.conformance.interactive.documented import list_hazards
+from kubeproof.conformance.interactive.page.site import Site
+from kubeproof.conformance.interactive.screen import Progress
+from kubeproof.conformance.interactive.stepper import open_run
+from kubeproof.conformance.scenarios.own_model import import_model
+from kubeproof.conformance.scenarios.scenario import load
+from tests.conformance.interactive.page.serving import serve
+from tests.timing import TIMEOUT_S
+
+pytestmark = pytest.mark.long
+
+expect = pytest.importorskip("playwright.sync_api").expect
+LOCK = Path(__file__).parents[4] / "docs/tutorial/lock.py"
+HOSTILE = "</script><img src=x onerror=window.hostile=1>"
+
+
+@pytest.fixture(scope="module")
+def failover():
+    with serve(load("failover")) as server:
+        yield server.url
+
+
+@pytest.fixture(scope="module")
+def tab(browser):
+    expect.set_options(timeout=1000 * TIMEOUT_S)
+    opened = browser.new_page(viewport={"width": 1280, "height": 800})
+    opened.set_default_timeout(1000 * TIMEOUT_S)
+    yield opened
+    opened.close()
+
+
+@pytest.fixture
+def page(tab):
+    """The tab, in which no script may fail, and which may request nothing but its own server."""
+    problems = []
+
+    def note_request(request):
+        if not request.url.startswith(("http://127.0.0.1:", "file:")):
+            problems.append(request.url)
+
+    listeners = {"pageerror": lambda error: problems.append(error), "request": note_request}
+    for event, listener in listeners.items():
+        tab.on(event, listener)
+    yield tab
+    tab.goto("about:blank")
+    for event, listener in listeners.items():
+        tab.remove_listener(event, listener)
+    assert problems == []
+
+
+def expect_step(page, number):
+    expect(page.locator(".last-step b")).to_have_text(f"After step {number}:" if number else "The initial state.")
+
+
+def take(page, words, actor=""):
+    number = page.locator("#path li:not(.is-ahead)").count()
+    page.locator(".actor", has=page.locator("h3", has_text=actor)).locator(".choice:visible", has_text=words).first.click()
+    expect_step(page, number)
+
+
+def list_reached(page):
+    return page.locator(".reached b").all_inner_texts()
+
+
+def test_a_hazard_is_reached_by_clicks_found_again_reloaded_saved_and_replayed(page, failover, tmp_path):
+    page.goto(failover)
+    page.check("#settings [value=pause]")
+    page.uncheck("#settings [value=crash]")
+    page.click("text=Start stepping")
+    expect_step(page, 0)
+    page.locator("#ordinary .step", has_text="creates pod").locator("button").click()
+    take(page, "is delayed before it writes")
+    assert "create a pod" in page.inner_text(".write[data-change=added]")
+    take(page, "controller-manager-0 is paused")
+    assert page.locator(".process[data-change] b").all_inner_texts() == ["controller-manager-0", "controller-manager-1"]
+    take(page, "creates pod", actor="controller-manager-1")
+    take(page, "binds pod")
+    take(page, "resumes", actor="controller-manager-0")
+    assert list_reached(page) == ["Hazard: more_pods", "Hazard: two_leaders"]
+    assert page.locator(".pod-box b").all_inner_texts() == ["web-1", "web-2"]
+    by_hand = page.url
+
+    page.click("#path a >> nth=2")
+    expect_step(page, 2)
+    assert list_reached(page) == ["Hazard: two_leaders"]
+    assert page.locator("#path .is-ahead").count() == 3
+    page.select_option("#goal", "more_pods")
+    page.click("#find")
+    expect_step(page, 4)
+    assert page.inner_text("#outcome").startswith("reached in 2 steps")
+    assert "Hazard: more_pods" in list_reached(page)
+
+    before = page.inner_text("#state")
+    page.reload()
+    expect_step(page, 4)
+    assert page.inner_text("#state") == before
+
+    with page.expect_download() as download:
+        page.click("#save")
+    run = tmp_path / download.value.suggested_filename
+    download.value.save_as(run)
+    replayed = json.loads(CliRunner().invoke(cli, ["replay", str(run), "--json"]).stdout)
+    assert (replayed["verdict"], replayed["reproduced"]["property"]) == ("holds", "more_pods")
+    assert page.url.endswith(f"path={open_run(str(run)).address}")
+
+    page.go_back()
+    expect_step(page, 2)
+    page.go_back()
+    expect_step(page, 5)
+    assert page.url == by_hand
+
+
+def test_a_documented_hazard_is_one_click_away_and_its_report_has_the_same_pictures(page, failover, tmp_path):
+    page.goto(failover)
+    expect(page.locator("#hazards a")).to_have_count(len(list_hazards()))
+    page.click("#hazards a:has-text('deleted_claim')")
+    expect_step(page, 5)
+    assert list_reached(page)[0] == "Hazard: deleted_claim"
+    with page.expect_download() as download:
+        page.click("#save")
+    pictures = []
+    for number in range(5, 0, -1):
+        expect_step(page, number)
+        pictures.append(page.inner_html(".view"))
+        page.click("#back")
+    assert len(set(pictures)) == 5
+
+    CliRunner().invoke(cli, ["report", str(download.value.path()), "--out", str(tmp_path / "page.html")])
+    page.goto((tmp_path / "page.html").as_uri())
+    for picture in pictures:
+        assert page.inner_html(".view") == picture
+        page.press(".failover", "ArrowLeft")
+
+
+def test_the_keyboard_is_enough(page, failover):
+    page.goto(failover)
+    expect(page.locator("#start")).to_be_visible()
+    for key in "Tab", "Tab", "Enter":
+        page.keyboard.press(key)
+    expect_step(page, 0)
+    page.keyboard.type("/scheduler-0 paused")
+    for key in "ArrowDown", "Enter":
+        page.keyboard.press(key)
+    expect(page.locator(".last-step")).to_contain_text("scheduler-0 is paused")
+    assert page.locator(".choice:focus").count() == 1
+
+    page.keyboard.press("r")
+    expect(page.locator("#run-on")).to_be_disabled()
+    assert page.locator(".pod-box .row span").all_inner_texts() == ["Running"]
+    end = page.locator("#path li").count() - 1
+    for key, number in ("ArrowLeft", end - 1), ("End", end), ("Home", 0), ("ArrowRight", 1):
+        page.keyboard.press(key)
+        expect_step(page, number)
+
+    for key in "f", "End", "Tab":
+        page.keyboard.press(key)
+    page.keyboard.type('size(objects("pods")) == 1\n')
+    expect_step(page, 2)
+    assert page.locator(".is-ahead").count() == 0
+    with page.expect_download():
+        page.press("#find", "s")
+
+
+def test_a_search_says_why_it_finds_nothing_and_takes_other_bounds(page, failover):
+    page.goto(f"{failover}#path=")
+    page.select_option("#goal", "")
+    page.fill("#condition", "1 ==")
+    page.click("#find")
+    expect(page.locator("#outcome.is-bad")).to_contain_text("condition")
+    page.select_option("#goal", "two_leaders")
+    page.click("#find")
+    expect(page.locator("#outcome")).to_contain_text("not reachable from here within the bounds fault=crash")
+    page.fill("#budgets [name=deletions]", "0")
+    page.check("#search [value=pause]")
+    expect(page.locator("#bounds summary")).to_contain_text(re.compile("fault=crash,pause .*deletions=0"))
+    page.click("#find")
+    expect_step(page, 1)
+    assert list_reached(page) == ["Hazard: two_leaders"]
+
+
+def test_a_search_shows_its_progress_until_it_is_cancelled(page, failover, monkeypatch):
+    ended = threading.Event()
+
+    def search_forever(*_):
+        try:
+            while not ended.wait(0.01):
+                yield Progress(1234, 5)
+        finally:
+            ended.set()
+
+    monkeypatch.setattr(Site, "search", search_forever)
+    page.goto(f"{failover}#path=")
+    page.click("#find")
+    expect(page.locator("#outcome")).to_have_text("Searching: 1,234 states, none within 5 steps")
+    page.click("#cancel")
+    expect(page.locator("#outcome")).to_have_text("The search was cancelled.")
+    assert ended.wait(TIMEOUT_S)
+
+
+def test_a_bad_address_is_explained(page, failover):
+    for place, message in [
+        ("path=0.999", "path: step 2: expected the number of a possible step, got 999"),
+        ("path=0-0000", "expected a path of this scenario and this version"),
+        ("set=nodes=many&path=", "nodes"),
+        (f"hazard={HOSTILE}&path=", "<img src=x"),
+    ]:
+        page.goto(f"{failover}#{place}")
+        expect(page.locator("#error")).to_contain_text(message)
+        assert not page.is_visible("#stepping")
+    page.click("#error a")
+    expect(page.locator("#hazards")).to_be_visible()
+
+
+def test_raft_has_its_terms_votes_logs_and_messages(page):
+    with serve(load("raft-crash")) as server:
+        page.goto(f"{server.url}#path=")
+        expect_step(page, 0)
+        take(page, "member 1 times out")
+        assert page.locator(".member .process span").all_inner_texts() == ["candidate", "follower", "follower"]
+        assert page.locator(".write b").all_inner_texts() == ["member 1", "member 2", "member 1", "member 3"]
+        take(page, "member 2 votes")
+        assert page.locator(".member[data-change] dd").all_inner_texts()[:2] == ["1", "member 1"]
+        page.click("#run-on")
+        expect(page.locator(".entry .is-committed")).to_have_text(["t1"] * 3)
+
+
+def test_names_in_a_custom_model_stay_text(page, tmp_path):
+    source = LOCK.read_text()
+    for name in '"server"', '"waiting"', '"acquire"', '"exclusive"', '"No two clients hold the lock."':
+        source = source.replace(name, f'{name[:-1]}{HOSTILE}"')
+    (tmp_path / "lock.py").write_text(source)
+    with import_model(str(tmp_path / "lock.py")) as own, serve(own.make_scenario(settings=["expires=true"])) as server:
+        page.goto(f"{server.url}#path=")
+        expect_step(page, 0)
+        take(page, "acquire")
+        assert page.inner_text(".tree[data-change] .leaf") == f"waiting{HOSTILE}"
+        for part in "#path", "#choices", "#goal-sentence", ".last-step", ".write":
+            assert HOSTILE in page.inner_text(part)
+        page.click("#find")
+        expect(page.locator(".reached")).to_contain_text(f"exclusive{HOSTILE}")
+        assert page.locator("img").count() == 0
+
+
+@pytest.mark.parametrize(("scheme", "width", "background"), [("light", 380, "255, 255, 255"), ("dark", 1000, "13, 17, 23")])
+def test_the_page_follows_the_scheme_and_fits_the_window(page, failover, scheme, width, background):
+    page.emulate_media(color_scheme=scheme)
+    page.set_viewport_size({"width": width, "height": 800})
+    page.goto(failover)
+    for link in "#hazards a:has-text('overcommitted_node')", "#home":
+        page.locator(link).wait_for()
+        expect(page.locator("body:not([aria-busy])")).to_have_css("background-color", f"rgb({background})")
+        assert page.evaluate("document.documentElement.scrollWidth <= innerWidth")
+        page.click(link)
+        if link != "#home":
+            expect(page.locator(".view")).to_be_visible()
+    page.set_viewport_size({"width": 1280, "height": 800})
