@@ -97,7 +97,7 @@ class FailoverPresenter(Presenter):
                 yield move.costs, after
 
         first = replace(_get_state(place.state), left=Left(**budgets))
-        bounds = {unbounded.KINDS: self._cluster.bounded.fault, **budgets}
+        bounds: dict[str, int | str] = {unbounded.KINDS: self._cluster.bounded.fault, **budgets}
         return Space(self._model, first, expand, lambda state: GlobalState((state,), (), place.state.budgets), bounds)
 
 

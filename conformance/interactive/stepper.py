@@ -27,6 +27,7 @@ from kubeproof.conformance.interactive.screen import Choice, Frame, Goal, PastSt
 from kubeproof.conformance.interactive.search import Searched, search_dead_end, search_state
 from kubeproof.conformance.interactive.spaces import Space
 from kubeproof.conformance.interactive.views.parts import View, mark_changes
+from kubeproof.conformance.run.difference import ReplayMismatch
 from kubeproof.conformance.run.files import write_atomically
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.names import explain_unknown_key, explain_unknown_value
@@ -35,6 +36,7 @@ from kubeproof.conformance.run.verdict import InvalidInput, format_step_count, s
 from kubeproof.conformance.scenarios import recorded
 from kubeproof.conformance.scenarios.by_hand import STEPS_MAX, Turn, Walkway, make_missing_step_error, parse_turns
 from kubeproof.conformance.scenarios.own_model import OwnModel
+from kubeproof.conformance.scenarios.replay import Comparison, compare_path
 from kubeproof.conformance.scenarios.scenario import SIZE_MAX, Scenario
 
 RUN_ON_MAX = 200
@@ -195,7 +197,7 @@ class Position:
             return goals
         before, option = self._last
         detail = self.stepper.presenter.narrate(before.place, option).conflict
-        return [structs.replace(goal, detail=detail) for goal in goals]
+        return [*goals[:-1], structs.replace(goals[-1], detail=detail)]
 
     @property
     def view(self) -> View:
@@ -240,6 +242,10 @@ class Position:
             address=self.address,
             reached=[goal.id for goal in self.reached],
         )
+
+    def list_way(self) -> recorded.Way:
+        """Return the actions of the path, each with the state after it."""
+        return [position._last[1].reached for position in self._list_positions() if position._last is not None]
 
     def _list_positions(self) -> list[Position]:
         positions = [self]
@@ -411,8 +417,7 @@ class Position:
             raise InvalidInput("goal", None, shortened(f"expected a hazard or a violation at the end of the path, got {goal!r}"))
         walkway = self.stepper.walkway
         scenario = structs.replace(walkway.scenario, forbid=[goal] if goal else violated[-1:])
-        way = [position._last[1].reached for position in self._list_positions() if position._last is not None]
-        recorded.write(file, "kubeproof explore --interactive", scenario, walkway.model, way, turns=self.trail.text)
+        recorded.write(file, "kubeproof explore --interactive", scenario, walkway.model, self.list_way(), turns=self.trail.text)
 
     def save(self, path: str | os.PathLike[str], goal: str | None = None) -> None:
         """Save the path as a Run, which `replay`, `report`, `show` and `verify` take.
@@ -435,18 +440,23 @@ class Position:
 
 def open_run(path: str, own: OwnModel | None = None, node: str | None = None) -> Position:
     """Return the position at the end of a counterexample or a saved path. Raises InvalidInput."""
-    header = RunReader[Event](path).header
-    if recorded.WAY not in header.options:
+    run = RunReader[Event](path)
+    if recorded.WAY not in run.header.options:
         raise InvalidInput(path, 1, "expected a counterexample of `kubeproof explore`, or a path that was saved by hand")
     try:
-        scenario, numbers = recorded.read_header(header, node, own)
+        scenario, numbers = recorded.read_header(run.header, node, own)
         stepper = Stepper(scenario, is_exact=True)
-        if isinstance(numbers, str):
-            return stepper.open(numbers)
-        way = recorded.take(stepper.walkway.bounded, numbers, Limits())
+        walkway = stepper.walkway
+        model = walkway.model if isinstance(numbers, str) else walkway.bounded
+        way = stepper.open(numbers).list_way() if isinstance(numbers, str) else recorded.take(model, numbers, Limits())
     except InvalidInput as error:
         raise InvalidInput(path, 1, str(error)) from error
-    model = stepper.walkway.bounded
+    try:
+        compare_path(Comparison(run), scenario, model, way)
+    except ReplayMismatch as different:
+        raise InvalidInput(path, None, f"the Run does not happen again: {different}") from None
+    if isinstance(numbers, str):
+        return stepper.open(numbers)
     position = stepper.start.follow(model, [make_initial_state(model), *[state for _, state in way]])
     assert position is not None, "the scenario's own model lacks a step of its counterexample"
     return position

@@ -48,7 +48,7 @@ def parse_turns(text: str) -> list[Turn]:
     words = text.split(".") if text else []
     if len(words) > STEPS_MAX:
         raise InvalidInput("path", None, f"expected at most {STEPS_MAX} steps, got {len(words)}")
-    turns = []
+    turns: list[Turn] = []
     for word in words:
         found = _TURN.fullmatch(word)
         if found is None:
@@ -71,11 +71,12 @@ class Walkway:
         self.fixed: list[str] = []
         self.enabled: dict[str, int] = {}
         if isinstance(self.bounded.system, Cluster):
-            raised, self._of_search = self._lift_cluster(self.bounded.system)
+            raised, of_search = self._lift_cluster(self.bounded.system)
         else:
-            raised, self._of_search = self._raise_bounds(), self.bounded
+            raised = self._raise_bounds()
+            of_search = self.bounded
         budgets = dict.fromkeys({**raised.budgets, **self.bounded.budgets})
-        self._of_search = replace(self._of_search, budgets=budgets, messages_max=sys.maxsize, link_max=None)
+        self._of_search: Model = replace(of_search, budgets=budgets, messages_max=sys.maxsize, link_max=None)
         self.model = replace(_add_properties(raised, self.bounded), budgets=budgets, messages_max=sys.maxsize, link_max=None)
 
     def generate_steps(self, state: GlobalState, is_of_search: bool = False) -> Iterator[tuple[Turn, plain.Move, Reached | str]]:

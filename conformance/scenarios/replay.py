@@ -94,7 +94,7 @@ def restore_path(path: str) -> tuple[Model, recorded.Way] | None:
         run = RunReader[Event](path)
         scenario, numbers = recorded.read_header(run.header)
         model, way = recorded.restore(scenario, numbers, Limits())
-        _compare_path(Comparison(run), scenario, model, way)
+        compare_path(Comparison(run), scenario, model, way)
     except (InvalidInput, ReplayMismatch):
         return None
     return model, way
@@ -220,7 +220,7 @@ def _make_counterexample_replayer(header: Header, limits: Limits, node: str | No
     is_by_hand = isinstance(numbers, str)
 
     def make(comparison: Comparison) -> AnyFinding | None:
-        last = _compare_path(comparison, scenario, model, way)
+        last = compare_path(comparison, scenario, model, way)
         if _has_custom_mapping(header):
             return None
         if is_by_hand:
@@ -234,7 +234,7 @@ def _make_counterexample_replayer(header: Header, limits: Limits, node: str | No
     return Replayer(make, len(way), recorded.describe_steps(model, way, marks_loop=not is_by_hand))
 
 
-def _compare_path(comparison: Comparison, scenario: Scenario, model: Model, way: recorded.Way) -> int:
+def compare_path(comparison: Comparison, scenario: Scenario, model: Model, way: recorded.Way) -> int:
     """Compare the events of a path with the recorded ones, and return the line of the last."""
     comparison.have_descriptions = model.record is None
     recorded.write(comparison, "", scenario, model, way, turns="")  # The header is not compared.

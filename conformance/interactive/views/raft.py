@@ -10,6 +10,7 @@ from kubeproof.conformance.interactive.views.parts import Entry, Member, RaftVie
 from kubeproof.conformance.interactive.views.tree import Trees
 from kubeproof.conformance.nodes import cluster as third_party
 from kubeproof.conformance.nodes import node
+from kubeproof.conformance.nodes.member import Member as NodeMember
 from kubeproof.conformance.systems.etcd.model import member as etcd
 from kubeproof.conformance.systems.etcd.model.model import EtcdSystem
 from kubeproof.conformance.systems.raft.model.member import Members
@@ -65,7 +66,7 @@ def _show_member(model: Model, name: str, local: Local) -> Member:
         member = local.member
         notes = [f"store at revision {member.server.kv.revision}", *[f"to do: {phase}" for phase in member.phases]]
         return _show_node(name, member.node.raft, merge_log(member.node, WAL(member.wal).written()), notes)
-    if isinstance(local, third_party.Member):
+    if isinstance(local, NodeMember):
         assert isinstance(model.system, third_party.Cluster)
         return _show_observed(name, model.system.observe(local))
     if isinstance(local, Stopped):

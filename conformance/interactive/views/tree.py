@@ -26,7 +26,7 @@ class Trees:
     def __init__(self, model: Model) -> None:
         self._model = model
         self.convert: Callable[[Local], Any] = Memoized(convert_to_data)
-        self._branches: Callable[[Local], list[Branch]] = Memoized(lambda local: _list_branches(self.convert(local)))
+        self._branches = Memoized[Local, list[Branch]](lambda local: _list_branches(self.convert(local)))
 
     def make_view(self, state: GlobalState) -> TreeView:
         """Return a tree for each component, and the messages in flight."""

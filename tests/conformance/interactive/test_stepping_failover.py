@@ -257,5 +257,7 @@ def test_the_commands_take_a_saved_path(start, tmp_path):
         text = (tmp_path / "harmless.ndjson").read_text()
         (tmp_path / "other.ndjson").write_text(text.replace(f'"{harmless.trail.text}"', '"0.0.0.0"'))
         assert run(["replay", "other.ndjson"]).returncode == 1
+        with pytest.raises(InvalidInput, match="does not happen again"):
+            kubeproof.step("other.ndjson")
         (tmp_path / "wrong.ndjson").write_text(text.replace(f'"{harmless.trail.text}"', '"0.999"'))
         assert run(["replay", "wrong.ndjson"]).returncode == 3
