@@ -63,8 +63,8 @@ def test_runs_of_other_systems_are_invalid(tmp_path):
 def test_an_unknown_controller_is_an_obstacle(tmp_path):
     lines = find_overcommitment()
     assert find_obstacle(read(tmp_path, lines).steps) is None
-    lines[1]["args"]["requests"][0]["controller"] = "daemonsets"
-    assert "daemonsets" in find_obstacle(read(tmp_path, lines).steps)
+    lines[1]["args"]["requests"][0]["controller"] = "endpoints"
+    assert "endpoints" in find_obstacle(read(tmp_path, lines).steps)
 
 
 def test_one_line_says_how_to_get_the_components(tmp_path, monkeypatch):

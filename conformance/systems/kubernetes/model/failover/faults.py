@@ -37,7 +37,7 @@ from kubeproof.conformance.systems.kubernetes.model.failover.steps import (
     A_USER,
     FAULTS,
     FENCING,
-    NODE,
+    NODE_FAULT,
     RESOLVES_TIMEOUTS,
     Move,
     Steps,
@@ -59,6 +59,7 @@ API_SERVER = "apiserver"
 ETCD_LEADER = "etcd-leader"
 MACHINE = "machine"
 RESTORE = "restore"
+NODE = NODE_FAULT
 NONE = "none"
 NAMES = CRASH, PAUSE, PARTITION, API_SERVER, ETCD_LEADER, MACHINE, RESTORE, NODE, NONE
 OF_CONTROL_PLANE = CRASH, PAUSE, PARTITION, API_SERVER, ETCD_LEADER

@@ -164,10 +164,12 @@ class Renaming(dict[str, str]):
         return Renaming(pairs)
 
 
-@cache
+_values: dict[Any, Any] = {}
+
+
 def intern_value(value: Shared) -> Shared:
     """Return the same Python object for equal values, which saves memory, and time when they are compared."""
-    return value
+    return _values.setdefault(value, value)  # type: ignore[no-any-return]
 
 
 def normalize_stored(value: Object, token: str) -> Item:

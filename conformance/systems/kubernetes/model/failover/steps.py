@@ -80,7 +80,7 @@ EXIT = "exit"
 DISCONNECT = "disconnect"
 RECONNECT = "reconnect"
 TICK = "scheduled time"
-NODE = "node"
+NODE_FAULT = "node"
 """The kind of fault that a DISCONNECT is. The other kinds are in `faults`."""
 FENCING = "fencing"
 """The fix by which the store rejects all writes of a leader once its successor has started."""
@@ -90,7 +90,7 @@ FIXES = FENCING, RESOLVES_TIMEOUTS
 """Fixes that would take a change of Kubernetes' API. Unlike those of impl/controllers/fixes.py, only this model has them."""
 SCHEDULED_TIMES = 2
 """How many scheduled times of a CronJob are explored."""
-_OPERATION_FAULTS = {DISCONNECT: NODE}
+_OPERATION_FAULTS = {DISCONNECT: NODE_FAULT}
 A_USER = Task(USER)
 COLLECTOR_OF_OWNER = Task(name_collector("replicasets"), NAME)
 
