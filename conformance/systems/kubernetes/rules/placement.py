@@ -232,7 +232,8 @@ def capacity_is_kept(pod: Object, node: Object, cache: SchedulerCache) -> Check:
     return True
 
 
-def _list_host_ports(pod: Object, *, with_sidecars: bool = True) -> list[tuple[str, str]]:
+def list_host_ports(pod: Object, *, with_sidecars: bool = True) -> list[tuple[str, str]]:
+    """Return each host port of a pod, as in 80/TCP, with its address."""
     containers = [*items(pod, "spec", "containers")]
     if with_sidecars:
         containers += filter(is_sidecar, items(pod, "spec", "initContainers"))
@@ -242,15 +243,21 @@ def _list_host_ports(pod: Object, *, with_sidecars: bool = True) -> list[tuple[s
 
 def find_shared_ports(pod: Object, other: Object, *, with_sidecars: bool = True) -> list[str]:
     """Return the ports, with their protocols, that two pods want on the same address of their node."""
-    list_ports = partial(_list_host_ports, with_sidecars=with_sidecars)
+    list_ports = partial(list_host_ports, with_sidecars=with_sidecars)
     pairs = [(port, {ours, theirs}) for port, ours in list_ports(pod) for same, theirs in list_ports(other) if port == same]
     return [port for port, addresses in pairs if len(addresses) == 1 or EVERY_ADDRESS in addresses]
+
+
+def list_port_holders(pod: Object, objects: Objects) -> list[Object]:
+    """Return the other pods on the node of a pod that have one of its host ports."""
+    neighbours = _select_placed(objects.list_on_node("pods", node_of(pod)), pod)
+    return [other for other in neighbours if find_shared_ports(pod, other)]
 
 
 @_filter("reference/scheduling/config/#scheduling-plugins", is_mutual=True, monotone="pods")
 def ports_are_exclusive(pod: Object, node: Object, cache: SchedulerCache) -> Check:
     """No two pods of a node have the same host port. Otherwise one of them cannot start."""
-    if not _list_host_ports(pod):
+    if not list_host_ports(pod):
         return None
     for other in cache.find_neighbours(pod, node):
         # Older schedulers overlook the host ports of sidecars.

@@ -18,6 +18,7 @@ from weakref import WeakKeyDictionary
 from kubeproof.conformance.systems.kubernetes.explain.calls import Call
 from kubeproof.conformance.systems.kubernetes.explain.store import Store
 from kubeproof.conformance.systems.kubernetes.explain.subject import Attempt
+from kubeproof.conformance.systems.kubernetes.explain.subjects.ports import forget_shared_ports
 from kubeproof.conformance.systems.kubernetes.explain.subjects.steering import PreferringView
 from kubeproof.conformance.systems.kubernetes.objects.fields import at, items
 from kubeproof.conformance.systems.kubernetes.objects.writes import SCHEDULER
@@ -28,6 +29,7 @@ from kubeproof.impl.scheduler.framework import NodeInfo, ObjectInfo, PodInfo, Pr
 from kubeproof.impl.scheduler.framework.explanation import all_rejections
 from kubeproof.impl.scheduler.plugins import DEFAULT_PROFILE
 from kubeproof.impl.scheduler.plugins.claims import SELECTED_NODE, all_claim_names
+from kubeproof.impl.scheduler.plugins.node_ports import host_ports
 
 RESOURCES = {kind.resource.plural: kind.resource for kind in STORED}
 REQUIRED = "requiredDuringSchedulingIgnoredDuringExecution"
@@ -125,6 +127,13 @@ def digest_node(node: Object) -> object:
 
 def list_snapshots(attempt: Attempt, pod: PodInfo, node: str = "") -> Iterator[Snapshot]:
     """Yield the snapshots for a decision about a pod, the likeliest first. With `node`, they need only tell if it fits there."""
+    for snapshot in _list_true_snapshots(attempt, pod, node):
+        yield snapshot
+        if host_ports(pod) and (forgetful := forget_shared_ports(snapshot, pod, attempt.view)):
+            yield forgetful
+
+
+def _list_true_snapshots(attempt: Attempt, pod: PodInfo, node: str) -> Iterator[Snapshot]:
     view = attempt.view
     parse = index_decisions(view.store).parse_pod
     scopes = _list_scopes(pod)

@@ -11,6 +11,7 @@ The other modules convert it into the stream of writes that the shared rules abo
 - inference.py and patches.py compute the effect of a write whose response has no object.
 - gaps.py tracks for each object what the logs do not show, and completeness.py where they lack whole requests.
 - timing.py has the window of states that may justify a write.
+- ports.py remembers the host ports that the scheduler has lost by a known bug.
 - tallies.py runs the rules on each write, and counts their findings.
 """
 

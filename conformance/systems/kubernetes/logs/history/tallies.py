@@ -29,6 +29,7 @@ from kubeproof.conformance.systems.kubernetes.logs.history.gaps import Reading, 
 from kubeproof.conformance.systems.kubernetes.logs.history.history import REMEMBERED
 from kubeproof.conformance.systems.kubernetes.logs.history.notices import Changed, Listed, Notice, Renewed, Responded, Vanished
 from kubeproof.conformance.systems.kubernetes.logs.history.patches import Ambiguous
+from kubeproof.conformance.systems.kubernetes.logs.history.ports import MAY_BE_FREED, SHARED_PORTS_FREED, HostPorts
 from kubeproof.conformance.systems.kubernetes.logs.history.screening import describe_invalid
 from kubeproof.conformance.systems.kubernetes.logs.history.timing import SKEW_S, Timing
 from kubeproof.conformance.systems.kubernetes.logs.history.webhooks import list_webhooks, undo_webhooks
@@ -38,6 +39,7 @@ from kubeproof.conformance.systems.kubernetes.objects.history import Flags, Hist
 from kubeproof.conformance.systems.kubernetes.objects.states import Unrecorded, Version, iter_version_chain, make_object_key
 from kubeproof.conformance.systems.kubernetes.objects.writes import BINDS, WORKLOADS, Write
 from kubeproof.conformance.systems.kubernetes.rules.checker import Checker, describe, is_violated
+from kubeproof.conformance.systems.kubernetes.rules.placement import list_port_holders, ports_are_exclusive
 from kubeproof.conformance.systems.kubernetes.rules.rule import Mismatch, Rule
 
 LAG_S = 5.0
@@ -151,6 +153,7 @@ class Tallies:
         self._cluster = History(flags=flags, skew_s=CLOCKS_DIFFER_S, store=self._store)
         self._timing = Timing(self._cluster)
         self._writes = WriteReconstructor(clocks, self._cluster, self._timing, self._check, self._skip)
+        self._ports = HostPorts()
         self._tallies = {rule.id: Tally() for rule in settings.rules}
         self._invalid: dict[str, Invalid] = {}
         self._renewed: dict[str, float] = {}
@@ -195,6 +198,17 @@ class Tallies:
             # A write with an unknown actor is right if it would be, whichever of the rule's actors had made it.
             for actor in _find_possible_actors(rule, write):
                 self._check_rule(rule, write._replace(actor=actor), place, write.actor)
+        if write.kind == "pods":
+            self._note_ports(write, place)
+
+    def _note_ports(self, write: Write, place: int) -> None:
+        try:
+            self._ports.take(write)
+        except READ_ERRORS:
+            problem = describe_invalid((write.kind, value) for value in (write.new, write.old))
+            if not problem:
+                raise
+            self._invalid.setdefault(ports_are_exclusive.id, Invalid(place, problem))
 
     def _check_rule(self, rule: Rule, write: Write, place: int, known_actor: str) -> None:
         """Check a write against a rule, or note the invalid object that keeps the rule from it."""
@@ -294,6 +308,8 @@ class Tallies:
     def _add_suspect(self, rule: Rule, violation: Mismatch, write: Write, place: int, doubt: str) -> None:
         tally = self._tallies[rule.id]
         request = self._timing.get_request()
+        if rule is ports_are_exclusive:
+            violation, doubt = self._examine_ports(violation, write, doubt)
         webhooks: Sequence[str] = ()
         if request and request.admission:
             try:
@@ -329,6 +345,19 @@ class Tallies:
         )
         suspects.append(suspect)
 
+    def _examine_ports(self, violation: Mismatch, write: Write, doubt: str) -> tuple[Mismatch, str]:
+        """Return a violation with the code of the known bug if that has freed each port, or with a doubt if it may have."""
+        pod = write.value
+        since = write.time - self._compute_current_lag_s()
+        holders = list_port_holders(pod, self._cluster.objects)
+        remembered = [holder for holder in holders if not self._ports.is_forgotten(holder, pod, since)]
+        if not remembered:
+            return violation._replace(code=SHARED_PORTS_FREED), doubt
+        lacks_pods = bool(self._store.reading.partial)
+        if all(self._ports.may_be_forgotten(holder, lacks_pods=lacks_pods) for holder in remembered):
+            return violation, doubt or MAY_BE_FREED
+        return violation, doubt
+
     def _find_line(self, value: Object | None) -> list[tuple[int, str]]:
         if not value or (line := self._store.find_line(value)) is None:
             return []
@@ -337,6 +366,8 @@ class Tallies:
         return [(place, f"{what} at resourceVersion {value['metadata'].get('resourceVersion')}")]
 
     def _skip(self, kind: str, actor: str, changes: Sequence[str]) -> None:
+        if kind == "pods":
+            self._ports.last_skipped = self._cluster.now
         for id_ in {rule.id for change in changes for rule in self._checker.about(kind, actor or None, change)}:
             self._tallies[id_].skipped[_describe_missing(kind)] += 1
 

@@ -31,6 +31,7 @@ from kubeproof.conformance.systems.kubernetes.logs.history.notices import (
     Vanished,
     announce_version,
 )
+from kubeproof.conformance.systems.kubernetes.logs.history.ports import SHARED_PORTS_FREED
 from kubeproof.conformance.systems.kubernetes.logs.history.sequence import Sequencer
 from kubeproof.conformance.systems.kubernetes.logs.history.tallies import (
     LONGEST_LAG_S,
@@ -63,6 +64,8 @@ RENEW_DEADLINE_S = 10.0
 """A leader remains active for this long after its renewal has failed (--leader-elect-renew-deadline)."""
 COMPONENT_LEASES = frozenset(f"kube-system/{component}" for component in (*MANAGERS, SCHEDULER))
 NEAR_HANDOVER = "a former leader may still have been active, and may have made this write or confused its sender"
+CODED_HAZARDS = ZONE_LABEL_IGNORED, SUCCESSOR_EVICTED, SHARED_PORTS_FREED
+"""The code of a suspect says whether one of these has caused it."""
 IGNORED_RESOURCES = frozenset({EVENTS, "leases"})
 """Most writes are of these, and no rule that needs nothing but writes reads them."""
 
@@ -211,7 +214,7 @@ class Controllers(of_logs.Rule):
         involved = {self.processes.actors[actor].process for actor in (suspect.sender, *suspect.writers)}
         handover = Handover(involved, self._list_former_leaders(suspect))
         finding = match_former_leader(make_finding(rule.id, suspect, suspect.sentence, (suspect.place, "this write")), handover)
-        known = match_hazards(blame_webhooks(finding, suspect.webhooks), suspect.code, ZONE_LABEL_IGNORED, SUCCESSOR_EVICTED)
+        known = match_hazards(blame_webhooks(finding, suspect.webhooks), suspect.code, *CODED_HAZARDS)
         if finding.excuse:
             self.findings.add(finding)
             self.excused.append(finding)

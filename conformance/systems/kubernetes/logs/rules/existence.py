@@ -255,5 +255,13 @@ class Existence(Absences):
         lines = (last.place, f"{last.what} had {last.at}"), (request.place, "it is removed")
         finding = make_finding("cas_no_lost_update", last.life, reason, *lines)
         hazards = [IGNORES_VERSION] if self.audited.is_test else [LOSES_STATUS, LOSES_DERIVED, IGNORES_VERSION]
-        writers = {self.processes.actors[version.write.actor].product if version.write else "" for version in later}
-        self.findings.add(match_hazards(finding, StaleRemoval(request, window, later, writers), *hazards))
+        logged = [version for version in later if version.write or version.streams]
+        writers = {self.processes.actors[version.write.actor].product if version.write else "" for version in logged}
+        before = later[0].before
+        named = before if before and before.at == request.expected else None
+        finding = match_hazards(finding, StaleRemoval(request, window, named, later, writers), *hazards)
+        if len(logged) < len(later) and finding.excuse and finding.excuse.id == LOSES_DERIVED:
+            line = request.place, "that is a harmless race if a controller has made the lost write, which the logs lack"
+            self.findings.unconfirmed.append(make_finding(finding.property, last.life, reason, line))
+        else:
+            self.findings.add(finding)

@@ -8,14 +8,17 @@ from __future__ import annotations
 
 import re
 from collections.abc import Sequence
+from itertools import pairwise
 from typing import Any, NamedTuple
 
 from kubeproof.conformance.run.findings import ALL_RELEASES, Excuse, apply_excuses
 from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import Window
 from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Listing, Request
 from kubeproof.conformance.systems.kubernetes.logs.facts.findings import LogFinding
+from kubeproof.conformance.systems.kubernetes.logs.facts.objects import Metadata
 from kubeproof.conformance.systems.kubernetes.logs.facts.processes import COMPONENTS
 from kubeproof.conformance.systems.kubernetes.logs.history.history import Version
+from kubeproof.conformance.systems.kubernetes.logs.history.ports import SHARED_PORTS_FREED
 from kubeproof.conformance.systems.kubernetes.rules.nodes import SUCCESSOR_EVICTED
 from kubeproof.conformance.systems.kubernetes.rules.placement import ZONE_LABEL_IGNORED
 
@@ -39,6 +42,8 @@ class StaleRemoval(NamedTuple):
 
     request: Request
     window: Window
+    named: Version | None
+    """The version that it names, if the logs have it."""
     later: Sequence[Version]
     writers: set[str]
     """The products that have written these, with "" for an unknown one."""
@@ -75,8 +80,18 @@ def _has_released_predecessor(_finding: LogFinding, for_predecessor: Request) ->
     return deletes_by_name(for_predecessor)
 
 
+def _get_metadata(version: Version | None) -> Metadata | None:
+    return version.object.metadata if version and version.object else None
+
+
 def _has_changed_meanwhile(_finding: LogFinding, removal: StaleRemoval) -> bool:
-    """kube-apiserver does compare with the store, so its race explains only versions that came during the request."""
+    """kube-apiserver does compare with the store, so its race explains only versions that came during the request.
+
+    It decides on the named version, which nothing but finalizers may keep (ShouldDeleteDuringUpdate).
+    """
+    named = _get_metadata(removal.named)
+    if named and (not named.deletion_timestamp or named.deletion_grace_period_seconds):
+        return False
     return removal.request.verb != "delete" and removal.later[0].at > removal.window.first
 
 
@@ -86,7 +101,10 @@ def _has_lost_only_status(finding: LogFinding, removal: StaleRemoval) -> bool:
 
 
 def _has_lost_only_derived(finding: LogFinding, removal: StaleRemoval) -> bool:
-    return removal.writers <= COMPONENTS and _has_changed_meanwhile(finding, removal)
+    """A finalizer that a further deletion has added, such as `orphan`, is no derived state: it would have kept the object."""
+    known = [metadata for version in (removal.named, *removal.later) if (metadata := _get_metadata(version))]
+    has_new_finalizer = any({*(new.finalizers or ())} - {*(old.finalizers or ())} for old, new in pairwise(known))
+    return removal.writers <= COMPONENTS and not has_new_finalizer and _has_changed_meanwhile(finding, removal)
 
 
 def _was_read_without_finalizers(_finding: LogFinding, readable: Sequence[Version]) -> bool:
@@ -166,6 +184,13 @@ TOLERATED = _index(
         ("volumes_are_usable",),
         ALL_RELEASES,
         lambda _finding, code: code == ZONE_LABEL_IGNORED,
+    ),
+    Excuse(
+        SHARED_PORTS_FREED,
+        "a known bug: kube-scheduler takes a host port for free when one of two pods with it has left the node",
+        ("ports_are_exclusive",),
+        ALL_RELEASES,
+        lambda _finding, code: code == SHARED_PORTS_FREED,
     ),
     Excuse(
         RECOUNTED,

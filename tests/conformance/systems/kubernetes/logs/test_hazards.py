@@ -8,7 +8,7 @@ from kubeproof.conformance.systems.kubernetes.logs.rules import hazards
 from kubeproof.conformance.systems.kubernetes.logs.rules.hazards import HAZARDS, TOLERATED
 from kubeproof.conformance.systems.kubernetes.objects.fields import ZONE
 from kubeproof.conformance.systems.kubernetes.rules.nodes import evicted_for_a_taint
-from kubeproof.conformance.systems.kubernetes.rules.placement import volumes_are_usable
+from kubeproof.conformance.systems.kubernetes.rules.placement import ports_are_exclusive, volumes_are_usable
 from kubeproof.impl.apiserver.bugs import AS_RELEASED
 from tests.conformance.systems.kubernetes.logs import test_controllers as controllers
 from tests.conformance.systems.kubernetes.logs import test_webhooks as webhooks
@@ -67,11 +67,17 @@ def lose_status(fits):
     return check(test.lines, source="a cluster")
 
 
-def lose_controller_write(fits):
+def overtake_as_controller():
+    """Return the race without its watch, and the event of the lost write."""
     test = overtake_last_finalizer()
-    if fits:
-        binder = "system:serviceaccount:kube-system:persistent-volume-binder"
-        find_last(test, requestObject=CHANGE)["args"]["user"] = {"username": binder}
+    test.lines[:] = [line for line in test.lines if line["action"] == "audit"]
+    lost = find_last(test, requestObject=CHANGE)["args"]
+    lost["user"] = {"username": "system:serviceaccount:kube-system:persistent-volume-binder"}
+    return test, lost
+
+
+def lose_controller_write(fits):
+    test = overtake_as_controller()[0] if fits else overtake_last_finalizer()
     return check(test.lines, source="a cluster")
 
 
@@ -161,7 +167,31 @@ def evict_successor(fits):
     return controllers.check(controllers.ended(logs), rules=[evicted_for_a_taint])
 
 
+def share_port(rival_port=80, later=()):
+    """Return logs in which a pod is bound to the node of another with its host port, long after a third pod has failed there."""
+
+    def make_spec(port, **more):
+        return controllers.SPEC | {"containers": [{"name": "main", "ports": [{"hostPort": port}]}], **more}
+
+    logs = controllers.cluster()
+    logs.write("admin", "pods", "team/holder", spec=make_spec(80, nodeName="a"), status={})
+    logs.write("admin", "pods", "team/rival", spec=make_spec(rival_port, nodeName="a"), status={})
+    logs.write("kubelet", "pods", "team/rival", spec=make_spec(rival_port, nodeName="a"), status={"phase": "Failed"})
+    logs.now += 1000
+    if "update" in later:
+        logs.write("kubelet", "pods", "team/holder", spec=make_spec(80, nodeName="a"), status={"phase": "Running"})
+    for name in ["web", "second"] if "binding" in later else ["web"]:
+        logs.write("admin", "pods", f"team/{name}", spec=make_spec(80), status={})
+        logs.bind(controllers.BINDER, f"team/{name}", "a")
+    return controllers.check(controllers.ended(logs), rules=[ports_are_exclusive])
+
+
+def free_shared_port(fits):
+    return share_port(80 if fits else 81)
+
+
 CASES = {
+    hazards.SHARED_PORTS_FREED: (free_shared_port, "ports_are_exclusive", "violated"),
     hazards.SUCCESSOR_EVICTED: (evict_successor, "evicted_for_a_taint", "violated"),
     hazards.RECOUNTED: (miss_pod, "quota_never_exceeded", "violated"),
     hazards.ZONE_LABEL_IGNORED: (bind_in_another_zone, "volumes_are_usable", "violated"),
@@ -193,6 +223,32 @@ def test_only_its_cause_keeps_a_hazard_from_excusing_a_near_miss(id_, monkeypatc
     table = HAZARDS if id_ in HAZARDS else TOLERATED
     monkeypatch.setitem(table, id_, table[id_]._replace(cause=lambda *_: True))
     assert property_ not in play(fits=False).properties
+
+
+@pytest.mark.parametrize(("later", "name"), [("update", "web"), ("binding", "second")])
+def test_a_freed_port_is_taken_again_by_the_next_write_of_a_pod_with_it(later, name):
+    [violation] = share_port(later=[later]).violations
+    assert f"binds Pod team/{name}" in violation.message
+
+
+def test_the_race_of_the_last_finalizer_does_not_excuse_a_lost_finalizer():
+    test, lost = overtake_as_controller()
+    lost["responseObject"]["metadata"]["finalizers"] = [*FINALIZERS, "orphan"]
+    assert check(test.lines, source="a cluster").properties["cas_no_lost_update"] == "violated"
+
+
+@pytest.mark.parametrize("change", [{"deletionTimestamp": None}, {"deletionGracePeriodSeconds": 30}])
+def test_that_race_needs_a_version_that_only_its_finalizers_keep(change):
+    test, _ = overtake_as_controller()
+    find_last(test, verb="delete")["args"]["responseObject"]["metadata"] |= change
+    assert check(test.lines, source="a cluster").properties["cas_no_lost_update"] == "violated"
+    assert check(test.lines, allowed_hazards=HAZARDS).properties["cas_no_lost_update"] == "violated"
+
+
+def test_that_race_is_unconfirmed_if_only_a_read_shows_the_lost_version():
+    test, lost = overtake_as_controller()
+    lost.update(verb="get", requestObject=None)
+    assert check(test.lines, source="a cluster").properties["cas_no_lost_update"] == "unknown"
 
 
 @pytest.mark.parametrize(("namespace", "verdict"), [("team", None), ("other", "unknown")])
