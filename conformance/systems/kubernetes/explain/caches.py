@@ -183,6 +183,8 @@ class Cache(View):
             self._note_unknown(f"the logs lack the {resource.plural} from before their start")
         elif not is_listed and resource in ESSENTIAL and not store.has_any(resource):
             self._note_unknown(f"the logs lack all {resource.plural}")
+        elif index is by_controller and not store.has_start(value) and store.has_unknown_owners(namespace, self.since):
+            self._note_unknown(f"the logs lack the earlier owners of {resource.plural}")
         for key in store.select_keys(resource, index, (UNKNOWN, namespace), self.since, self.until):
             if self._noted:
                 break

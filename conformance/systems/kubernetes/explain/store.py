@@ -31,6 +31,7 @@ from kubeproof.conformance.systems.kubernetes.explain.versions import (
 from kubeproof.conformance.systems.kubernetes.objects.fields import at
 from kubeproof.conformance.systems.kubernetes.objects.writes import SCHEDULER, SWEEP_PAUSE_S, SWEEPERS
 from kubeproof.impl.client.requests import (
+    CONTROLLER_REVISIONS,
     ENDPOINTS,
     NAMESPACES,
     NODES,
@@ -102,6 +103,11 @@ class Store:
         self._periods: dict[Hashable, list[Key]] = {}
         self._distinct: dict[Hashable, list[Version]] = {}
         self._clean = clean
+        self._service_purges: dict[str, list[Call]] = defaultdict(list)
+        """By namespace, the deletions of collections of Services."""
+        for call in calls:
+            if call.resource == SERVICES and call.method == "DELETE" and not call.key.name and call.is_accepted:
+                self._service_purges[call.key.namespace].append(call)
         timeline = Timeline(calls)
         groups = _group_by_object(calls, before.versions)
         for resource, key in sorted(groups, key=lambda name: name[0] == ENDPOINTS):
@@ -127,10 +133,16 @@ class Store:
 
     def _list_silent_deletions(self, key: Key) -> list[Call]:
         """Return the deletions of Endpoints that the API server makes when it removes their Service. They are not audited."""
-        removals = [version.call for version in self.list_versions(SERVICES, key) if not version.value and not version.lack]
+        versions = self.list_versions(SERVICES, key)
+        codes = {version.call: 200 for version in versions if not version.value and not version.lack}
+        # The deletion of a collection may have hit a Service that the recording has not mentioned before.
+        for call in self._service_purges[key.namespace]:
+            is_unseen = not any(version.value and version.began < call.began for version in versions)
+            if is_unseen and _may_hit(call, key):
+                codes.setdefault(call, 500)
         return [
-            Call(call.place, "", "DELETE", ENDPOINTS, key, "", None, 200, {"metadata": {}}, call.began, call.ended)
-            for call in removals
+            Call(call.place, "", "DELETE", ENDPOINTS, key, "", None, code, {"metadata": {}}, call.began, call.ended)
+            for call, code in codes.items()
         ]
 
     def _shows_disturbance(self, call: Call) -> bool:
@@ -177,7 +189,7 @@ class Store:
         if is_unknown and not _is_creation(first.call) and not self.settings.is_complete:
             _guess_start(versions)
             for _, version in takewhile(lambda pair: pair[0].lack, pairwise(versions)):
-                if resource in (PODS, REPLICA_SETS) and _may_change_owner(version.call):
+                if resource in (PODS, REPLICA_SETS, CONTROLLER_REVISIONS) and _may_change_owner(version.call):
                     self._unknown_owners[key.namespace] = max(version.ended, self._unknown_owners.get(key.namespace, -inf))
         self._objects.setdefault(resource, {}).setdefault(key.namespace, {})[key] = versions
         began = -inf
@@ -215,9 +227,11 @@ class Store:
 
     def has_unknown_change(self, namespace: str, since: float, until: float) -> bool:
         """Whether a pod or a ReplicaSet whose content is not recorded was written between two times, or is later moved."""
-        if since < self._unknown_owners.get(namespace, -inf):
-            return True
-        return _has_between(self._unknown_changes.get(namespace, ()), since, until)
+        return self.has_unknown_owners(namespace, since) or _has_between(self._unknown_changes.get(namespace, ()), since, until)
+
+    def has_unknown_owners(self, namespace: str, time: float) -> bool:
+        """Whether an object is first mentioned after a time, by a patch that may have taken it from its owner."""
+        return time < self._unknown_owners.get(namespace, -inf)
 
     def is_silent(self, node: str) -> bool:
         """Whether no request mentions a node, although others send heartbeats for longer than the node controller waits."""
@@ -372,6 +386,13 @@ def _guess_start(versions: list[Version]) -> None:
             versions[index].value = known
     start.high = versions[1].low - 0.5
     start.began = min(start.began, versions[1].began)
+
+
+def _may_hit(purge: Call, key: Key) -> bool:
+    """Whether the deletion of a collection may have deleted an object."""
+    if purge.response and "items" in purge.response:
+        return any(key_of(item) == key for item in purge.response["items"] or ())
+    return True
 
 
 def _may_change_owner(call: Call) -> bool:

@@ -160,12 +160,15 @@ def infer_claim(key: Key, owner: Object) -> Object:
 
 
 def infer_ordinals(owner: Object) -> Iterator[Object]:
-    """Yield the pods that a StatefulSet has if it is healthy."""
+    """Yield the pods that a StatefulSet has if it is healthy. An update starts with the highest ordinal."""
     pod = pod_of(owner["spec"]["template"], owner)
-    labels = labels_of(pod) | {REVISION_LABEL: owner["status"].get("currentRevision")}
+    status = owner["status"]
     namespace, name = key_of(owner)
     start = at(owner, "spec", "ordinals", "start") or 0
-    for ordinal in range(start, start + min(owner["status"].get("replicas", 0), owner["spec"]["replicas"], MANY)):
+    end = start + min(status.get("replicas", 0), owner["spec"]["replicas"], MANY)
+    for ordinal in range(start, end):
+        is_updated = ordinal >= end - status.get("updatedReplicas", 0)
+        labels = labels_of(pod) | {REVISION_LABEL: status.get("updateRevision" if is_updated else "currentRevision")}
         value = make_object(Key(namespace, f"{name}-{ordinal}"), **pod["metadata"] | {"labels": labels})
         yield put_in_state(value | {"apiVersion": "v1", "kind": "Pod", "spec": pod["spec"]}, "Ready")
 
@@ -232,6 +235,18 @@ def place_twins(pod: Object, nodes: Iterable[Key]) -> Iterator[Object]:
 def make_retired(replica_set: Object) -> Object:
     """Return an empty ReplicaSet with another template and a later revision. No status counts it."""
     return vary_fields(next(make_twins(REPLICA_SETS, [replica_set], is_raised=False)), SCALE, is_raised=False)
+
+
+def make_newest(deployment: Object) -> Object:
+    """Return an empty ReplicaSet with the template and the revision of a Deployment. No status counts it."""
+    spec = {name: deployment["spec"][name] for name in ("selector", "template", "minReadySeconds") if name in deployment["spec"]}
+    value = make_object(
+        Key(deployment["metadata"]["namespace"], f"{TWIN}newest"),
+        labels=labels_of(spec["template"]),
+        annotations=deployment["metadata"].get("annotations") or {},
+        ownerReferences=[reference_to(deployment)],
+    )
+    return value | {"apiVersion": "apps/v1", "kind": "ReplicaSet", "spec": spec | {"replicas": 0}, "status": {"replicas": 0}}
 
 
 def _vary_replica_set(twin: Object, *, is_raised: bool) -> Object:

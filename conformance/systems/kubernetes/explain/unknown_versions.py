@@ -6,6 +6,7 @@ of the earlier state is known nevertheless. In the same way, two whole responses
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterable, Sequence
 from typing import Any
 
@@ -24,6 +25,8 @@ SCALE = frozenset({("spec", "replicas"), GENERATION})
 COUNTS = ("replicas", "readyReplicas", "availableReplicas", "currentReplicas", "terminatingReplicas", "succeeded", "failed")
 """The counts that controllers read from a status, which omits them while they are 0."""
 MANY = 1000
+INDEXES = re.compile(r"(\d+([-,]\d+)*)?")
+"""The completed or failed indexes of a Job, such as 1,3-5. An empty list is the only empty string in a status."""
 
 
 def find_overwritten(later: Iterable[Version]) -> set[Field]:
@@ -95,6 +98,8 @@ def _vary(value: Any, *, is_raised: bool) -> Any:
             return value + MANY if is_raised else 0
         case str() if value.isdecimal():
             return str(_vary(int(value), is_raised=is_raised))
+        case str() if INDEXES.fullmatch(value):
+            return f"0-{MANY}" if is_raised else ""
         case str() if not value[:1].isdecimal():  # Times, quantities and addresses must stay well-formed.
             return f"{value}-other"
     return value

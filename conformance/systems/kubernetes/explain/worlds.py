@@ -24,6 +24,7 @@ from kubeproof.conformance.systems.kubernetes.explain.unknown_objects import (
     infer_pods,
     infer_revisions,
     infer_service,
+    make_newest,
     make_retired,
     make_revision,
     make_twins,
@@ -59,6 +60,7 @@ from kubeproof.impl.client.view import Index, Key, by_controller, key_of
 from kubeproof.impl.controllers.adoption import labels_of
 from kubeproof.impl.controllers.daemon_pods import target_of
 from kubeproof.impl.controllers.revisions import data_of
+from kubeproof.impl.controllers.rollout import template_of
 from kubeproof.impl.release import KNOWN, SUPPORTED
 
 COUNTED = (PODS, NODES, REPLICA_SETS)
@@ -195,6 +197,9 @@ class World(Cache):
             return members
         if resource == REPLICA_SETS and self._new_replica_sets and self._choose_value(Unknown.OTHER_MEMBERS) is not None:
             return [*members, *map(make_retired, self._new_replica_sets)]
+        if resource == REPLICA_SETS and self._lacks_newest(members) and self._choose_value(Unknown.OTHER_MEMBERS) is not None:
+            assert self._synced
+            return [*members, make_newest(self._synced)]
         number = self._choose_value(Unknown.COUNTED_MEMBERS if resource in COUNTED else Unknown.OTHER_MEMBERS)
         cached = {*map(key_of, members)}
         inferred = [
@@ -225,6 +230,13 @@ class World(Cache):
             inferred += place_twins(known[0], self.store.list_keys(NODES))
         return [*members, *inferred, *make_twins(resource, known, is_raised=not number)]
 
+    def _lacks_newest(self, members: Sequence[Object]) -> bool:
+        """Whether the known ReplicaSets of the synced Deployment are all old ones."""
+        deployment = self._synced
+        if deployment is None or deployment.get("kind") != "Deployment":
+            return False
+        return all(template_of(member) != template_of(deployment) for member in members)
+
     def _may_be_unseen(self, resource: Resource, key: Key, index: Index, value: Hashable) -> bool:
         """Whether an object may be in a selection although the recording does not say so. A guess may have a later owner."""
         versions = self.store.list_versions(resource, key)
@@ -248,7 +260,10 @@ class World(Cache):
             return infer_ordinals(owner) if owner["kind"] == "StatefulSet" else ()
         pods = self._list_ever(PODS, by_controller, owner["metadata"]["uid"])
         if resource == NODES:
-            return [infer_node(name, self._call, owner) for name in sorted({*map(target_of, pods)})]
+            # Even a rejected pod shows a node, unless that would have sent heartbeats.
+            sent = [call.body for call in (*self._earlier, self._call) if (call.method, call.resource) == ("POST", PODS)]
+            names = {name for name in map(target_of, filter(None, sent)) if not self.store.is_silent(name)}
+            return [infer_node(name, self._call, owner) for name in sorted(names.union(map(target_of, pods)) - {""})]
         return infer_revisions(owner, self._list_ever(resource, index, value), pods)
 
     # ---- versions

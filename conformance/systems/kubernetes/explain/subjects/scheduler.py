@@ -196,7 +196,7 @@ def _reject(attempt: Attempt, pod: PodInfo) -> Steps:
     decision = None
     for snapshot in list_snapshots(attempt, pod):
         decision = schedule(_make_profile(attempt.view.release), pod, snapshot)
-        if not decision.node and nomination in _list_nominations(decision):
+        if not decision.node and _may_nominate(decision, nomination):
             yield from _send(Report(pod, "Unschedulable", message, nomination), attempt)
             return
     assert decision
@@ -206,6 +206,20 @@ def _reject(attempt: Attempt, pod: PodInfo) -> Steps:
         yield from DefaultBinder().bind(pod, decision.node)
     else:
         yield from _send(Report(pod, "Unschedulable", message, _list_nominations(decision)[0]), attempt)
+
+
+def _may_nominate(decision: Decision, node: str) -> bool:
+    """Whether a rejected pod may be nominated for a node. The order of equal pods decides how many victims each node has."""
+    if node in _list_nominations(decision):
+        return True
+    result = decision.post_filter
+    if result is None or all(candidate.node != node for candidate in result.candidates):
+        return False
+    state = decision.state
+    rivals = [candidate for candidate in result.candidates if candidate.node in (node, *result.best)]
+    victims = [victim for rival in rivals for victim in rival.victims]
+    orders = (ordered for victim in victims for ordered in list_orders(state.snapshot, victim))
+    return any(node in _list_nominations(schedule(state.profile, state.pod, ordered)) for ordered in orders)
 
 
 def _list_nominations(decision: Decision) -> list[str]:

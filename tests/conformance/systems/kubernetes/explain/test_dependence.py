@@ -15,7 +15,9 @@ from kubeproof.conformance.report.opening import describe_work
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.explain import worlds
+from kubeproof.conformance.systems.kubernetes.explain.unknown_versions import STATUS, vary_fields
 from kubeproof.impl.client.requests import DAEMON_SETS, DEPLOYMENTS, JOBS, REPLICA_SETS, SERVICES, STATEFUL_SETS
+from kubeproof.impl.controllers.job_indexes import parse_indexes
 from tests.conformance.systems.kubernetes.logs.test_explanations import ID, list_statuses, record, select
 from tests.recorded import TESTDATA, needs_recordings
 
@@ -138,7 +140,7 @@ def test_a_log_may_end_between_the_writes_of_a_batch():
 
 
 def test_a_busy_log_may_end_before_the_cause_of_its_last_write():
-    events = record()
+    events = [event for event in record() if event["responseStatus"]["code"] < 300]
     cause = select(events, "patch", "pods", "status")[-1]
     reaction = select(events, "update", "endpoints")[-1]
     events = [*events[: events.index(cause)], reaction]
@@ -172,3 +174,10 @@ def test_no_cut_of_a_log_that_holds_is_violated(release, seed):
 def test_real_logs_with_gaps(name, verdict):
     result = check_file(str(TESTDATA / "trials" / "wild-logs" / f"{name}.log.gz"), None, Limits())
     assert result.verdict is verdict, result.message
+
+
+@pytest.mark.parametrize("indexes", ["", "1,3-4"])
+@pytest.mark.parametrize(("is_raised", "count"), [(True, 9), (False, 0)])
+def test_the_unknown_indexes_of_a_job_are_all_or_none(indexes, is_raised, count):
+    job = vary_fields({"status": {"failedIndexes": indexes}}, [STATUS], is_raised=is_raised)
+    assert len(parse_indexes(job["status"]["failedIndexes"], 9)) == count

@@ -46,6 +46,7 @@ def test_a_release_holds(release):
         pytest.param("unready-pod-ends", "endpointslice-controller", id="the end of an unready pod starts no sync"),
         pytest.param("slice-name-taken", "endpointslicemirroring-controller", id="failed creations back off"),
         pytest.param("daemons-keep-failing", "daemon-set-controller", id="any one of a node's failed pods is deleted"),
+        pytest.param("equal-victims", "kube-scheduler", id="the order of equal pods decides the nominated node"),
     ],
 )
 def test_all_writes_of_a_controller_are_explained(release, controller):
@@ -67,7 +68,28 @@ def test_a_rotated_log_of_a_stateful_set_holds(name):
     assert result.verdict is Verdict.HOLDS, result.message
 
 
+@pytest.mark.parametrize(
+    "name",
+    [
+        pytest.param("unseen-service", id="Endpoints are deleted with a collection of Services"),
+        pytest.param("unseen-node", id="a rejected daemon shows its node"),
+        pytest.param("unseen-replica-set", id="an empty ReplicaSet has the template of its Deployment"),
+        pytest.param("unseen-update", id="the pods of a StatefulSet are as updated as its status says"),
+    ],
+)
+def test_a_rotated_log_holds_without_an_object_that_it_never_mentions(name):
+    result = check_release(name)
+    assert result.verdict is Verdict.HOLDS, result.message
+
+
 def test_the_race_of_a_quota_is_named():
     result = check_release("quota-recount")
     assert result.verdict is Verdict.HOLDS
     assert "kubernetes#123434" in result.message
+
+
+def test_a_host_port_that_the_scheduler_has_lost_is_named():
+    result = check_release("shared-port-freed")
+    assert result.verdict is Verdict.HOLDS
+    assert "one of two pods with it has left" in result.message
+    assert result.details.writes["kube-scheduler"].explained == 2

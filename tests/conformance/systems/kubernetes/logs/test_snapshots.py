@@ -32,6 +32,7 @@ from kubeproof.impl.client.requests import (
     create,
     delete_by_name,
     get,
+    merge,
 )
 from kubeproof.impl.client.view import Key
 from tests.commands import run
@@ -269,3 +270,23 @@ def test_a_trimmed_snapshot_raises_no_alarm(check, cluster, part):
     for value in cluster.during:
         value.pop(part, None)
     assert check(cluster.events, as_json(cluster.during)).verdict == "holds"
+
+
+def test_a_later_snapshot_does_not_tell_whose_an_orphan_was(check):
+    cluster = AuditedCluster()
+    cluster.roll_out("web")
+    cluster.run_for(20)
+    cluster.events.clear()
+    cluster.audit(create(LEASES.path(NAMESPACE), {"metadata": {"name": "first"}}))
+    cluster.run_for(20)
+    for replicas in (3, 4):
+        cluster.change(DEPLOYMENTS, "web", replicas=replicas)
+        cluster.run_for(20)
+    for pod in cluster.send(get(PODS.path(NAMESPACE))).body["items"]:
+        cluster.audit(
+            merge(PODS.path(NAMESPACE, pod["metadata"]["name"]), {"metadata": {"labels": None, "ownerReferences": None}})
+        )
+    cluster.run_for(20)
+    cluster.audit(create(LEASES.path(NAMESPACE), {"metadata": {"name": "last"}}))
+    result = check(cluster.events, as_json(list_objects(cluster)))
+    assert result.verdict == "holds", result.message
