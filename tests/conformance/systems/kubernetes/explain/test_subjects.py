@@ -11,13 +11,14 @@ from kubeproof.conformance.systems.kubernetes.explain.engine import explain_writ
 from kubeproof.conformance.systems.kubernetes.explain.omissions import find_omissions
 from kubeproof.conformance.systems.kubernetes.explain.store import Store
 from kubeproof.conformance.systems.kubernetes.explain.subjects import SUBJECTS
-from kubeproof.conformance.systems.kubernetes.scripted.objects import ACCOUNT, node, pod, report
-from kubeproof.conformance.systems.kubernetes.scripted.script import Converge, Script, Wait, create, patch
-from kubeproof.impl.client.requests import ENDPOINTS, JOBS, NODES, PODS, SERVICES
+from kubeproof.conformance.systems.kubernetes.scripted.objects import ACCOUNT, node, nth_pod, pod, report, workload
+from kubeproof.conformance.systems.kubernetes.scripted.script import Converge, Script, Wait, create, delete, patch
+from kubeproof.impl.client.requests import DAEMON_SETS, ENDPOINTS, JOBS, NODES, PODS, SERVICES
 from kubeproof.impl.cloud import Cloud, cloud_controllers
 from kubeproof.impl.control_plane.names import ACCOUNTS, SCHEDULER
 from kubeproof.impl.controllers import Options, all_controllers
 from kubeproof.impl.controllers.bugs import AS_RELEASED
+from kubeproof.impl.controllers.daemon_set import DAEMON_SET
 from kubeproof.impl.controllers.endpoint_slice import endpoint_slices
 from kubeproof.impl.controllers.endpoint_slice_mirroring import ENDPOINT_SLICE_MIRRORING, reconcile
 from kubeproof.impl.controllers.job import JOB
@@ -221,3 +222,28 @@ def test_a_job_that_fails_may_repeat_its_sync_on_a_stale_cache():
         replace(status, body=body, code=409, response=None, began=end + 0.3, ended=end + 0.4),
     ]
     assert explain(JOB.name, [*calls, *repeated]).deviations == []
+
+
+@pytest.mark.parametrize(
+    ("is_terminating", "age_s", "is_explained"),
+    [
+        pytest.param(True, 1, True, id="a terminating pod changes"),
+        pytest.param(True, 30, False, id="it has changed long before"),
+        pytest.param(False, 1, False, id="an active pod changes"),
+    ],
+)
+def test_a_change_of_a_terminating_daemon_satisfies_the_expectation_of_another_deletion(is_terminating, age_s, is_explained):
+    template = {"metadata": {"labels": {"app": "web"}}, "spec": {"containers": [{"name": "main", "image": "app"}]}}
+    setup = [ACCOUNT, node("a", {"pool": "web"}), node("b")]
+    hold = patch(PODS, nth_pod(0), metadata={"finalizers": ["example.com/hold"]})
+    actions = [workload(DAEMON_SETS, template=template, updateStrategy={"type": "OnDelete"}), Converge(1), hold]
+    if is_terminating:
+        actions.append(delete(PODS, nth_pod(0)))
+    actions += [Wait(30), patch(PODS, nth_pod(0), metadata={"annotations": {"note": "new"}}), Wait(age_s)]
+    actions += [patch(DAEMON_SETS, "web", spec={"template": {"spec": {"nodeSelector": {"pool": "web"}}}}), Converge(1)]
+    calls = record_calls(Script((), setup, actions, [DAEMON_SET]))
+    [deletion] = [call for call in calls if call.method == "DELETE" and call.sender]
+    assert explain(DAEMON_SET.name, calls).deviations == []
+    end = calls[-1].ended
+    repeated = replace(deletion, code=404, response=None, began=end + 0.1, ended=end + 0.2)
+    assert (explain(DAEMON_SET.name, [*calls, repeated]).deviations == []) is is_explained
