@@ -48,8 +48,8 @@ class AuditedCluster(Cluster):
         self.start("manager", lambda _, notify: ControllerManager(running, self.audit, notify, release=release))
         self.run_for(1)
         self.events.clear()
-        self.audit(requests.create(NODES.path(""), {"metadata": {"name": "node"}}))
         self.audit(requests.create(NAMESPACES.path(""), {"metadata": {"name": NAMESPACE}}))
+        self.audit(requests.create(NODES.path(""), {"metadata": {"name": "node"}}))
         self.run_for(1)
 
     def audit(self, request: Request) -> Response:

@@ -29,7 +29,7 @@ def main() -> int:
     parser.add_argument("--plans", type=int, default=40, help="plans in each cluster")
     parser.add_argument("--steps", type=int, default=16, help="steps of each plan, one in 10 s")
     parser.add_argument("--family", action="append", choices=families, help="draw only plans of this family")
-    parser.add_argument("--cuts", type=int, default=3, help="random cuts of each log")
+    parser.add_argument("--cuts", type=int, default=12, help="random cuts of each log")
     parser.add_argument("--record-only", action="store_true", help="check nothing")
     arguments = parser.parse_args()
     chosen = [families[name] for name in arguments.family or families]

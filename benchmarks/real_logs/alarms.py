@@ -10,6 +10,7 @@ from random import Random
 
 import msgspec
 
+from benchmarks.real_logs.cuts import POLICIES, draw_cut
 from benchmarks.real_logs.recording import SNAPSHOTS
 from kubeproof.conformance.check import check_file, check_merged
 from kubeproof.conformance.run.details.check import CheckDetails
@@ -31,14 +32,15 @@ def check_recording(folder: Path, seed: int, cuts: int) -> Counter[Verdict]:
 def _list_forms(folder: Path, random: Random, cuts: int) -> Iterator[tuple[str, list[Path]]]:
     for names in (["audit.log"], ["running.log"], ["running.log", random.choice(SNAPSHOTS)]):
         yield " ".join(names), [folder / name for name in names]
-    lines = (folder / "audit.log").read_bytes().splitlines(keepends=True)
+    events = msgspec.json.Decoder().decode_lines((folder / "audit.log").read_bytes())
     with tempfile.TemporaryDirectory() as temporary:
         path = Path(temporary, "cut.log")
         for number in range(cuts):
-            start, end = sorted(random.sample(range(len(lines)), 2))
-            start, end = ((start, end), (0, end), (start, len(lines)))[number % 3]
-            path.write_bytes(b"".join(lines[start:end]))
-            yield f"lines {start + 1} to {end} of audit.log", [path]
+            start, end = draw_cut(events, random)
+            start, end = ((start, end), (0, end), (start, len(events)))[number % 3]
+            policy = [*POLICIES][number % len(POLICIES)]
+            path.write_bytes(msgspec.json.Encoder().encode_lines(POLICIES[policy](events[start:end])))
+            yield f"lines {start + 1} to {end} of audit.log, {policy}", [path]
 
 
 def _describe(result: Result) -> str:

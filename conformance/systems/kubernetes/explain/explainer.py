@@ -13,7 +13,7 @@ from __future__ import annotations
 from collections import Counter, defaultdict
 from collections.abc import Callable, Hashable, Iterator, Sequence
 from contextlib import suppress
-from itertools import islice
+from itertools import islice, pairwise
 from typing import NamedTuple
 
 from kubeproof.conformance.run.gaps import Gap, GapKind
@@ -188,12 +188,21 @@ class Explainer:
         return False
 
     def _may_have_overtaken(self, call: Call) -> bool:
-        """Whether a write is right if concurrent ones of its sync were still in flight when the recording ended."""
-        if call.method == "PUT" or call.subresource or self._subject.start_decided or not self._store.is_near_end(call):
+        """Whether a write is right if other writes of its sync were still to come when the recording ended."""
+        if call.method == "PUT" or call.subresource or self._subject.start_decided or self._store.settings.is_complete:
             return False
         with suppress(UnfitValue):
-            return any(self._dependences[key].is_sent_with_others(position) for key, position in self._positions[call].items())
+            for key, position in self._positions[call].items():
+                is_open = self._store.is_near_end(call) or self._may_outlast_logs(self._queues[key][position:])
+                if is_open and self._dependences[key].is_sent_with_others(position):
+                    return True
         return False
+
+    def _may_outlast_logs(self, calls: Sequence[Call]) -> bool:
+        """Whether the last writes of a key may all be of one sync, which had not ended when the recording did."""
+        store = self._store
+        is_recent = calls[-1].ended > store.calls[-1].ended - store.settings.lag_s
+        return is_recent and all(may_share_sync(earlier, later, store) for earlier, later in pairwise(calls))
 
     def _list_options(self, call: Call, lag_s: float, skew_s: float, *, is_stalled: bool = False) -> Iterator[_Option]:
         subject = self._subject

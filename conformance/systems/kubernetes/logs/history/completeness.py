@@ -30,11 +30,12 @@ def name_scope(key: Key) -> str:
 def find_edges(audited: Audited, clocks: Clocks) -> Edges:
     """Return where audit logs were cut, once all are read.
 
-    Every cluster renews Leases all the time. Logs without any are an excerpt, whose author has chosen what belongs to it.
+    Logs without any routine traffic are an excerpt, whose author has ended it after all that belongs to its last write.
     """
-    if audited.is_test or audited.is_simulated or "leases" not in audited.with_bodies | audited.without_bodies:
+    if audited.is_test or audited.is_simulated:
         return Edges()
-    return Edges(*clocks.find_common_time())
+    start, end = clocks.find_common_time()
+    return Edges(start, end if audited.has_routine else inf)
 
 
 @dataclass(slots=True)

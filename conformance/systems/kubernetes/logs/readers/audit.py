@@ -148,7 +148,10 @@ class AuditReader:
         status = event.response_status
         verb = event.verb
         if reference is None or status is None or verb not in VERBS or reference.resource == EVENTS:
+            self.note_routine()
             return ()
+        if verb in ("get", "list") or status.code >= 300 or reference.resource == "leases":
+            self._audited.has_routine = True
         if not reference.api_group and event.uri.startswith("/apis/"):  # An absent group need not be the core one.
             reference = msgspec.structs.replace(reference, api_group=event.uri.split("/")[2])
         if event.stage != "ResponseComplete" or reference.api_group in NOT_STORED:
@@ -218,6 +221,10 @@ class AuditReader:
         if is_election and verb != "delete":
             self._note_renewal(event, reference, request, content, response.metadata.name or reference.name)
         return found
+
+    def note_routine(self) -> None:
+        """Record a line that says nothing about any version, such as a watch or a write of an Event."""
+        self._audited.has_routine = True
 
     def _keep_exchange(self, event: AuditEvent, reference: _Reference, request: Request, code: int) -> None:
         """Keep a write of a built-in controller, or a request that shows what such a controller may have seen."""

@@ -36,7 +36,7 @@ class Reader(Protocol):
     """Turns the decoded lines of one kind of file into facts.
 
     Its class also has `type`, the type of a line; `decode`, which decodes one; and optionally `is_skipped`, a cheap test for
-    irrelevant lines.
+    irrelevant lines. Then `note_routine` is called after each block that has some.
     """
 
     def read_facts(self, place: int, line: Any, /) -> Sequence[Fact]: ...
@@ -57,6 +57,7 @@ class Lines:
         self.pass_on = pass_on
         self._decode: Callable[[bytes], Any] = reader_class.decode
         self._is_skipped: Callable[[bytes], object] = getattr(reader_class, "is_skipped", b"".__eq__)
+        self._note_routine: Callable[[], None] = getattr(reader, "note_routine", lambda: None)
         self._explained = LineDecoder[Any]("", reader_class.type)
         self.place = place
         self.events = 0
@@ -69,8 +70,12 @@ class Lines:
         is_skipped = self._is_skipped
         read = self.reader.read_facts
         found: list[Fact] = []
+        has_skipped = False
         for place, line in enumerate(lines, self.place):
-            if line == b"\n" or is_skipped(line):
+            if line == b"\n":
+                continue
+            if is_skipped(line):
+                has_skipped = True
                 continue
             try:
                 event = decode(line)
@@ -83,6 +88,8 @@ class Lines:
                 found += read(place, event)
             except DECODING_ERRORS as error:
                 raise Malformed(place, str(error)) from error
+        if has_skipped:
+            self._note_routine()
         self.place += len(lines)
         self.events += len(lines) - lines.count(b"\n")
         return found

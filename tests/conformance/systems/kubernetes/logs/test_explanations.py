@@ -6,7 +6,7 @@ from random import Random
 
 import pytest
 
-from benchmarks.explain_speed import AuditedCluster, build_template, write_log
+from benchmarks.explain_speed import NAMESPACE, AuditedCluster, build_template, write_log
 from benchmarks.mutated_writes import FLAGGED, Mutator, check_batch, check_log, list_outcomes
 from kubeproof.conformance.check import check_file
 from kubeproof.conformance.report.results import format_check_result
@@ -15,16 +15,19 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.explain import engine, search
 from kubeproof.conformance.systems.kubernetes.explain.comparison import decode_body
+from kubeproof.conformance.systems.kubernetes.objects.edges import UNLOGGED_S
 from kubeproof.impl.client.requests import (
     DAEMON_SETS,
     DEPLOYMENTS,
     JOBS,
+    NAMESPACES,
     NODES,
     RESOURCE_QUOTAS,
     SERVICES,
     STATEFUL_SETS,
     create,
     delete_by_name,
+    merge,
 )
 from tests.commands import run
 from tests.recorded import TESTDATA, list_recorded, needs_recordings
@@ -42,6 +45,8 @@ def record_text(workloads, pause_s):
         cluster.roll_out(f"web-{number}")
         cluster.run_for(pause_s)
     cluster.change(DEPLOYMENTS, "web-0", replicas=3)
+    cluster.run_for(UNLOGGED_S + 1)  # The last seconds of a log prove nothing.
+    cluster.audit(merge(NAMESPACES.path("", NAMESPACE), {"metadata": {"annotations": {"state": "converged"}}}))
     return json.dumps(cluster.events)
 
 

@@ -24,7 +24,8 @@ def note_webhook(event, name, path):
 
 
 def cut_after(events, event):
-    return events[: events.index(event) + 1]
+    """Return an excerpt of accepted writes, whose last line can be proven wrong."""
+    return [other for other in events[: events.index(event) + 1] if other["responseStatus"]["code"] < 300]
 
 
 def surge(requested=1, path="/spec/replicas"):
