@@ -1,0 +1,75 @@
+"""The search, Z3 and an enumeration of all runs agree on generated and mutated traces of generated specifications."""
+
+from collections import Counter
+from math import inf
+from random import Random
+
+import pytest
+
+from kubeproof.conformance.run.decision import decide
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.validation.checking import check_logs
+from kubeproof.conformance.validation.deciding import Decider
+from kubeproof.conformance.validation.projection import project
+from kubeproof.conformance.validation.search import Outcome, Strategy, search
+from kubeproof.conformance.validation.solving import Solver
+from kubeproof.conformance.validation.trace import resolve_trace
+from tests.conformance.validation.generated import Generator, count_explained, list_initial_states, make_logs
+
+TRACES = 4
+
+
+def run_search(trace, properties, **how):
+    outcome = Outcome()
+    search(trace, properties, Strategy(inf, **how), Limits(), outcome)
+    assert outcome.run or outcome.is_exhaustive
+    return outcome
+
+
+def run_solver(trace, properties):
+    outcome = Outcome()
+    Solver(trace, properties, (trace.gap or 1) if trace.hidden else 0).solve(60, outcome)
+    if outcome.run:
+        assert Decider(trace, properties, Limits()).replay(outcome.run).run
+    return outcome
+
+
+def count_events(trace, outcome):
+    return trace.length if outcome.run else outcome.events
+
+
+def compare(seed):
+    """Yield whether each trace of one specification has a run."""
+    random = Random(seed)
+    spec = Generator(random, is_simple=seed % 2).spec
+    properties = [*spec.properties.values()]
+    starts = list_initial_states(spec)
+    for _ in range(TRACES):
+        logs = make_logs(spec, starts, random)
+        trace = resolve_trace(spec, logs)
+        expected = count_explained(spec, starts, logs, properties)
+        assert max(0, count_events(trace, run_search(trace, properties))) == max(0, expected)
+        solved = run_solver(trace, properties)
+        if solved.run or solved.is_exhaustive:
+            assert count_events(trace, solved) == expected
+        is_run = (count_explained(spec, starts, logs, ()) if properties else expected) == trace.length
+        assert bool(run_search(trace, (), reorders=trace.gap is None).run) == is_run
+        assert bool(run_search(trace, (), reorders=trace.gap is None, stays=True, seed=seed, depth=200).run) == is_run
+        if is_run:
+            assert all(run_search(project(trace, number), ()).run for number in range(len(trace.logs)))
+        decision = decide(check_logs(spec, logs, Limits()).account)
+        if "constrains nothing" not in decision.explain():
+            assert decision.verdict == ("holds" if expected == trace.length else "violated")
+        yield expected == trace.length
+
+
+@pytest.mark.parametrize(
+    "seeds",
+    [
+        pytest.param(range(24), marks=pytest.mark.long, id="0"),
+        *[pytest.param(range(first, first + 100), marks=pytest.mark.slow, id=str(first)) for first in range(100, 2000, 100)],
+    ],
+)
+def test_all_engines_agree(seeds):
+    verdicts = Counter(has_run for seed in seeds for has_run in compare(seed))
+    assert min(verdicts[True], verdicts[False]) > verdicts.total() / 5
