@@ -124,7 +124,7 @@ def _describe_rejection(trace: Trace, outcome: Outcome, properties: Sequence[Pro
 def _describe_doubt(trace: Trace, outcome: Outcome, properties: Sequence[Property], reason: str) -> CheckedTrace:
     reason += f"; the best run explains {max(outcome.events, 0):,} of {trace.length:,} events"
     if outcome.furthest:
-        with suppress(Unexplained):
+        with suppress(Unexplained, LimitReached, TimeoutError):
             finding, _ = explain_rejection(trace, outcome, properties)
             reason += f", and stops at {cite_finding(finding)}"
     advice = (

@@ -72,8 +72,11 @@ class Compiler:
 
         The state may change between two tuples, if it is restored before the next is taken.
         """
-        loops = self.write_loops(formula, [variable for variable in outputs if variable not in {*inputs}], is_lazy=True)
-        return self.define(inputs, f"distinct({self.write_tuple(outputs)} {loops})")
+        key = (formula, len(inputs), *inputs, *outputs)
+        if key not in self._functions:
+            loops = self.write_loops(formula, [variable for variable in outputs if variable not in {*inputs}], is_lazy=True)
+            self._functions[key] = self.define(inputs, f"distinct({self.write_tuple(outputs)} {loops})")
+        return self._functions[key]
 
     def define(self, inputs: Sequence[Variable], source: str) -> Callable[..., Any]:
         """Return the function with this body."""

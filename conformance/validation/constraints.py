@@ -12,7 +12,7 @@ from kubeproof.conformance.validation.compiler import simplify_number
 from kubeproof.conformance.validation.tables import OPEN, Cell, Place
 from kubeproof.conformance.validation.trace import InitialValues, Trace
 from kubeproof.models.logic.formulas import Formula, Function, Real, Sort, Symbol
-from kubeproof.models.logic.grounded import Cases, Condition, either, negate
+from kubeproof.models.logic.grounded import Cases, Condition, either, is_true_in, negate
 from kubeproof.models.logic.rewriting import symbols_of
 from kubeproof.models.logic.unrolling import Unrolling
 from kubeproof.models.logic.z3_terms import proposition
@@ -85,6 +85,10 @@ class Constraints(TraceEncoding):
         self.symbols = {symbol for formula in formulas for symbol in symbols_of(formula)}
         for formula in formulas:
             self.assume(self.formula(formula))
+        self._values: dict[tuple[Cell, Any], Condition] = {}
+        self._model: Any = None
+        self._in_model: set[tuple[Cell, Any]] = set()
+        """Values that the last model is known to have."""
 
     def allow(self, decisions: Mapping[Any, Any]) -> bool:
         """Return whether the formulas can hold with these values."""
@@ -96,5 +100,17 @@ class Constraints(TraceEncoding):
         return self.read_element(self._find_model(decisions), atom)
 
     def _find_model(self, decisions: Mapping[Any, Any]) -> Any:
-        values = [self.has_value(*cell, value, 0) for cell, value in decisions.items() if cell[0] in self.symbols]
-        return self.find_model(values, BUDGET_S)
+        """Most questions add one value to the last, for which the same model will do."""
+        wanted = [decision for decision in decisions.items() if decision[0][0] in self.symbols]
+        new = [decision for decision in wanted if decision not in self._in_model]
+        for cell, value in new:
+            if (cell, value) not in self._values:
+                self._values[cell, value] = self.has_value(*cell, value, 0)
+        if self._model is None or not all(is_true_in(self._model, self._values[decision]) for decision in new):
+            model = self.find_model([self._values[decision] for decision in wanted], BUDGET_S)
+            if model is None:
+                return None
+            self._model = model
+            self._in_model.clear()
+        self._in_model.update(wanted)
+        return self._model

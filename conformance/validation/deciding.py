@@ -8,11 +8,13 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from dataclasses import replace
+from functools import cached_property
 from itertools import count
 from math import inf
 
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.validation.matching import Run
+from kubeproof.conformance.validation.projection import project
 from kubeproof.conformance.validation.search import Outcome, Strategy, search
 from kubeproof.conformance.validation.solving import Solver
 from kubeproof.conformance.validation.trace import Trace
@@ -80,11 +82,17 @@ class Decider:
     def _alternate(self, properties: Sequence[Property]) -> Outcome:
         trace = self._trace
         solver = None
+        can_search = True
         for round_ in count() if self._limits.has_time_limit else range(ROUNDS):
-            for strategy in _list_strategies(trace, round_, is_reduced=not properties):
+            for strategy in _list_strategies(trace, round_, has_properties=bool(properties)) if can_search else ():
                 outcome = self._search(trace, properties, strategy)
                 if outcome.run or outcome.is_exhaustive:
                     return outcome
+                if outcome.is_finished and not trace.hidden and not (properties and strategy.reorders):
+                    can_search = False  # Only its choice of numbers was incomplete.
+                    break
+            if not properties and (rejection := self._reject_projection(round_)):
+                return rejection
             depth = _choose_depth(trace, round_)
             if solver is None or solver.depth != depth:
                 solver = Solver(trace, properties, depth)
@@ -98,6 +106,25 @@ class Decider:
                 return replace(outcome, furthest=self.best.furthest) if self.best.events == outcome.events else outcome
         return self.best
 
+    def _reject_projection(self, round_: int) -> Outcome | None:
+        for projection in [*self._projections]:
+            outcome = Outcome(projection=projection)
+            search(projection, (), Strategy(_get_work(projection) * 2**round_, reorders=True), self._limits, outcome)
+            if outcome.is_exhaustive:
+                return outcome
+            if outcome.run:
+                self._projections = [other for other in self._projections if other is not projection]
+        return None
+
+    @cached_property
+    def _projections(self) -> list[Trace]:
+        """The weaker traces that no run is known to explain."""
+        trace = self._trace
+        if len(trace.logs) == 1 and not trace.hidden:
+            return []
+        projections = [project(trace, number) for number in range(len(trace.logs))]
+        return [replace(trace, gap=None), *projections] if trace.hidden and trace.gap else projections
+
     def _search(self, trace: Trace, properties: Sequence[Property], strategy: Strategy) -> Outcome:
         outcome = Outcome()
         self._attempts.append(outcome)
@@ -109,14 +136,18 @@ def _get_work(trace: Trace) -> int:
     return WORK_MIN + WORK_PER_EVENT * trace.length
 
 
-def _list_strategies(trace: Trace, round_: int, *, is_reduced: bool) -> Iterator[Strategy]:
-    """Yield a systematic attempt, which can reject, and short ones in random orders, which escape from a bad early choice."""
+def _list_strategies(trace: Trace, round_: int, *, has_properties: bool) -> Iterator[Strategy]:
+    """Yield systematic attempts, which can reject, and short ones in random orders, which escape from a bad early choice."""
     work = _get_work(trace)
+    reorders = bool(trace.hidden) or len(trace.logs) > 1
+    stays = round_ % 2 == 0
     if trace.hidden:
-        yield Strategy(work * 2**round_, depth=round_ + 1, is_reduced=is_reduced)
-    yield Strategy(2 * work * 2**round_, depth=inf, is_reduced=is_reduced)
+        yield Strategy(work * 2**round_, round_ + 1, reorders, stays)
+    yield Strategy(2 * work * 2**round_, inf, reorders, stays)
+    if reorders and (has_properties or trace.gap is not None):
+        yield Strategy(2 * work * 2**round_)
     for seed in range(2**round_ // 2, 2**round_):
-        yield Strategy(work, depth=1 + seed % 3, is_reduced=is_reduced, seed=seed)
+        yield Strategy(work, 1 + seed % 3, reorders, stays=seed % 2 == 1, seed=seed)
 
 
 def _choose_depth(trace: Trace, round_: int) -> int:

@@ -274,7 +274,9 @@ def _list_culprits(start: Start, formula: Formula, values: Values) -> Iterator[t
                 name = part.size.name if isinstance(part, Count) else part.symbol.name
                 place = tuple(_evaluate(start, argument, values) for argument in part.arguments)
                 cell = None if isinstance(part, Count) else (part.symbol, place)
-                yield f"{format_cell(name, place)} is {format_value(_evaluate(start, part, values))}", cell
+                value = format_value(_evaluate(start, part, values))
+                if place or value != name:  # A constant may be the element of its own name.
+                    yield f"{format_cell(name, place)} is {value}", cell
         if isinstance(formula, Quantified):
             names = " and ".join(f"{name_of(variable.sort)} {variable.name}" for variable in formula.variables)
             yield f"no {names} has {shortened(text(formula.body))}", None

@@ -9,6 +9,7 @@ from typing import Any, NamedTuple
 
 from kubeproof.conformance.validation.normal_form import list_conjuncts, normalize
 from kubeproof.conformance.validation.tables import Place
+from kubeproof.conformance.validation.trace import Observation, Trace
 from kubeproof.conformance.validation.transitions import list_effects
 from kubeproof.models.logic.actions import Action
 from kubeproof.models.logic.formulas import And, Apply, Equal, Expression, Formula, Holds, Not, Or, Quantified, Symbol
@@ -17,6 +18,14 @@ from kubeproof.models.logic.rewriting import children
 ANY = None
 """In a pattern, it stands for every element."""
 BOTH = (False, True)
+
+
+class Call(NamedTuple):
+    """The steps of an action that have these values at the `given` positions."""
+
+    action: Action
+    given: tuple[int, ...] = ()
+    values: Place = ()
 
 
 class Access(NamedTuple):
@@ -53,8 +62,38 @@ class Footprint(NamedTuple):
         return Footprint(*map(fill_all, self))
 
 
-def describe_action(action: Action, tracked: Collection[Symbol]) -> Footprint:
-    """Return the footprint of an action, without its updates of symbols that are not tracked."""
+class Footprints:
+    """The footprints of the steps and events of one trace, without the updates of symbols that are not tracked."""
+
+    def __init__(self, trace: Trace, tracked: Collection[Symbol]) -> None:
+        self.actions = {action: _describe_action(action, tracked) for action in trace.actions}
+
+    def list_calls(self, observation: Observation) -> list[Call]:
+        """Return the steps that may fit an event."""
+        if observation.action:
+            return [Call(observation.action, observation.given, observation.arguments)]
+        return [Call(action) for action in self.actions if observation.event.step]
+
+    def list_logged(self, observation: Observation) -> list[Access]:
+        """Return the cells whose values an event gives."""
+        cells = (*observation.facts.values, *observation.facts.sets)
+        patterns = [(symbol, prefix + (ANY,) * (len(symbol.sorts) - len(prefix))) for symbol, prefix in cells]
+        return [Access(symbol, pattern, truth) for symbol, pattern in patterns for truth in BOTH]
+
+    def describe_call(self, call: Call) -> Footprint:
+        """Return the footprint of some steps of an action."""
+        return self.actions[call.action].fill(dict(zip(call.given, call.values, strict=True)))
+
+    def describe_event(self, observation: Observation) -> Footprint:
+        """Return the footprint of all steps that may fit an event, with its logged values."""
+        footprint = Footprint([], self.list_logged(observation), [])
+        for call in self.list_calls(observation):
+            for accesses, more in zip(footprint, self.describe_call(call), strict=True):
+                accesses.extend(more)
+        return footprint
+
+
+def _describe_action(action: Action, tracked: Collection[Symbol]) -> Footprint:
     positions: dict[Expression, int] = {parameter: position for position, parameter in enumerate(action.parameters)}
     footprint = Footprint([*list_reads(normalize(action.guard()), positions)], [], [])
     for symbol, update in action.updates.items():
@@ -73,17 +112,20 @@ def describe_action(action: Action, tracked: Collection[Symbol]) -> Footprint:
     return footprint
 
 
-def list_reads(expression: Expression, positions: Mapping[Expression, int], truths: Sequence[bool] = (True,)) -> Iterator[Access]:
-    """Yield the mutable cells in an expression, with the values that help it to have one of the `truths`."""
+def list_reads(expression: Expression, known: Mapping[Any, Any], truths: Sequence[bool] = (True,)) -> Iterator[Access]:
+    """Yield the mutable cells in an expression, with the values that help it to have one of the `truths`.
+
+    A pattern has the `known` values of the arguments.
+    """
     if isinstance(expression, Holds | Apply) and not expression.symbol.rigid:
-        pattern = tuple(map(positions.get, expression.arguments))
+        pattern = tuple(map(known.get, expression.arguments))
         yield from (Access(expression.symbol, pattern, truth) for truth in (truths if isinstance(expression, Holds) else BOTH))
     if isinstance(expression, Not):
         truths = [not truth for truth in truths]
     elif not isinstance(expression, And | Or | Quantified):
         truths = BOTH
     for part in children(expression):
-        yield from list_reads(part, positions, truths)
+        yield from list_reads(part, known, truths)
 
 
 def _list_equal_parameters(condition: Formula, positions: Mapping[Expression, int]) -> Iterator[tuple[Expression, int]]:

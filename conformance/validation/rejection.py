@@ -64,12 +64,15 @@ def explain_rejection(trace: Trace, outcome: Outcome, properties: Sequence[Prope
         reason = explain_missing_start(trace)
         return _make_finding(trace, trace.origin, Obstacle("", reason), []), CheckDetails(accepted=0)
     runs = outcome.furthest[: 1 + STEPS_REPLAYED_MAX // trace.length]
-    stops = [stop for run in runs for stop in _list_stops(trace, run, properties, outcome.blocked)]
+    searched = outcome.projection or trace
+    if outcome.projection:
+        properties = ()
+    stops = [stop for run in runs for stop in _list_stops(searched, run, properties, outcome.blocked)]
     if not stops:
         raise Unexplained
     stops.sort(key=lambda stop: (not stop.obstacle.property, stop.can_wait, -stop.obstacle.progress))
     main = stops[0]
-    replay = _Replay(trace, main.run, ())
+    replay = _Replay(searched, main.run, ())
     evidence = [*replay.list_causes(main.obstacle), *_list_other_obstacles(stops, len(runs))]
     details = CheckDetails(accepted=outcome.events, states=replay.tabulate(main.obstacle))
     return _make_finding(trace, main.event, main.obstacle, evidence), details

@@ -15,9 +15,11 @@ from random import Random
 from typing import NamedTuple, TypeVar
 
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.validation.footprints import Footprints
 from kubeproof.conformance.validation.initial import Start, list_starts
 from kubeproof.conformance.validation.matching import Candidate, Fit, Matcher, Move, Run
-from kubeproof.conformance.validation.reductions import Call, Positions, Reordering, list_relevant_symbols
+from kubeproof.conformance.validation.reductions import Positions, Reordering, list_relevant_symbols
+from kubeproof.conformance.validation.stubborn import StubbornSets
 from kubeproof.conformance.validation.symmetry import Symmetry
 from kubeproof.conformance.validation.tables import Place, Undecided, Write
 from kubeproof.conformance.validation.trace import Observation, Trace
@@ -42,8 +44,10 @@ class Strategy(NamedTuple):
     """The number of steps that it may try."""
     depth: float = inf
     """The most hidden steps before an event that it tries."""
-    is_reduced: bool = False
-    """Whether it omits what only properties could tell: symbols that no guard reads, and other orders of the same steps."""
+    reorders: bool = False
+    """Whether it omits other orders of the same steps."""
+    stays: bool = False
+    """Whether it prefers the log of the last event to the one that lags most."""
     seed: int | None = None
     """For trying steps in a random order."""
 
@@ -55,11 +59,15 @@ class Outcome:
     run: Run | None = None
     is_exhaustive: bool = False
     """Whether no run exists."""
+    is_finished: bool = False
+    """Whether the attempt had enough work."""
     events: int = -1
     """How many events the furthest runs explain; -1 without an initial state."""
     furthest: list[Run] = field(default_factory=list)
     violation_after: int | None = None
     """The most events of a run that was given up only for a property."""
+    projection: Trace | None = None
+    """The weaker trace that the furthest runs explain, if that was rejected in place of the whole."""
     blocked: Move | None = None
     """The move that violates a property after the furthest run, if the run is known to continue with it."""
 
@@ -67,6 +75,8 @@ class Outcome:
 class _Node(NamedTuple):
     positions: Positions
     last: Move | None
+    log: int = 0
+    """The number of the log that has the last event."""
 
 
 class _OutOfWork(Exception):
@@ -94,12 +104,14 @@ class _Search:
         self._ends = tuple(map(len, trace.logs))
         self._gap = inf if trace.gap is None else trace.gap
         self._random = None if strategy.seed is None else Random(strategy.seed)
-        self._tracked = list_relevant_symbols(trace) if strategy.is_reduced else {*trace.spec.symbols}
-        can_reorder = trace.gap is None if trace.hidden else len(trace.logs) > 1
-        self._reordering = Reordering(trace, self._tracked) if strategy.is_reduced and can_reorder else None
+        self._tracked = {*trace.spec.symbols} if properties else list_relevant_symbols(trace)
+        self._footprints = Footprints(trace, self._tracked) if strategy.reorders else None
+        self._reordering = Reordering(trace, self._footprints) if self._footprints and len(trace.logs) > 1 else None
 
     def try_all_starts(self) -> None:
-        self._outcome.is_exhaustive = True
+        # Another order of the steps may exceed the gap, or pass through states that violate a property.
+        loses_runs = self._properties or (self._trace.hidden and self._trace.gap is not None)
+        self._outcome.is_exhaustive = not (self._strategy.reorders and loses_runs)
         for start in list_starts(self._trace):
             if not start.broken:
                 self._explore(start)
@@ -107,6 +119,7 @@ class _Search:
                 self._outcome.is_exhaustive = False
                 return
             self._spend(WORK_PER_START if start.constants else 0)
+        self._outcome.is_finished = True
 
     def _spend(self, work: int = 1) -> None:
         self._work += work
@@ -121,6 +134,7 @@ class _Search:
         self._state = state = start.state
         self._matcher = Matcher(start, self._properties, self._tracked)
         self._symmetry = Symmetry(start)
+        self._stubborn = StubbornSets(self._matcher, self._footprints) if self._footprints else None
         self._visited: dict[Positions, dict[int, float]] = {}
         """The fingerprints at each position, with the fewest hidden steps that have led to them."""
         root = _Node((0,) * len(self._ends), None)
@@ -167,14 +181,17 @@ class _Search:
             self._state.undo(mark)
 
     def _expand(self, node: _Node) -> Iterator[_Node]:
-        positions, last = node
+        positions, last, _ = node
         state = self._state
         if not self._trace.hidden and positions in self._visited and state.compute_fingerprint() in self._visited[positions]:
             return
-        numbers = self._order_logs(positions)
+        numbers = self._order_logs(node)
         if self._trace.hidden and not self._visit(positions, 0):
             return
         if self._reordering:
+            if any(self._is_stuck(self._reordering, number, positions) for number in numbers):
+                self._note_progress(positions, last)
+                return
             for number in numbers:
                 if self._reordering.can_come_first(number, positions):
                     has_step = False
@@ -192,13 +209,21 @@ class _Search:
         self._visit(positions, 0)
         self._note_progress(positions, last)
 
-    def _order_logs(self, positions: Positions) -> Sequence[int]:
-        """Return the numbers of the logs that have events left, the one that lags most first."""
+    def _is_stuck(self, reordering: Reordering, number: int, positions: Positions) -> bool:
+        observation = self._trace.logs[number][positions[number]]
+        if observation.action is None or not reordering.is_on_its_own(number, positions):
+            return False
+        steps = self._matcher.transitions[observation.action].list_arguments(observation.given, observation.arguments)
+        return next(steps, None) is None
+
+    def _order_logs(self, node: _Node) -> Sequence[int]:
+        """Return the numbers of the logs that have events left, in the order in which to try them."""
+        positions = node.positions
         if len(positions) == 1:
             return (0,)
         numbers = [number for number, end in enumerate(self._ends) if positions[number] < end]
         numbers.sort(key=lambda number: positions[number] / self._ends[number])
-        return [*self._shuffle(numbers)]
+        return sorted(self._shuffle(numbers), key=lambda number: self._strategy.stays and number != node.log)
 
     def _visit(self, positions: Positions, depth: float) -> bool:
         """Record the state, and return whether it is new here, or reached with fewer hidden steps."""
@@ -216,7 +241,7 @@ class _Search:
         mark = len(state.trail)
         for action, arguments in self._select(self._matcher.list_steps(observation), observation, positions):
             if self._take(action, arguments, observation, positions):
-                yield _Node(following, Move(last, observation, action, arguments))
+                yield _Node(following, Move(last, observation, action, arguments), number)
             state.undo(mark)
 
     def _take(self, action: Action | None, arguments: Place, observation: Observation | None, positions: Positions) -> bool:
@@ -263,20 +288,17 @@ class _Search:
         """Yield each hidden step that the next events may need, with the state changed by it."""
         state = self._state
         mark = len(state.trail)
-        reordering = self._reordering
-        calls = reordering.list_hidden_calls(positions) if reordering else map(Call, self._trace.hidden)
-        steps = (
-            (action, arguments)
-            for action, given, values in calls
-            for arguments in self._matcher.transitions[action].list_arguments(given, values)
-        )
+        if self._stubborn:
+            logs = zip(self._trace.logs, positions, strict=True)
+            steps = self._stubborn.list_steps(log[position] for log, position in logs if position < len(log))
+            self._spend(self._stubborn.work)
+        else:
+            transitions = self._matcher.transitions
+            steps = ((action, found) for action in self._trace.hidden for found in transitions[action].list_arguments((), ()))
         for action, arguments in self._select(steps, None, positions):
-            is_taken = self._take(action, arguments, None, positions) and len(state.trail) > mark
-            if is_taken:
+            if self._take(action, arguments, None, positions) and len(state.trail) > mark:
                 yield Move(last, None, action, arguments)
             state.undo(mark)
-            if is_taken and reordering and action in reordering.harmless:
-                return
 
     def _shuffle(self, options: Iterable[T]) -> Iterable[T]:
         return options if self._random is None else _shuffle_batches(iter(options), self._random)
