@@ -200,6 +200,8 @@ def simulate(
     faults: Names = (),
     bugs: Names = (),
     liveness: bool = False,
+    spec: Path | None = None,
+    settings: Mapping[str, Any] | None = None,
     out: Path | None = None,
     time_limit_s: float | None = None,
     memory_limit_mb: float | None = None,
@@ -209,12 +211,29 @@ def simulate(
     `faults` are those of the environment, such as crash and partition; `bugs` documented ones to inject. With
     `liveness` all faults stop at the end, and the cluster must make progress. `out` is the file for the Run. Raises InvalidInput
     for unknown names.
+
+    With `spec`, which is the name of one that ships or FILE.py[:NAME], the events are random steps of that specification.
+    `settings` then has the size or the elements of sorts, and initial values.
     """
     from kubeproof.conformance.scenarios.scenario import resolve_switches
     from kubeproof.conformance.systems.raft.simulation import simulate as simulate_raft
 
     limits = Limits(time_limit_s, memory_limit_mb)
     target = format_path(out)
+    if spec is not None:
+        from kubeproof.conformance.check.specification import open_specification
+        from kubeproof.conformance.validation.instances import make_header
+        from kubeproof.conformance.validation.simulation import simulate_specification
+
+        if faults or bugs or liveness:
+            raise TypeError("simulate() takes no faults, bugs or liveness with spec")
+        name = os.fspath(spec)
+        with open_specification(name) as loaded:
+            header = make_header(loaded, settings or {}, "settings")
+            result = simulate_specification(name, loaded, header, seed=seed, steps_max=events, out=target, limits=limits)
+        return make_outcome(Simulated, result)
+    if settings:
+        raise TypeError("simulate() takes settings only with spec")
     result = simulate_raft(
         "raft",
         nodes=nodes,

@@ -171,6 +171,8 @@ def _choose_next_step(result: Result) -> str:
             return f"nothing to fix, as this scenario demonstrates the violation; {explained}"
         case ExplorationDetails():
             return "change the system or its settings so that these steps cannot happen, and explore it again"
+        case SimulationDetails(spec=str()):
+            return "strengthen a guard of the specification, or correct the property; `kubeproof prove` finds the shortest run"
         case SimulationDetails():
             return f"with --bug or an unsafe setting this is expected, otherwise report the seed to kubeproof; {explained}"
         case TimingDetails():

@@ -68,6 +68,8 @@ def format_findings(result: Result, *, all_violations: bool = False) -> list[str
     command = get_replay_command(result)
     if isinstance(details, SimulationDetails) and details.run:
         command = f"kubeproof replay {shlex.quote(details.run)}"
+        if details.spec:
+            command = f"kubeproof check {shlex.quote(details.run)} --spec {shlex.quote(details.spec)}"
     if command and result.verdict is Verdict.VIOLATED:
         lines.append(keep_whole(f"replay: {command}"))
     if isinstance(details, InteractionDetails) and details.diff:

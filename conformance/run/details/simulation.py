@@ -26,7 +26,11 @@ class SimulationDetails(RejectionDetails):
     seeds: int | UnsetType = UNSET
     """In `verify`, the number of seeds that this result sums up."""
     events: int | UnsetType = UNSET
-    """For Raft, the number of events."""
+    """For Raft, the number of events. For a specification, that of steps."""
+    spec: str | UnsetType = UNSET
+    """The specification that was simulated, as `--spec` names it."""
+    actions: dict[str, int] | UnsetType = UNSET
+    """For a specification, how often each action was taken."""
     elections: int | UnsetType = UNSET
     """For Raft, the number of elections that were won."""
     commit: int | UnsetType = UNSET
