@@ -1,4 +1,4 @@
-"""The pytest plugin: gives a test a cluster, or checks the traces that it has written.
+"""The pytest plugin: gives a test a cluster, checks the traces that it has written, or drives its code by a specification.
 
 A test that passes its own assertions still fails if its trace violates a property, with the explanation of `kubeproof check`.
 pytest loads this module in every project that has kubeproof installed, so the engines are imported only when a test uses them.
@@ -11,13 +11,16 @@ pytest loads this module in every project that has kubeproof installed, so the e
 
     @pytest.mark.kubeproof_cluster("config/crd")
     def test_operator(kubeproof_cluster): ...
+
+    def test_lock(kubeproof_drive):
+        kubeproof_drive("lock.py", LockDriver, refuses=["free"])
 """
 
 from __future__ import annotations
 
-from collections.abc import Generator, Iterator
+from collections.abc import Callable, Generator, Iterator
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 import pytest
 
@@ -26,8 +29,9 @@ from kubeproof.conformance.run.terminal import escape
 
 if TYPE_CHECKING:
     from kubeproof.conformance.serve.background import Cluster
+    from kubeproof.models.logic.specification import Specification
 
-MARKER = "kubeproof(*paths, format_=None): check these traces after the test; relative paths are inside of tmp_path"
+MARKER = "kubeproof(*paths, format_=None, spec=None): check these traces after the test; relative paths are inside of tmp_path"
 CLUSTER_MARKER = "kubeproof_cluster(*apply, ...): arguments of kubeproof.serve; relative paths are inside of the root folder"
 FIXTURE = "kubeproof_recording"
 ABSENT = "kubeproof.absent"
@@ -67,6 +71,38 @@ def kubeproof_cluster(request: pytest.FixtureRequest, monkeypatch: pytest.Monkey
         raise pytest.fail.Exception(escape(str(error)), pytrace=False) from None
 
 
+@pytest.fixture
+def kubeproof_drive(request: pytest.FixtureRequest) -> Callable[..., None]:
+    """A function with the arguments of `kubeproof.testing.spec_machine`, which runs that machine with Hypothesis' settings."""
+    _require_support()
+    from kubeproof.conformance.library.lockstep import Deviation
+    from kubeproof.conformance.library.spec_machine import run_machine, spec_machine
+    from kubeproof.conformance.run.verdict import InvalidInput
+
+    def drive(spec: Specification | str | Path, driver: Callable[..., Any], **options: Any) -> None:
+        if isinstance(spec, str | Path):
+            spec = _locate_specification(request.node, spec)
+        try:
+            run_machine(spec_machine(spec, driver, **options))
+        except (Deviation, InvalidInput) as error:
+            raise pytest.fail.Exception(escape(str(error)), pytrace=False) from None
+
+    return drive
+
+
+def _locate_specification(test: pytest.Item, spec: str | Path) -> str:
+    """Return the name of a shipped specification as it is. A file is looked for next to the test, then in the root folder."""
+    from kubeproof.conformance.proofs.custom_file import is_file_name, split_name
+
+    name = str(spec)
+    if not is_file_name(name):
+        return name
+    folder = test.path.parent
+    if not (folder / split_name(name)[0]).exists():
+        folder = test.config.rootpath
+    return str(folder / name)
+
+
 @pytest.hookimpl(wrapper=True, trylast=True)
 def pytest_pyfunc_call(pyfuncitem: pytest.Function) -> Generator[None, object, object]:
     """Check the traces of a test that has passed."""
@@ -85,7 +121,7 @@ def _require_support() -> None:
         pytest.fail(UNSUPPORTED, pytrace=False)
 
 
-def _check_traces(test: pytest.Function, paths: list[Path], format_: str | None = None) -> None:
+def _check_traces(test: pytest.Function, paths: list[Path], format_: str | None = None, spec: str | Path | None = None) -> None:
     """Fail the test unless its trace holds, and has checked those of the project's required properties that apply to it."""
     _require_support()
     from kubeproof.conformance.library.functions import check
@@ -95,7 +131,7 @@ def _check_traces(test: pytest.Function, paths: list[Path], format_: str | None 
 
     try:
         project = read_project(test.config.rootpath)
-        outcome = check(*paths, format_=format_)
+        outcome = check(*paths, format_=format_, spec=spec and _locate_specification(test, spec))
     except InvalidInput as error:
         raise pytest.fail.Exception(escape(str(error)), pytrace=False) from None
     required = project.require if project else []

@@ -2,7 +2,7 @@
 
 The strategies generate simulated clusters, requests to etcd, and linearizable client histories. `store_machine` is a
 differential test for authors of etcd replacements: it sends random requests to their store and to the reference, and Hypothesis
-shrinks the first difference to a short sequence.
+shrinks the first difference to a short sequence. `spec_machine` does the same for any implementation and its specification.
 """
 
 from __future__ import annotations
@@ -15,12 +15,13 @@ from hypothesis.stateful import RuleBasedStateMachine, rule
 
 from kubeproof.conformance.histories import UNKNOWN, Operation
 from kubeproof.conformance.histories.model import KeyValue
+from kubeproof.conformance.library.spec_machine import spec_machine
 from kubeproof.conformance.library.store_requests import KEY_VALUE_REQUEST, REQUEST
 from kubeproof.impl.cluster.environment import ENVIRONMENT_FAULTS
 from kubeproof.impl.store import Server, StoreError
 from kubeproof.impl.store.requests import Request, Response
 
-__all__ = ["clusters", "histories", "store_machine", "store_requests"]
+__all__ = ["clusters", "histories", "spec_machine", "store_machine", "store_requests"]
 
 
 def clusters(nodes_max: int = 5, events_max: int = 2_000) -> st.SearchStrategy[dict[str, Any]]:
