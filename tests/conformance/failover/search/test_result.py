@@ -1,0 +1,201 @@
+"""`kubeproof explore failover FILE...` from the files to the verdict, and from its Runs back."""
+
+import json
+from pathlib import Path
+
+import pytest
+
+import kubeproof
+from kubeproof.conformance.failover.search import result as of_result
+from tests import commands
+from tests.conformance.failover.search.files import keep_apart, make_budget, make_workload, write_objects
+from tests.sampling import sample
+
+pytestmark = pytest.mark.long
+RECREATE = {"type": "Recreate"}
+LIVE = 'p.metadata.labels.app == "web" && p.metadata.namespace == "prod" && p.status.phase != "Failed"'
+FEW = f'objects("pods").filter(p, {LIVE}).size() <= 1'
+HOST_PORT = {"containers": [{"name": "main", "image": "web", "ports": [{"containerPort": 80, "hostPort": 80}]}]}
+
+
+@pytest.fixture(autouse=True)
+def _work_in_a_new_folder(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr("tempfile.tempdir", str(tmp_path))
+
+
+def explore(*objects, cluster="", **options):
+    files = [write_objects(Path("app.yaml"), *objects)]
+    if cluster:
+        Path("cluster.yaml").write_text(cluster)
+        files.append("cluster.yaml")
+    return kubeproof.explore("failover", *files, **options)
+
+
+def test_the_first_line_names_the_workload_the_faults_and_the_release():
+    Path("cluster.yaml").write_text("release: 1.35\nzones: {a: {control-plane: 3, workers: 2}}")
+    manifests = Path(write_objects(Path("app.yaml"), {"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "s"}}))
+    text = f"{manifests.read_text()}---\n{json.dumps(make_workload('StatefulSet', 'db', 5))}"
+    arguments = [
+        "explore",
+        "failover",
+        "cluster.yaml",
+        "-",
+        "--out",
+        ".",
+        "--set",
+        "fault=pause,etcd-leader",
+        "faults=2",
+        "replicas=1",
+    ]
+    done = commands.run(arguments, stdin=text)
+    assert done.returncode == 0
+    assert "(workload StatefulSet prod/db, 2 faults of pause,etcd-leader, " in done.stdout.splitlines()[0]
+    assert "Kubernetes 1.35" in done.stdout.splitlines()[0]
+    assert "1 of 5" in done.stdout
+
+
+def test_an_invariant_is_violated_only_by_a_fault_and_its_run_needs_no_file():
+    web = make_workload("Deployment", "web", 1, strategy=RECREATE)
+    assert explore(web, always={"few": FEW}, fault="crash").properties["few"] == "holds"
+    found = explore(web, make_workload("DaemonSet", "agent"), always={"few": FEW}, fault="etcd-leader", workload="web")
+    assert found.property == "few"
+    Path("app.yaml").unlink()
+    replayed = json.loads(commands.run(["replay", found.counterexample, "--json"]).stdout)
+    assert (replayed["verdict"], replayed["reproduced"]["property"]) == ("holds", "few")
+    assert "hunter2" not in Path(found.counterexample).read_text()
+
+
+def test_an_invariant_of_converged_states_ignores_the_others():
+    web = make_workload("Deployment", "web", 1)
+    assert explore(web, eventually={"few": FEW}, fault="none").holds
+    assert explore(web, always={"few": FEW}, fault="none").property == "few"
+
+
+def test_a_scenario_names_its_files_and_verify_adds_the_configured_invariants():
+    Path("deploy").mkdir()
+    write_objects(Path("deploy/app.yaml"), make_workload("Deployment", "web", 1, strategy=RECREATE))
+    Path("deploy/failover.yaml").write_text("system: failover\nfiles: [app.yaml]\noptions: {fault: none, workload: web}\n")
+    table = '{ resources = ["deployments"], always = "readyPods.size() >= object.spec.replicas" }'
+    Path("kubeproof.toml").write_text(f'explore = ["deploy/failover.yaml"]\n[invariants]\nready = {table}\n')
+    result = json.loads(commands.run(["verify", "--json"]).stdout.splitlines()[0])
+    assert (result["verdict"], result["property"]) == ("violated", "ready")
+
+
+def test_equal_workloads_share_a_search_and_a_forbidden_hazard_applies_where_it_exists():
+    objects = [make_workload("DaemonSet", "agent"), make_workload("StatefulSet", "a", 1), make_workload("StatefulSet", "b", 1)]
+    shared = explore(*objects, fault="partition", replicas=1)
+    assert [search.same_as for search in shared.searches] == [None, None, "StatefulSet prod/a"]
+    found = explore(*objects, fault="partition", replicas=1, forbid="deleted_replacement")
+    assert [search.property for search in found.searches] == [None, "deleted_replacement", "deleted_replacement"]
+
+
+def test_a_search_that_exceeds_its_states_does_not_hold(monkeypatch):
+    monkeypatch.setattr(of_result, "STATES_MAX", 10)
+    found = explore(make_workload("StatefulSet", "db", 1))
+    assert (found.verdict, found.complete) == ("unknown", False)
+
+
+def test_a_larger_size_that_exceeds_its_share_gives_way_to_the_smaller(monkeypatch):
+    monkeypatch.setattr(of_result, "GROWTH", 0)
+    monkeypatch.setattr(of_result, "SHARED_STATES", 10)
+    found = explore(make_workload("StatefulSet", "db", 3), fault="crash")
+    assert (found.verdict, found.searches[0].replicas) == ("holds", 1)
+
+
+def test_a_name_that_looks_like_a_node_of_the_model_is_changed():
+    found = explore(make_workload("StatefulSet", "redis-node", 1), fault="none")
+    assert found.holds
+    assert "the steps call StatefulSet prod/redis-node redis-nodes" in found.text
+
+
+def test_a_rollout_without_a_spare_node_never_converges():
+    web = make_workload("Deployment", "web", 2, keep_apart("web"))
+    verdicts = [explore(web, cluster=f"zones: {{a: {{control-plane: 3, workers: {n}}}}}", fault="none", delays=0) for n in (2, 3)]
+    assert [found.property for found in verdicts] == ["no_lost_pod", None]
+
+
+def test_a_stateful_set_without_a_grace_period_runs_an_ordinal_twice():
+    def find_violation(seconds):
+        db = make_workload("StatefulSet", "db", 1, {"terminationGracePeriodSeconds": seconds})
+        return explore(db, fault="node", delays=0).property
+
+    assert [find_violation(0), find_violation(30)] == ["one_pod_per_ordinal", None]
+
+
+TWINS = {
+    "anti-affinity": (
+        "broken_anti_affinity",
+        lambda has: explore(
+            make_workload("Deployment", "web", 2, keep_apart("web"), strategy=RECREATE),
+            fault="pause" if has else "crash",
+            replicas=2,
+        ),
+    ),
+    "indexed": (
+        "miscounted_job",
+        lambda has: explore(
+            make_workload("Job", "sum", completions=1, completionMode="NonIndexed" if has else "Indexed"),
+            fault="pause",
+            deletions=1,
+        ),
+    ),
+    "budget": (
+        "exceeded_budget",
+        lambda has: explore(
+            make_workload("StatefulSet", "db", 3),
+            make_budget("db", minAvailable=2),
+            workload="eviction",
+            fault="pause" if has else "crash",
+            replicas=2,
+        ),
+    ),
+    "daemons": (
+        "more_pods",
+        lambda has: explore(make_workload("DaemonSet", "agent"), fault="pause" if has else "crash", replicas=1),
+    ),
+    "gate of the scheduler": (
+        "overcommitted_node",
+        lambda has: explore(
+            make_workload("Deployment", "web", 2, HOST_PORT, strategy=RECREATE),
+            cluster="release: 1.34\nzones: {a: {control-plane: 3, workers: 2}}\n"
+            f"flags: {{kube-scheduler: {{feature-gates: WatchListClient={not has}}}}}",
+            fault="crash",
+            replicas=2,
+        ),
+    ),
+    "gate of the Job controller": (
+        "repeated_work",
+        lambda has: explore(
+            make_workload("Job", "sum"),
+            cluster="release: 1.36\nzones: {a: {control-plane: 3, workers: 2}}\n"
+            f"flags: {{kube-controller-manager: {{feature-gates: StaleControllerConsistencyJob={not has}}}}}",
+            fault="none",
+            deletions=1,
+        ),
+    ),
+    "two machines": (
+        "outage",
+        lambda has: explore(
+            make_workload("StatefulSet", "db", 1),
+            cluster=f"zones: {{a: {{control-plane: {2 if has else 3}, workers: 1}}}}",
+            fault="machine",
+            delays=0,
+        ),
+    ),
+}
+
+
+@pytest.mark.parametrize("case", sample([*TWINS], ["anti-affinity", "daemons", "gate of the Job controller", "two machines"]))
+def test_a_hazard_and_its_twin_without_it(case):
+    hazard, run = TWINS[case]
+    assert [hazard in run(has).hazards for has in (True, False)] == [True, False]
+
+
+@pytest.mark.parametrize("fault", sample(["pause", "partition", "etcd-leader"], ["partition"]))
+def test_a_workload_like_a_built_in_one_has_the_same_states(fault):
+    own = explore(
+        make_workload("StatefulSet", "web", 1, HOST_PORT), cluster="zones: {a: {control-plane: 3, workers: 2}}", fault=fault
+    )
+    built_in = kubeproof.explore("failover", workload="statefulset", deletions=0, fault=fault, release="1.36")
+    assert (own.distinct, own.hazards) == (built_in.distinct, built_in.hazards)
