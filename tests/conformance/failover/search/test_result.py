@@ -8,7 +8,7 @@ import pytest
 import kubeproof
 from kubeproof.conformance.failover.search import result as of_result
 from tests import commands
-from tests.conformance.failover.search.files import keep_apart, make_budget, make_workload, write_objects
+from tests.conformance.failover.search.files import ZONE, keep_apart, make_budget, make_workload, write_objects
 from tests.sampling import sample
 
 pytestmark = pytest.mark.long
@@ -127,7 +127,7 @@ TWINS = {
     "anti-affinity": (
         "broken_anti_affinity",
         lambda has: explore(
-            make_workload("Deployment", "web", 2, keep_apart("web"), strategy=RECREATE),
+            make_workload("Deployment", "web", 2, keep_apart("web", ZONE), strategy=RECREATE),
             fault="pause" if has else "crash",
             replicas=2,
         ),

@@ -19,6 +19,7 @@ from msgspec import Struct
 from msgspec.structs import replace
 
 from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.systems.kubernetes.model.api import Sent
 from kubeproof.conformance.systems.kubernetes.model.cluster import Bugs
 from kubeproof.conformance.systems.kubernetes.model.failover import scopes, shortcuts
 from kubeproof.conformance.systems.kubernetes.model.failover import state as states
@@ -164,26 +165,25 @@ class Steps:
         workload = self.settings.workload
         items = Items()
         status = {"allocatable": CAPACITY, "conditions": READY}
-        requests = workload.create(self.settings.replicas)
+        for request in workload.create(self.settings.replicas):
+            items = self._set_up(items, request)
         for number in range(self.settings.nodes):
-            name = f"node-{number}"
-            # Admission taints a new node as not ready, until a controller has seen that it is.
-            requests += [
-                create_object(NODES, name, "", metadata=workload.describe_node(number), status=status),
-                send("PATCH", NODES.path("", name), {"spec": {"taints": None}}),
-            ]
-        for request in requests:
-            effect = self.syncs.send(items, intern_request(request.to_request()))
-            if not effect.changed:  # The workload in a Run may have been edited.
-                raise InvalidInput(
-                    "given", None, f"the API server rejects it: {effect.exchanges[0].served.body.value['message']}"
-                )
-            items = self._before_faults.apply(items, effect).items
+            metadata = workload.describe_node(number)
+            items = self._set_up(items, create_object(NODES, f"node-{number}", "", metadata=metadata, status=status))
+            # Admission taints a new node as not ready, until a controller has seen that it is. It may have been renumbered.
+            (new,) = [node for node in select_collection(items, "nodes") if node.value["spec"].get("taints")]
+            items = self._set_up(items, send("PATCH", NODES.path("", new.name), {"spec": {"taints": None}}))
         if isinstance(workload, CronJob):
             items = self._before_faults.apply(items, compute_effect((), ((None, make_clock(1)),))).items
         while workload.is_running and (syncs := self.syncs.list_fresh(items)):
             items = self._before_faults.apply(items, syncs[0].effect).items
         return items
+
+    def _set_up(self, items: Items, request: Sent) -> Items:
+        effect = self.syncs.send(items, intern_request(request.to_request()))
+        if not effect.changed:  # The workload in a Run may have been edited.
+            raise InvalidInput("given", None, f"the API server rejects it: {effect.exchanges[0].served.body.value['message']}")
+        return self._before_faults.apply(items, effect).items
 
     def generate_moves(self, state: State) -> list[Move]:
         """Return all moves of a state, except for faults of the control plane."""
