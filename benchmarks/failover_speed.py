@@ -1,8 +1,12 @@
 """Measures `kubeproof explore failover`, each case in a process of its own.
 
-`python benchmarks/failover_speed.py` takes the small cases, and the argument `table` measures `--all`. With arguments such as
-`job,pause`, it explores these workloads and faults with 3 control-plane nodes, 3 nodes and 3 replicas, which takes up to minutes
-each; `all` stands for each fault of the four plain workloads.
+`python benchmarks/failover_speed.py` takes the small cases. Its arguments select others:
+
+- `table [PYTHON]` measures `--all`. With the interpreter of another installation, that one runs at the same time, on the same
+  busy machine, and the tables and times are compared.
+- `workers` measures one large search in one process, and with two workers.
+- `job,pause` and the like explore these workloads and faults with 3 control-plane nodes, 3 nodes and 3 replicas, which takes up
+  to minutes each; `all` stands for each fault of the four plain workloads.
 """
 
 from __future__ import annotations
@@ -12,12 +16,19 @@ import os
 import resource
 import subprocess
 import sys
+import tempfile
 import time
 from itertools import product
+from multiprocessing import get_context
+from pathlib import Path
 
+from kubeproof.conformance.explore.whole import WholeExploration
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.scenarios.scenario import load
 from kubeproof.conformance.systems.kubernetes.model.failover.faults import NAMES
 
 LARGE = ("replicaset", "deployment", "statefulset", "job")
+ONE_LARGE = "workload=deployment fault=pause nodes=3 replicas=3"
 SMALL = ("", "replicas=2 fault=pause", "workload=job replicas=2 fault=pause", "workload=deployment replicas=2 fault=pause")
 
 
@@ -35,22 +46,62 @@ def measure(settings: str) -> str:
     return f"{settings or 'default':60} {result['verdict']:8} {result['distinct']:9,} states {cost}  {hazards}"
 
 
-def measure_table() -> str:
-    """Return the number of cells and of their states, and the time that `--all` takes on two processors."""
-    command = [sys.executable, "-m", "kubeproof", "explore", "failover", "--all", "--json", "--threads", "2"]
+class TableRun:
+    """A run of `--all` on two processors, with an empty cache."""
+
+    def __init__(self, python: str, folder: Path) -> None:
+        folder.mkdir()
+        self._output = folder / "results"
+        command = [python, "-m", "kubeproof", "explore", "failover", "--all", "--json", "--threads", "2"]
+        environment = os.environ | {"XDG_CACHE_HOME": str(folder), "TMPDIR": str(folder)}
+        with self._output.open("wb") as output:
+            self._process = subprocess.Popen(command, stdout=output, cwd=folder, env=environment)
+
+    def finish(self) -> tuple[float, dict[str, object]]:
+        """Print the cost. Return the processor time, and the verdict of each cell with the steps to each of its hazards."""
+        _, status, used = os.wait4(self._process.pid, 0)
+        assert status == 0, status
+        results = [json.loads(line) for line in self._output.read_text().splitlines()]
+        seconds = used.ru_utime + used.ru_stime
+        states = sum(result["distinct"] for result in results)
+        print(f"--all: {len(results)} cells, {states:,} states, {seconds:.1f} s of processor time, {used.ru_maxrss >> 10:,} MB")
+        return seconds, {result["subject"]: (result["verdict"], result["witnessed"]) for result in results}
+
+
+def measure_table(baselines: list[str]) -> None:
+    """Print the cost of `--all`, and its ratio to that of other installations."""
+    with tempfile.TemporaryDirectory() as folder:
+        own, *others = [TableRun(python, Path(folder, str(number))) for number, python in enumerate([sys.executable, *baselines])]
+        seconds, table = own.finish()
+        for other in others:
+            baseline_s, baseline_table = other.finish()
+            print(f"ratio {seconds / baseline_s:.2f}, {'the same' if table == baseline_table else 'ANOTHER'} table")
+
+
+def measure_workers() -> None:
+    """Print the time of one large search by the number of its processes. Each search starts without memos."""
+    for processes in (1, 2):
+        child = get_context("fork").Process(target=_search, args=(processes,))
+        child.start()
+        child.join()
+
+
+def _search(processes: int) -> None:
     start = time.perf_counter()
-    output = subprocess.run(command, stdout=subprocess.PIPE, check=True).stdout
-    seconds = time.perf_counter() - start
+    exploration = WholeExploration(load("failover", ONE_LARGE.split()).model(), Limits(), processes=processes)
+    exploration.run()
     used = resource.getrusage(resource.RUSAGE_CHILDREN)
-    states = [json.loads(line)["distinct"] for line in output.splitlines()]
-    cost = f"{used.ru_utime + used.ru_stime:.0f} s of processor time, {seconds:.0f} s in all"
-    return f"--all: {len(states)} cells, {sum(states):,} states, {cost}"
+    cost = f"{time.process_time():.1f} s of processor time in the search, {used.ru_utime + used.ru_stime:.1f} s in its workers"
+    print(f"--jobs {processes}: {exploration.statistics.distinct:,} states, {cost}, {time.perf_counter() - start:.0f} s in all")
 
 
 def main(arguments: list[str]) -> None:
     """Print the measurements that the arguments select."""
-    if arguments == ["table"]:
-        print(measure_table())
+    if arguments[:1] == ["table"]:
+        measure_table(arguments[1:])
+        return
+    if arguments == ["workers"]:
+        measure_workers()
         return
     pairs = product(LARGE, NAMES) if arguments == ["all"] else [each.split(",") for each in arguments]
     large = [f"workload={workload} fault={fault} nodes=3 replicas=3" for workload, fault in pairs]
