@@ -28,7 +28,7 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.workers.processes import Processes, make_local_executor
 
 CHECK_EVERY = 256
-PARALLEL_FROM = 30_000
+PARALLEL_FROM = 10_000
 """The number of states from which workers are worth their start."""
 
 

@@ -9,11 +9,12 @@ component, a user's request, or a fault. Start reading at `system`, `state` and 
     reductions  shortcuts             what a state can omit, and orders of steps that the search can omit
     server  components                the calls into impl/
     scopes  aliases  dialogue         memoization of these calls by what they read
+    sharing                           memos that several models have in common
     gates                             the feature gates that change a failover
     given                             a user's workload, reduced to what components act on
     workloads  users  controllers     the objects of each workload, and who acts on them
     syncs  effects                    the syncs that components can run, and the objects after them
-    steps  faults                     the transitions
+    steps  faults  delays             the transitions, and what they do to delays
     history  work_queue               what a state records of earlier steps
     properties                        guarantees and hazards
     conditions                        users' invariants and conditions in CEL

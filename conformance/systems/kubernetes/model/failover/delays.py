@@ -13,7 +13,14 @@ from itertools import takewhile
 from kubeproof.conformance.systems.kubernetes.model.failover import reductions, scopes
 from kubeproof.conformance.systems.kubernetes.model.failover import state as states
 from kubeproof.conformance.systems.kubernetes.model.failover.effects import Effect, Outcome
-from kubeproof.conformance.systems.kubernetes.model.failover.items import Item, Items, Renaming, intern_tuple, intern_value
+from kubeproof.conformance.systems.kubernetes.model.failover.items import (
+    OUTDATED,
+    Item,
+    Items,
+    Renaming,
+    intern_tuple,
+    intern_value,
+)
 from kubeproof.conformance.systems.kubernetes.model.failover.state import BACKUP, Delay, Delays
 from kubeproof.conformance.systems.kubernetes.model.failover.syncs import Syncs, select_relevant
 from kubeproof.conformance.systems.kubernetes.model.programs import LAG
@@ -70,6 +77,8 @@ class DelayCarrier:
         return intern_value((intern_tuple(live), beyond))
 
     def _may_succeed(self, items: Items, request: Item) -> bool:
+        if OUTDATED not in request.text and not reductions.has_generated_name(request):
+            return True  # This saves serving most requests before they arrive.
         return not reductions.is_futile(request, self._syncs.serve(items, request).served.code)
 
     def _is_harmless(self, stale: Delay, items: Items) -> bool:

@@ -21,7 +21,6 @@ from msgspec.structs import replace
 
 from kubeproof.conformance.run.names import require_known
 from kubeproof.conformance.systems.kubernetes.model.failover.effects import NO_EFFECT, Effect, compute_effect
-from kubeproof.conformance.systems.kubernetes.model.failover.items import LATEST, OUTDATED, Item
 from kubeproof.conformance.systems.kubernetes.model.failover.state import (
     BACKUP,
     CURRENT,
@@ -200,7 +199,7 @@ class Faults:
         """Return the loss of etcd's quorum, after which the backup is restored and all components restart."""
         backup = next((delay for delay in state.delays if delay.holder == BACKUP), None)
         current = select_stored(state.items)
-        old = [Item(item.text.replace(OUTDATED, LATEST)) for item in backup.items] if backup else current
+        old = [item.restored for item in backup.items] if backup else current
         changes = (*[(item, None) for item in current if item not in old], *[(None, item) for item in old if item not in current])
         past = state.past._replace(former=(), lost_machines=0, is_restored=state.past.is_restored or bool(changes))
         effect = compute_effect((), changes)

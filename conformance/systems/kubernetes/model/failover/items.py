@@ -86,6 +86,11 @@ class Item:
         return Item(self.text.replace(LATEST, OUTDATED))
 
     @cached_property
+    def restored(self) -> Item:
+        """This object from a backup, once it is the stored one again."""
+        return Item(self.text.replace(OUTDATED, LATEST))
+
+    @cached_property
     def collection(self) -> str:
         """The plural name of an object's kind."""
         return f"{self.value['kind'].lower().removesuffix('s')}s"

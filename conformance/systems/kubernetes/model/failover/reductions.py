@@ -80,4 +80,10 @@ def is_futile(request: Item, code: int) -> bool:
     """Whether a delayed request that would now get this code can never succeed. Versions and generated names are not reused."""
     if code == 409:
         return request.value["method"] != "POST" and OUTDATED in request.text
-    return code == 404 and bool(TOKEN.fullmatch(request.key.partition("/")[2]))
+    return code == 404 and has_generated_name(request)
+
+
+@cache
+def has_generated_name(request: Item) -> bool:
+    """Whether the target of a request has a generated name."""
+    return bool(TOKEN.fullmatch(request.key.partition("/")[2]))
