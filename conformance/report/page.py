@@ -39,6 +39,7 @@ from kubeproof.conformance.report.placement import format_table
 from kubeproof.conformance.report.plane_drawing import draw_plane
 from kubeproof.conformance.report.proofs import is_exception, summarize_proofs
 from kubeproof.conformance.report.results import format_title, format_write_diff, sort_evidence_by_time
+from kubeproof.conformance.report.searches import format_searches
 from kubeproof.conformance.report.store import format_needs
 from kubeproof.conformance.report.time_axis import build_time_axis, complete_incident, format_legend
 from kubeproof.conformance.report.timing import format_failures
@@ -310,7 +311,7 @@ def _index_proofs(proofs: Sequence[Result]) -> Proofs:
 
 
 def _format_text_block(result: Result) -> str:
-    """Return what the page copies from the terminal: differences, or the table of nodes, needs or failover times."""
+    """Return what the page copies from the terminal: differences, or the table of nodes, needs, searches or failover times."""
     match result.details:
         case TimingDetails():
             return "\n".join(format_failures(result))
@@ -322,6 +323,8 @@ def _format_text_block(result: Result) -> str:
             return "\n".join(format_table(result.details))
         case ComparisonDetails():
             return "\n".join(line for group in result.details.differences for line in format_differences(group))
+        case ExplorationDetails():
+            return "\n".join(_select_brief(format_searches(result.details)))
         case InteractionDetails():
             return result.details.diff or ""
     return ""

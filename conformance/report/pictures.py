@@ -7,7 +7,7 @@ space-time diagram, which diagram.js draws. With a counterexample comes the pict
 from __future__ import annotations
 
 import os
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence, Sized
 from typing import NamedTuple
 
 from msgspec import structs
@@ -46,6 +46,12 @@ class Picture(NamedTuple):
     """For a counterexample, the state after each step, as the interactive page draws it."""
     steps: Mapping[int, int] = {}
     """The step of the picture for each position in the evidence that describes one."""
+
+    @property
+    def has_frame_for_each_event(self) -> bool:
+        """Whether the diagram selects the frame. If a step has several events, the frames get their own list of steps."""
+        events = self.space_time["events"] if self.space_time else self.frames
+        return isinstance(events, Sized) and len(events) == len(self.frames)
 
 
 def draw_result(result: Result, evidence: Sequence[Evidence]) -> Picture:
@@ -90,7 +96,8 @@ def draw_run(
         from kubeproof.conformance.report.raft import annotate_events
 
         annotate_events(path, history, rules)
-    return Picture(path, _lay_out_events(history, line, [item.line for item in evidence if item.file == path]))
+    causes = [item.line for item in evidence if item.file == path]
+    return Picture(path, _lay_out_events(history, line, causes), frames=_list_frames(path, history))
 
 
 def _draw_facts(path: str, evidence: Sequence[Evidence], line: int | None) -> Picture:
@@ -132,16 +139,16 @@ def _draw_steps(path: str, history: History, evidence: Sequence[Evidence]) -> Pi
 
 
 def _list_frames(path: str, history: History) -> Sequence[Frame]:
-    """Return the state after each event, or nothing if that takes a user's code or a third party's."""
+    """Return the state after each step of a counterexample, or nothing if that takes a user's code or a third party's."""
     from kubeproof.conformance.interactive.stepper import open_run
 
-    if history.header.options.get("node"):
+    if not history.header.is_counterexample or history.header.options.get("node"):
         return ()
     try:
         _, *frames = open_run(path).list_frames()
     except InvalidInput:
         return ()
-    return frames if len(frames) == len(history.events) else ()
+    return frames
 
 
 def _tabulate_states(history: History) -> list[SpecificationState]:

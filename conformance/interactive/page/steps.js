@@ -38,9 +38,9 @@ function showPath() {
   fill("path", steps.map((step, number) => {
     const isNew = ({ id }) => step.reached.includes(id) && !steps[number - 1]?.reached.includes(id);
     const reached = shown.screen.goals.filter(isHarmful).filter(isNew).map((goal) => drawTag(goal.id, chooseTone(goal)));
-    const actor = step.actor && !step.headline.includes(step.actor) && element("small", {}, step.actor, " ");
+    const actor = step.actor && !step.headline.includes(step.actor.replace("kubelet-", "kubelet on ")) && element("small", {}, step.actor, " ");
     const attributes = { href: linkToStep(number), title: step.sentence, "aria-current": number === now && "step" };
-    const link = element("a", attributes, actor, step.headline, " ", step.is_fault && drawTag("fault", "bad"), reached);
+    const link = element("a", attributes, actor, formatNames(step.headline), " ", step.is_fault && drawTag("fault", "bad"), reached);
     return element("li", { class: number > now && "is-ahead" }, link);
   }));
   const current = byId("path").children[now];
@@ -55,7 +55,7 @@ function showPath() {
 
 function drawCaption(step, number) {
   if (!step) return element("p", { class: "last-step" }, element("b", {}, "The initial state."), " Choose a next step or a fault, or search for the shortest way to a hazard.");
-  return element("p", { class: "last-step" }, element("b", {}, `After step ${number}:`), " ", step.sentence);
+  return element("p", { class: "last-step" }, element("b", {}, `After step ${number}:`), " ", formatNames(step.sentence));
 }
 
 function showChoices() {
@@ -95,7 +95,7 @@ function drawVariants({ headline, choices }, isFiltered) {
   if (!variants.length) return element("div", { class: "step" }, drawChoice(plain, headline));
   const list = element("div", { class: "variants" }, variants.map((choice) => drawChoice(choice, choice.variant)));
   const label = `${formatCount(variants.length, "variant")} of: ${headline}`;
-  const button = element("button", { "aria-label": label, title: label }, !plain && element("span", {}, headline), element("small", {}, `+${variants.length}`));
+  const button = element("button", { "aria-label": label, title: label }, !plain && element("span", {}, formatNames(headline)), element("small", {}, `+${variants.length}`));
   const unfold = (isOpen) => {
     list.hidden = !isOpen;
     button.setAttribute("aria-expanded", isOpen);
@@ -111,7 +111,7 @@ function isAhead(choice) {
 
 function drawChoice(choice, text) {
   const href = isAhead(choice) ? linkToStep(shown.screen.path.length + 1) : linkTo({ path: choice.address });
-  return element("a", { class: "choice", href, title: choice.sentence }, text, isAhead(choice) && [" ", drawTag("next on the path")]);
+  return element("a", { class: "choice", href, title: choice.sentence }, formatNames(text), isAhead(choice) && [" ", drawTag("next on the path")]);
 }
 
 function listFocusable() {

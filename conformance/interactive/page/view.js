@@ -45,7 +45,8 @@ function drawLease(lease) {
   const title = element("h5", {}, element("span", {}, "Lease ", element("b", {}, lease.name)), warning);
   const active = lease.processes.filter((process) => process.role !== "standby");
   const standbys = lease.processes.filter((process) => process.role === "standby");
-  const rows = active.map((process) => drawProcess(process, process.name === lease.holder ? "holds the Lease" : "paused, lost the Lease"));
+  const roles = { leader: "holds the Lease", paused: "paused, lost the Lease" };
+  const rows = active.map((process) => drawProcess(process, roles[process.role] ?? process.role));
   const names = standbys.map((process) => [" ", drawPart("span", "", process, process.name)]);
   return element("div", { class: "card" }, title, rows, standbys.length > 0 && element("small", { class: "standbys" }, "standby:", names));
 }
@@ -97,10 +98,11 @@ function describeEtcd({ topology, elections, restores }) {
 }
 
 function drawMachines({ machines, etcd }) {
+  const isElected = etcd.change && !machines.some((machine) => machine.change);  // Otherwise a member is lost, or is back.
   const drawMember = (name) => {
     let role = name === etcd.leader ? "leader" : "follower";
     if (etcd.lost.includes(name)) role = "lost";
-    const part = { change: role === "leader" && etcd.change };
+    const part = { change: role === "leader" && isElected && "changed" };
     return drawPart("span", `process is-${role}`, part, element("b", {}, name), " ", element("span", {}, role));
   };
   const isStacked = etcd.topology === "stacked";
@@ -189,26 +191,25 @@ function drawMessages(messages) {
 
 // Any other model: a tree for each component.
 
-const OPEN_LEVELS = 2;
+const OPEN_CHILDREN_MAX = 6;  // Larger branches are folded unless the last step has changed them.
 
 function drawTree(view) {
-  return [drawTier("Components", "", drawComponents(view.components)), drawMessages(view.messages)];
+  return [drawMessages(view.messages), drawTier("Components", "", drawComponents(view.components))];
 }
 
 function drawComponents(components) {
   const cards = components.map((component) => {
-    const value = component.value && element("div", { class: "leaf" }, component.value);
-    const branches = component.children.map((branch) => drawBranch(branch, 1));
-    return drawPart("div", "card tree", component, element("h5", {}, element("b", {}, component.name)), value, branches);
+    const value = component.value && element("p", {}, component.value);
+    return drawPart("div", "card tree", component, element("h5", {}, element("b", {}, component.name)), value, component.children.map(drawBranch));
   });
   return element("div", { class: "cards" }, cards);
 }
 
-function drawBranch(branch, level) {
+function drawBranch(branch) {
   const label = [element("span", {}, branch.name), " ", element("b", {}, branch.value)];
-  if (!branch.children.length) return drawPart("div", "leaf", branch, label);
-  const children = branch.children.map((child) => drawBranch(child, level + 1));
-  return element("details", { open: level < OPEN_LEVELS || hasChanged(branch) }, drawPart("summary", "", branch, label), children);
+  if (!branch.children.some(isPresent) && (branch.change || !branch.children.length)) return drawPart("div", "leaf", branch, label);
+  const open = branch.children.length <= OPEN_CHILDREN_MAX || hasChanged(branch);
+  return element("details", { open }, drawPart("summary", "", branch, label), branch.children.map(drawBranch));
 }
 
 function hasChanged(branch) {
@@ -238,6 +239,11 @@ function isHarmful(goal) {
 
 function chooseTone(goal) {
   return goal.kind === "hazard" ? "warning" : "bad";
+}
+
+// A name such as node-0 is not broken at its hyphen, unless it is long.
+function formatNames(text) {
+  return text.split(/(?<!\S)((?=\S{1,24}(?!\S))\S+-\S+)/).map((part, index) => (index % 2 ? element("span", { class: "whole" }, part) : part));
 }
 
 // Sentences have code in backticks, as in the terminal.

@@ -333,6 +333,10 @@ def test_a_counterexample_of_raft_has_a_dot_for_each_step_and_the_logs(browser: 
     assert page.locator(".raft-log .committed i").all_inner_texts() == ["t1", "t1"]
     assert "log empty" in page.inner_text(".now-shown")
     assert str(2**64 - 1) not in page.content()
+    assert page.locator(".stepped li").count() == 13
+    assert "Violated: leader_completeness" in page.inner_text(".stepped aside")
+    page.click(".stepped button >> nth=0")
+    assert sorted(page.locator(".stepped .process span").all_inner_texts()) == ["candidate", "follower", "follower"]
     assert errors == []
 
 

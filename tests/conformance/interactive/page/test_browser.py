@@ -244,7 +244,7 @@ def test_names_in_a_custom_model_stay_text(page, tmp_path):
         page.goto(f"{server.url}#path=")
         expect_step(page, 0)
         take(page, "acquire")
-        assert page.inner_text(".tree[data-change] .leaf") == f"waiting{HOSTILE}"
+        assert page.inner_text(".tree[data-change] p") == f"waiting{HOSTILE}"
         for part in "#path", "#choices", "#goal-sentence", ".last-step", ".write":
             assert HOSTILE in page.inner_text(part)
         page.click("#find")
