@@ -8,6 +8,13 @@ const GOAL_GROUPS = {
   witness: "To a situation",
   deadlock: "To a deadlock",
 };
+const BUDGETS = {
+  faults: "of the kinds above",
+  delays: "late write or stale cache",
+  deletions: "of a pod by a user",
+  scalings: "by a user",
+  outages: "of a worker node",
+};
 let runningSearch = null;
 let searchedPlace = "";  // the place for which the form is filled, without its settings
 let foundAt = null;  // the address to which the last search has led, where its outcome stays visible
@@ -32,7 +39,7 @@ function showSearch({ screen, settings, condition_example: example }) {
   fill("search-faults", mixed.map(drawChoices));
   [...byId("search-faults").querySelectorAll("input")].find((input) => input.value === focused)?.focus();
   byId("search-faults").onchange = () => { location.hash = linkTo({ set: readSettings(byId("search"), mixed), at: readPlace().at }); };
-  if (!isSameState || !mixed.length) fill("budgets", Object.entries(screen.budgets).map(([name, value]) => drawField({ name, value })));
+  if (!isSameState || !mixed.length) fill("budgets", Object.entries(screen.budgets).map((budget) => drawBudget(budget, screen.view.kind === "failover")));
   byId("budgets").oninput = () => describeBounds(mixed);
   byId("bounds").hidden = !mixed.length && !listBudgets().length;
   describeBounds(mixed);
@@ -52,8 +59,15 @@ function listBudgets() {
 }
 
 function describeBounds(mixed) {
-  const bounds = [...mixed.map(({ name, value }) => `${name}=${value}`), ...listBudgets()];
-  byId("bounds").querySelector("summary").textContent = `Within ${bounds.join(" ")}`;
+  const left = listBudgets().filter((budget) => !budget.endsWith("=0"));
+  const kinds = mixed.map(({ value }) => ` Kinds of fault: ${value.replaceAll(",", ", ")}.`);
+  fill("bounds-summary", element("b", {}, "Limits: "), left.length ? `${left.join(" ")}.` : "every budget is used up.", kinds);
+}
+
+function drawBudget([name, value], isFailover) {
+  const label = drawField({ name, value });
+  if (isFailover) label.append(element("small", {}, BUDGETS[name]));
+  return label;
 }
 
 async function search() {

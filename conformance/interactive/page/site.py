@@ -12,7 +12,7 @@ from functools import lru_cache
 from io import BytesIO
 from typing import NamedTuple
 
-from msgspec import Struct, structs
+from msgspec import Struct, convert, structs
 
 from kubeproof.conformance.interactive import documented
 from kubeproof.conformance.interactive.screen import DocumentedHazard, PastStep, Progress, Screen
@@ -20,6 +20,8 @@ from kubeproof.conformance.interactive.stepper import Position, Stepper
 from kubeproof.conformance.run.names import explain_unknown_key, explain_unknown_value
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.scenarios.scenario import Scenario, load, validate_scenario
+from kubeproof.conformance.systems.kubernetes.model.failover.given import Given
+from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
 
 FAILOVER = "failover"
 STEPPERS_KEPT = 8
@@ -49,9 +51,11 @@ class Setting(Struct, frozen=True):
 
 
 class Start(Struct, frozen=True):
-    """The first screen."""
+    """The first screen. `given` describes the workload if it is from the user's files."""
 
+    title: str
     system: str
+    given: str
     settings: list[Setting]
     hazards: list[DocumentedHazard]
 
@@ -90,7 +94,8 @@ class Site:
     def describe_start(self, place: Place) -> Start:
         """Return the first screen, with the settings of a place filled in."""
         scenario = self._get_stepper(place.hazard, place.settings).scenario
-        return Start(scenario.system, list_settings(scenario), [*self._hazards.values()])
+        hazards = [*self._hazards.values()]
+        return Start(_name_scenario(scenario), scenario.system, _describe_given(scenario), list_settings(scenario), hazards)
 
     def show(self, place: Place) -> Shown:
         """Return the state of a place, with its path and its next steps."""
@@ -140,7 +145,9 @@ class Site:
 def _name_scenario(scenario: Scenario) -> str:
     """Return what tells a scenario from others, whatever its sizes."""
     parts = [scenario.system]
-    if workload := scenario.options.get("workload"):
+    if given := _describe_given(scenario):
+        parts.append(given)
+    elif workload := scenario.options.get("workload"):
         parts.append(f"workload {workload}")
     if scenario.node:
         parts.append(f"node {scenario.node}")
@@ -148,6 +155,15 @@ def _name_scenario(scenario: Scenario) -> str:
     if release := scenario.find_release():
         parts.append(f"Kubernetes {release.label.partition(':')[0]}")
     return ", ".join(parts)
+
+
+def _describe_given(scenario: Scenario) -> str:
+    """Return the workload from the user's files with the size that the model has, or "" if it is a built-in one."""
+    given = convert(scenario.given, Given)
+    if not given.kind:
+        return ""
+    replicas = format_count(scenario.size["replicas"], "replica")
+    return f"{given.kind} {given.name} with {replicas} on {format_count(scenario.size['nodes'], 'node')}"
 
 
 def _change_settings(scenario: Scenario, settings: tuple[str, ...]) -> Scenario:

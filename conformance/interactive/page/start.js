@@ -5,8 +5,10 @@ const QUESTIONS = {
   fault: ["Faults for searches", "By hand you can always inject every kind."],
 };
 
-function showStart({ system, settings, hazards }) {
-  showTitle(system);
+function showStart({ title, system, given, settings, hazards }) {
+  showTitle(title);
+  byId("given").hidden = !given;
+  fill("given-name", given);
   fill("system", system === "failover" ? "a Kubernetes failover" : system);
   byId("documented").hidden = !hazards.length;
   fill("hazards", hazards.map(drawHazard));

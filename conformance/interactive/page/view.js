@@ -103,7 +103,7 @@ function drawMachines({ machines, etcd }) {
     let role = name === etcd.leader ? "leader" : "follower";
     if (etcd.lost.includes(name)) role = "lost";
     const part = { change: role === "leader" && isElected && "changed" };
-    return drawPart("span", `process is-${role}`, part, element("b", {}, name), " ", element("span", {}, role));
+    return drawPart("span", `process is-${role}`, part, element("b", {}, name), role !== "follower" && ` ${role}`);
   };
   const isStacked = etcd.topology === "stacked";
   const boxes = machines.map((machine, index) => {

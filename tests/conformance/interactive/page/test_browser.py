@@ -1,7 +1,6 @@
 """The interactive page in Chromium, used as a person would use it."""
 
 import json
-import re
 import threading
 from pathlib import Path
 
@@ -13,6 +12,7 @@ from kubeproof.conformance.interactive.documented import list_hazards
 from kubeproof.conformance.interactive.page.site import Site
 from kubeproof.conformance.interactive.screen import Progress
 from kubeproof.conformance.interactive.stepper import open_run
+from kubeproof.conformance.jobs.explore import UserInputs, load_input
 from kubeproof.conformance.scenarios.own_model import import_model
 from kubeproof.conformance.scenarios.scenario import load
 from tests.conformance.interactive.page.serving import serve
@@ -22,6 +22,7 @@ pytestmark = pytest.mark.long
 
 expect = pytest.importorskip("playwright.sync_api").expect
 LOCK = Path(__file__).parents[4] / "docs/tutorial/lock.py"
+EXAMPLES = Path(__file__).parents[4] / "conformance/cli/examples"
 HOSTILE = "</script><img src=x onerror=window.hostile=1>"
 
 
@@ -183,7 +184,7 @@ def test_a_search_says_why_it_finds_nothing_and_takes_other_bounds(page, failove
     expect(page.locator("#outcome")).to_contain_text("not reachable from here within the bounds fault=crash")
     page.fill("#budgets [name=deletions]", "0")
     page.check("#search [value=pause]")
-    expect(page.locator("#bounds summary")).to_contain_text(re.compile("fault=crash,pause .*deletions=0"))
+    expect(page.locator("#bounds summary")).to_contain_text("faults=1 delays=1. Kinds of fault: crash, pause.")
     page.click("#find")
     expect_step(page, 1)
     assert list_reached(page) == ["Hazard: two_leaders"]
@@ -233,6 +234,16 @@ def test_raft_has_its_terms_votes_logs_and_messages(page):
         assert page.locator(".member[data-change] dd").all_inner_texts()[:2] == ["1", "member 1"]
         page.click("#run-on")
         expect(page.locator(".entry .is-committed")).to_have_text(["t1"] * 3)
+
+
+def test_a_workload_from_files_is_named_and_drawn(page):
+    with serve(load_input("failover", (), UserInputs([str(EXAMPLES / "chart.yaml")]))) as server:
+        page.goto(server.url)
+        expect(page.locator("#given")).to_contain_text("Deployment shop with 3 replicas")
+        assert page.locator("[name=workload]").count() == 0
+        page.uncheck("#settings [value=crash]")
+        page.click("text=Start stepping")
+        expect(page.locator(".pod-box b")).to_have_text(["shop-1", "shop-2", "shop-3"])
 
 
 def test_names_in_a_custom_model_stay_text(page, tmp_path):
