@@ -29,7 +29,8 @@ if TYPE_CHECKING:
         Step,
         Symmetry,
     )
-    from kubeproof.conformance.interactive.stepper import Found, Position
+    from kubeproof.conformance.interactive.search import SearchResult
+    from kubeproof.conformance.interactive.stepper import Position
     from kubeproof.conformance.library.conform import conform, conform_apiserver, conform_store
     from kubeproof.conformance.library.failover import failover, failover_time
     from kubeproof.conformance.library.functions import check, explore, manifests, prove, schedule, simulate
@@ -75,7 +76,6 @@ __all__ = [
     "Evidence",
     "Examined",
     "Explored",
-    "Found",
     "Group",
     "Injected",
     "InvalidInput",
@@ -93,6 +93,7 @@ __all__ = [
     "Recoverable",
     "Refusal",
     "Replayed",
+    "SearchResult",
     "Simulated",
     "Step",
     "Symmetry",
@@ -136,7 +137,8 @@ _DEFINED_IN = {
     **dict.fromkeys(("InvalidInput", "Verdict"), "conformance.run.verdict"),
     "operator": "conformance.library.operators",
     **dict.fromkeys(("step", "step_model"), "conformance.library.stepping"),
-    **dict.fromkeys(("Found", "Position"), "conformance.interactive.stepper"),
+    "Position": "conformance.interactive.stepper",
+    "SearchResult": "conformance.interactive.search",
     "serve": "conformance.library.served",
     "operator_model": "conformance.systems.kubernetes.model.operator",
 }

@@ -32,7 +32,7 @@ def reject_other_options(*accepted: str) -> None:
 
 def serve_run(runs: Sequence[str], node: str | None, model: str | None) -> int:
     """Serve the page at the end of a stored path."""
-    from kubeproof.conformance.interactive.stepper import open_run
+    from kubeproof.conformance.interactive.runs import open_run
     from kubeproof.conformance.scenarios.own_model import import_model
 
     if len(runs) != 1:

@@ -11,19 +11,19 @@ from kubeproof.conformance.explore import plain
 from kubeproof.conformance.explore.plain import GlobalState
 from kubeproof.conformance.explore.system import Costs, Label, Model, Narrated
 from kubeproof.conformance.interactive.conditions import CONDITION
-from kubeproof.conformance.interactive.presenter import Option, Place, Presenter
+from kubeproof.conformance.interactive.presenter import EnabledStep, Presenter, TrackedState
 from kubeproof.conformance.interactive.spaces import Space
 from kubeproof.conformance.interactive.views.failover import make_failover_view
 from kubeproof.conformance.interactive.views.parts import View
 from kubeproof.conformance.run.verdict import InvalidInput
-from kubeproof.conformance.scenarios.by_hand import Walkway
-from kubeproof.conformance.systems.kubernetes.model.failover import unbounded
+from kubeproof.conformance.scenarios.by_hand import UnboundedModel
 from kubeproof.conformance.systems.kubernetes.model.failover.conditions import compile_condition
 from kubeproof.conformance.systems.kubernetes.model.failover.labels import MACHINES, label_moves
 from kubeproof.conformance.systems.kubernetes.model.failover.names import Names
 from kubeproof.conformance.systems.kubernetes.model.failover.narration import narrate_move
 from kubeproof.conformance.systems.kubernetes.model.failover.state import Left, State
 from kubeproof.conformance.systems.kubernetes.model.failover.steps import Move
+from kubeproof.conformance.systems.kubernetes.model.failover.unbounded import KINDS, UnboundedCluster, happens_by_itself
 from kubeproof.conformance.systems.kubernetes.model.failover.workloads import Workload
 from kubeproof.impl.client.requests import STATEFUL_SETS
 
@@ -34,46 +34,47 @@ _ACTORS = ("controller-manager", "scheduler", "network", "apiserver", "etcd", MA
 class FailoverPresenter(Presenter):
     """Presents the failover model."""
 
-    def __init__(self, walkway: Walkway, cluster: unbounded.Unbounded) -> None:
-        super().__init__(walkway)
+    def __init__(self, unbounded: UnboundedModel, cluster: UnboundedCluster) -> None:
+        super().__init__(unbounded)
         self._cluster = cluster
 
-    def start(self) -> Place:
+    def start(self) -> TrackedState:
         state = plain.make_initial_state(self._model)
-        return Place(state, _get_state(state).left._asdict(), self._cluster.names)
+        return TrackedState(state, _get_state(state).left._asdict(), self._cluster.names)
 
-    def follow(self, place: Place, option: Option) -> Place:
-        move = _get_move(option)
-        return Place(option.reached[1], move.after.left._asdict(), _get_names(place).follow(_get_state(place.state), move))
+    def follow(self, tracked: TrackedState, step: EnabledStep) -> TrackedState:
+        move = _get_move(step)
+        names = _get_names(tracked).follow(_get_state(tracked.state), move)
+        return TrackedState(step.reached[1], move.after.left._asdict(), names)
 
-    def make_view(self, place: Place) -> View:
-        return make_failover_view(_get_names(place), _get_state(place.state))
+    def make_view(self, tracked: TrackedState) -> View:
+        return make_failover_view(_get_names(tracked), _get_state(tracked.state))
 
-    def narrate(self, place: Place, option: Option) -> Narrated:
-        return narrate_move(_get_names(place), _get_state(place.state), _get_move(option))
+    def narrate(self, tracked: TrackedState, step: EnabledStep) -> Narrated:
+        return narrate_move(_get_names(tracked), _get_state(tracked.state), _get_move(step))
 
-    def label(self, place: Place, options: Sequence[Option]) -> list[Label]:
-        return [*label_moves(_get_names(place), _get_state(place.state), [*map(_get_move, options)])]
+    def label(self, tracked: TrackedState, steps: Sequence[EnabledStep]) -> list[Label]:
+        return [*label_moves(_get_names(tracked), _get_state(tracked.state), [*map(_get_move, steps)])]
 
     def rank_actor(self, actor: str) -> int:
         return next((rank for rank, start in enumerate(_ACTORS) if actor.startswith(start)), len(_ACTORS))
 
-    def is_fault(self, option: Option) -> bool:
-        return _get_move(option).fault is not None
+    def is_fault(self, step: EnabledStep) -> bool:
+        return _get_move(step).fault is not None
 
-    def happens_by_itself(self, option: Option) -> bool:
-        return unbounded.happens_by_itself(_get_move(option))
+    def happens_by_itself(self, step: EnabledStep) -> bool:
+        return happens_by_itself(_get_move(step))
 
-    def list_exceeded(self, place: Place, option: Option) -> list[str]:
-        return self._cluster.list_exceeded(_get_state(place.state), _get_move(option))
+    def list_exceeded(self, tracked: TrackedState, step: EnabledStep) -> list[str]:
+        return self._cluster.list_exceeded(_get_state(tracked.state), _get_move(step))
 
-    def identify(self, option: Option) -> str:
-        move = _get_move(option)
+    def identify(self, step: EnabledStep) -> str:
+        move = _get_move(step)
         return f"{move.name} {move.task.kind} {move.begun and move.begun.holder}"
 
-    def recognize_step(self, _model: Model, _before: GlobalState, after: GlobalState) -> Callable[[Option], bool]:
+    def recognize_step(self, _model: Model, _before: GlobalState, after: GlobalState) -> Callable[[EnabledStep], bool]:
         wanted = _omit_budgets(_get_state(after))
-        return lambda option: _omit_budgets(_get_move(option).after) == wanted
+        return lambda step: _omit_budgets(_get_move(step).after) == wanted
 
     def compile_condition(self, expression: str) -> Callable[[GlobalState], bool]:
         workload = self._cluster.bounded.settings.workload
@@ -91,14 +92,14 @@ class FailoverPresenter(Presenter):
     def make_example(self) -> str:
         return 'size(objects("pods")) > 2'
 
-    def build_space(self, place: Place, budgets: Mapping[str, int]) -> Space:
+    def build_space(self, tracked: TrackedState, budgets: Mapping[str, int]) -> Space:
         def expand(state: State) -> Iterator[tuple[Costs, State]]:
             for move, after in self._cluster.generate_within_bounds(state):
                 yield move.costs, after
 
-        first = replace(_get_state(place.state), left=Left(**budgets))
-        bounds: dict[str, int | str] = {unbounded.KINDS: self._cluster.bounded.fault, **budgets}
-        return Space(self._model, first, expand, lambda state: GlobalState((state,), (), place.state.budgets), bounds)
+        first = replace(_get_state(tracked.state), left=Left(**budgets))
+        bounds: dict[str, int | str] = {KINDS: self._cluster.bounded.fault, **budgets}
+        return Space(self._model, first, expand, lambda state: GlobalState((state,), (), tracked.state.budgets), bounds)
 
 
 def _find_display_name(expression: str, workload: Workload) -> str | None:
@@ -119,12 +120,12 @@ def _get_state(state: GlobalState) -> State:
     return local
 
 
-def _get_move(option: Option) -> Move:
-    move = option.move.events[0][1].argument
+def _get_move(step: EnabledStep) -> Move:
+    move = step.move.events[0][1].argument
     assert isinstance(move, Move)
     return move
 
 
-def _get_names(place: Place) -> Names:
-    assert place.names is not None
-    return place.names
+def _get_names(tracked: TrackedState) -> Names:
+    assert tracked.names is not None
+    return tracked.names

@@ -9,15 +9,20 @@ from itertools import combinations
 from kubeproof.conformance.explore import plain
 from kubeproof.conformance.explore.plain import GlobalState
 from kubeproof.conformance.explore.predicates import get_arity, has_result
-from kubeproof.conformance.explore.system import DEADLOCK, Model, Property
+from kubeproof.conformance.explore.system import DEADLOCK, Model, Property, Recoverable
 from kubeproof.conformance.interactive.screen import Goal
+from kubeproof.conformance.run.names import explain_unknown_value
+from kubeproof.conformance.run.verdict import InvalidInput
 
 
 class Goals:
-    """The goals of a model by their ids. `tests` has those that a single state decides, and `recoveries` the others."""
+    """The goals of a model by their ids. `tests` has those that a single state decides, and `recoveries` the others.
 
-    def __init__(self, model: Model) -> None:
-        self._model = model
+    A deadlock is one of the scenario's own, `bounded` model, which lacks the events that are switched off.
+    """
+
+    def __init__(self, model: Model, bounded: Model) -> None:
+        self._bounded = bounded
         self.all: dict[str, Goal] = {}
         self.tests: dict[str, Callable[[GlobalState], bool]] = {}
         self.recoveries = {wanted.id: wanted for wanted in model.recoverable}
@@ -28,7 +33,7 @@ class Goals:
             self._add(Goal(id=wanted.id, kind="invariant", sentence=wanted.sentence), wanted, False)
         for wanted in model.sometimes:
             self._add(Goal(id=wanted.id, kind="witness", sentence=wanted.sentence), wanted, True)
-        if model.may_end is not None:
+        if bounded.may_end is not None:
             self.all[DEADLOCK.id] = Goal(id=DEADLOCK.id, kind="deadlock", sentence=DEADLOCK.sentence)
             self.tests[DEADLOCK.id] = self._is_deadlock
         for recovery in model.recoverable:
@@ -38,6 +43,12 @@ class Goals:
         """Return the goals that a state has reached."""
         return [self.all[id_] for id_, is_reached in self.tests.items() if is_reached(state)]
 
+    def get_target(self, id_: str) -> Callable[[GlobalState], bool] | Recoverable:
+        """Return what a search for a goal looks for. Raises InvalidInput."""
+        if id_ not in self.all:
+            raise InvalidInput("goal", None, explain_unknown_value(id_, self.all))
+        return self.tests.get(id_) or self.recoveries[id_]
+
     def _add(self, goal: Goal, wanted: Property, result: bool) -> None:
         """Add a goal. Several properties can have one id, such as a rule for single components and one for pairs."""
         test = partial(_has_result, wanted, result)
@@ -46,7 +57,8 @@ class Goals:
         self.tests[goal.id] = test if earlier is None else lambda state: earlier(state) or test(state)
 
     def _is_deadlock(self, state: GlobalState) -> bool:
-        model = self._model
+        model = self._bounded
+        state = state._replace(budgets=tuple(model.budgets.values()))
         assert model.may_end is not None
         moves = plain.generate_moves(model, state)
         return all(plain.attempt(model, state, move) is None for move in moves) and not model.may_end(*state.locals)

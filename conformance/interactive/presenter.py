@@ -25,7 +25,7 @@ from kubeproof.conformance.interactive.views.parts import View
 from kubeproof.conformance.interactive.views.raft import is_raft, make_raft_view
 from kubeproof.conformance.interactive.views.tree import Trees, shorten
 from kubeproof.conformance.scenarios import recorded
-from kubeproof.conformance.scenarios.by_hand import Turn, Walkway
+from kubeproof.conformance.scenarios.by_hand import MoveNumber, UnboundedModel
 from kubeproof.conformance.scenarios.own_model import is_own
 from kubeproof.conformance.systems.kubernetes.model.failover.names import Names
 
@@ -33,7 +33,7 @@ LINE_LENGTH = 160
 NETWORK = "network"
 
 
-class Place(NamedTuple):
+class TrackedState(NamedTuple):
     """A state, with what the path to it has `used` and has left of the `budgets`, and what the next sentence depends on."""
 
     state: GlobalState
@@ -43,10 +43,10 @@ class Place(NamedTuple):
     history: tuple[tuple[tuple[Local, ...], Action], ...] = ()
 
 
-class Option(NamedTuple):
+class EnabledStep(NamedTuple):
     """A move that is enabled, with its action and the state that it leads to."""
 
-    turn: Turn
+    number: MoveNumber
     move: plain.Move
     reached: Reached
 
@@ -54,56 +54,58 @@ class Option(NamedTuple):
 class Presenter:
     """Presents any model."""
 
-    def __init__(self, walkway: Walkway) -> None:
-        self._walkway = walkway
-        self._model = walkway.model
-        self._trees = Trees(walkway.model)
+    def __init__(self, unbounded: UnboundedModel) -> None:
+        self._unbounded = unbounded
+        self._model = unbounded.model
+        self._trees = Trees(unbounded.model)
 
-    def start(self) -> Place:
+    def start(self) -> TrackedState:
         """Return the first state. A budget that only stepping by hand has is 0."""
-        limits = {name: self._walkway.bounded.budgets.get(name, 0) for name in self._model.budgets}
-        return Place(plain.make_initial_state(self._model), {name: left for name, left in limits.items() if left is not None})
+        limits = {name: self._unbounded.bounded.budgets.get(name, 0) for name in self._model.budgets}
+        budgets = {name: left for name, left in limits.items() if left is not None}
+        return TrackedState(plain.make_initial_state(self._model), budgets)
 
-    def follow(self, place: Place, option: Option) -> Place:
-        """Return the place after a step."""
-        action, state = option.reached
-        costs = list_budget_names(option.move.costs)
-        budgets = {name: max(0, left - costs.count(name)) for name, left in place.budgets.items()}
+    def follow(self, tracked: TrackedState, step: EnabledStep) -> TrackedState:
+        """Return the state after a step."""
+        action, state = step.reached
+        costs = list_budget_names(step.move.costs)
+        budgets = {name: max(0, left - costs.count(name)) for name, left in tracked.budgets.items()}
         # A user's `narrate` may depend on the whole path. The shipped ones do not.
-        history = (*place.history, (place.state.locals, action)) if is_own(self._walkway.scenario.system) else ()
-        return Place(state, budgets, used=place.used.union(costs), history=history)
+        history = (*tracked.history, (tracked.state.locals, action)) if is_own(self._unbounded.scenario.system) else ()
+        return TrackedState(state, budgets, used=tracked.used.union(costs), history=history)
 
-    def make_view(self, place: Place) -> View:
+    def make_view(self, tracked: TrackedState) -> View:
         """Return the view of a state."""
         if is_raft(self._model):
-            return make_raft_view(self._model, self._trees, place.state)
-        return self._trees.make_view(place.state)
+            return make_raft_view(self._model, self._trees, tracked.state)
+        return self._trees.make_view(tracked.state)
 
-    def narrate(self, place: Place, option: Option) -> Narrated:
+    def narrate(self, tracked: TrackedState, step: EnabledStep) -> Narrated:
         """Return the whole sentence of a step."""
         model = self._model
-        action, _ = option.reached
+        action, _ = step.reached
         if model.narrate is not None:
-            return model.narrate([*place.history, (place.state.locals, action)])[-1]
-        return Narrated(model.component_names[action.component], self.describe_outcome(place, option))
+            return model.narrate([*tracked.history, (tracked.state.locals, action)])[-1]
+        return Narrated(model.component_names[action.component], self.describe_outcome(tracked, step))
 
-    def label(self, place: Place, options: Sequence[Option]) -> list[Label]:
+    def label(self, tracked: TrackedState, steps: Sequence[EnabledStep]) -> list[Label]:
         """Return a line for each step."""
         labels = []
-        for option in options:
+        for step in steps:
             if self._model.narrate is None:
-                actor, headline = self._word_move(option)
+                actor, headline = self._word_move(step)
+                headline += self._word_result(tracked, step)
             else:
-                narrated = self.narrate(place, option)
+                narrated = self.narrate(tracked, step)
                 actor = narrated.actor
                 headline = narrated.headline or narrated.sentence
             labels.append(Label(actor, shorten(headline, LINE_LENGTH)))
         return labels
 
-    def _word_move(self, option: Option) -> tuple[str, str]:
+    def _word_move(self, step: EnabledStep) -> tuple[str, str]:
         """Return the actor and the words for a step of a model without sentences."""
-        move = option.move
-        actor = self._model.component_names[option.reached[0].component]
+        move = step.move
+        actor = self._model.component_names[step.reached[0].component]
         if move.under_way is not None:
             body = self._model.describe(move.under_way.message.body)
             if move.name == plain.RECEIVE:
@@ -116,46 +118,54 @@ class Presenter:
         argument = move.events[0][1].argument
         return actor, f"{actor}: {move.name}" if argument is None else f"{actor}: {move.name} {argument}"
 
+    def _word_result(self, tracked: TrackedState, step: EnabledStep) -> str:
+        """Return the new state of the one component that starts a step, if the model has words for it."""
+        action, after = step.reached
+        local = after.locals[action.component]
+        if self._model.describe is str or len(step.move.events) > 1 or local == tracked.state.locals[action.component]:
+            return ""
+        return f" -> {self._model.describe(local)}"
+
     def rank_actor(self, actor: str) -> int:
-        """Return the place of an actor in a list. Components come first, in the model's order."""
+        """Return the rank of an actor in a list. Components come first, in the model's order."""
         names = self._model.component_names
         return names.index(actor) if actor in names else len(names)
 
-    def is_fault(self, option: Option) -> bool:
+    def is_fault(self, step: EnabledStep) -> bool:
         """Whether a step is a fault of the network, or one that the model names."""
-        names = (option.move.name, *list_budget_names(option.move.costs))
+        names = (step.move.name, *list_budget_names(step.move.costs))
         return any(name in (DROP, DUPLICATE, *self._model.faults) for name in names)
 
-    def happens_by_itself(self, option: Option) -> bool:
+    def happens_by_itself(self, step: EnabledStep) -> bool:
         """Whether a step is neither a fault nor a timeout, and takes from no budget."""
-        return not (option.move.costs or option.move.name in self._model.timeouts or self.is_fault(option))
+        return not (step.move.costs or step.move.name in self._model.timeouts or self.is_fault(step))
 
-    def list_exceeded(self, place: Place, option: Option) -> list[str]:
+    def list_exceeded(self, tracked: TrackedState, step: EnabledStep) -> list[str]:
         """Return the budgets and the limits on messages that would keep a search from taking a step."""
-        bounded = self._walkway.bounded
-        exceeded = [name for name in list_budget_names(option.move.costs) if place.budgets.get(name) == 0]
-        if (bound := plain.find_exceeded_bound(bounded, option.reached[1])) in (MESSAGES, LINK):
+        bounded = self._unbounded.bounded
+        exceeded = [name for name in list_budget_names(step.move.costs) if tracked.budgets.get(name) == 0]
+        if (bound := plain.find_exceeded_bound(bounded, step.reached[1])) in (MESSAGES, LINK):
             exceeded.append(bounded.set_by.get(bound, bound))
         return exceeded
 
-    def identify(self, option: Option) -> str:
+    def identify(self, step: EnabledStep) -> str:
         """Return what kind of step this is, in words that stay the same when its sentence is reworded."""
-        action, _ = option.reached
+        action, _ = step.reached
         return f"{action.name} {action.component}"
 
-    def recognize_step(self, model: Model, before: GlobalState, after: GlobalState) -> Callable[[Option], bool]:
+    def recognize_step(self, model: Model, before: GlobalState, after: GlobalState) -> Callable[[EnabledStep], bool]:
         """Return whether a step is the one between two states of a search's model, which may keep less data in them."""
         moves = []
         for move in [*plain.generate_moves(model, before)]:
             reached = plain.take(model, before, move)
             if reached is not None and reached[1] == after:
                 moves.append(move)
-        return lambda option: option.move in moves
+        return lambda step: step.move in moves
 
-    def describe_outcome(self, place: Place, option: Option) -> str:
+    def describe_outcome(self, tracked: TrackedState, step: EnabledStep) -> str:
         """Return a step in the model's own terms, with the states after it."""
-        action, after = option.reached
-        return recorded.describe_action(self._model, action, place.state, after)
+        action, after = step.reached
+        return recorded.describe_action(self._model, action, tracked.state, after)
 
     def compile_condition(self, expression: str) -> Callable[[GlobalState], bool]:
         """Return whether a CEL expression is true in a state. Raises InvalidInput, and so does the returned function."""
@@ -165,6 +175,6 @@ class Presenter:
         """Return a condition that shows what conditions can read."""
         return make_example(self._model, self._trees)
 
-    def build_space(self, place: Place, budgets: Mapping[str, int]) -> Space:
-        """Return what a search from a place visits, within these budgets."""
-        return build_plain_space(self._walkway, place.state, budgets, place.used)
+    def build_space(self, tracked: TrackedState, budgets: Mapping[str, int]) -> Space:
+        """Return what a search from a state visits, within these budgets."""
+        return build_plain_space(self._unbounded, tracked.state, budgets, tracked.used)

@@ -70,7 +70,7 @@ class Screen(Struct, frozen=True, kw_only=True):
     """A state with the path to it, and the next steps.
 
     `budgets` has what the path has left of the scenario's budgets, which limit only a search. `hidden` names the bounds that
-    cannot be lifted, and that hide a step. In a state that `is_at_rest`, nothing happens without a fault, a timeout or a user.
+    cannot be lifted, and that hide a step. In a state that `is_converged`, nothing happens without a fault, a timeout or a user.
     """
 
     title: str
@@ -83,7 +83,7 @@ class Screen(Struct, frozen=True, kw_only=True):
     goals: list[Goal]
     budgets: dict[str, int]
     hidden: list[str]
-    is_at_rest: bool
+    is_converged: bool
 
 
 class Frame(Struct, frozen=True):

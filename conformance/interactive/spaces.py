@@ -18,13 +18,13 @@ from kubeproof.conformance.explore import plain
 from kubeproof.conformance.explore.interning import Interned
 from kubeproof.conformance.explore.plain import GlobalState, UnderWay
 from kubeproof.conformance.explore.system import LINK, MESSAGES, Costs, Event, Message, Model, Step, System
-from kubeproof.conformance.scenarios.by_hand import Walkway
+from kubeproof.conformance.scenarios.by_hand import UnboundedModel
 
 
 class Space(NamedTuple):
     """States in any hashable form: the `first`, the successors of each with their costs, and the state that each stands for.
 
-    They are states of this `model`.
+    They are states of this `model`. `bounds` has all that has kept `expand` from a step so far.
     """
 
     model: Model
@@ -34,35 +34,41 @@ class Space(NamedTuple):
     bounds: Mapping[str, int | str]
 
 
-def build_plain_space(walkway: Walkway, first: GlobalState, budgets: Mapping[str, int], used: Iterable[str]) -> Space:
+def build_plain_space(unbounded: UnboundedModel, first: GlobalState, budgets: Mapping[str, int], used: Iterable[str]) -> Space:
     """Return the states of the scenario's model from `first` on, given the budgets that the path to it has `used`.
 
     A state that has more messages than a search allows raises their limits.
     """
-    own = _enable_budgets(walkway, [*used, *[name for name, left in budgets.items() if left]])
+    own = _enable_budgets(unbounded, [*used, *[name for name, left in budgets.items() if left]])
     left = tuple([budgets.get(name) for name in own.budgets])
     numbered = _Numbered(own.system)
     model = replace(own, system=cast(System, numbered), messages_max=max(own.messages_max, len(first.messages)))
     while model.link_max is not None and not plain.is_within_bounds(model, first):
         model = replace(model, link_max=model.link_max + 1)
 
+    limits = {**own.bounds, MESSAGES: int(model.messages_max), LINK: model.link_max or 0}
+    # A limit of 0 may mean that there is none, so it is named only once it has dropped a step.
+    bounds: dict[str, int | str] = {model.set_by.get(name, name): limit for name, limit in limits.items() if limit}
+    bounds |= budgets
+
     def expand(state: GlobalState) -> Iterator[tuple[Costs, GlobalState]]:
         for move in plain.generate_moves(model, state):
-            if isinstance(reached := plain.attempt(model, state, move), tuple):
+            reached = plain.attempt(model, state, move)
+            if isinstance(reached, tuple):
                 yield move.costs, reached[1]
+            elif reached in limits:
+                bounds.setdefault(model.set_by.get(reached, reached), limits[reached])
 
-    bounds = {**walkway.bounded.bounds, MESSAGES: int(model.messages_max) or None, LINK: model.link_max}
-    named = {model.set_by.get(name, name): value for name, value in bounds.items() if value}
     start = _translate(first, numbered.values.number)._replace(budgets=left)
-    return Space(own, start, expand, lambda state: _translate(state, numbered.values.values.__getitem__), {**named, **budgets})
+    return Space(own, start, expand, lambda state: _translate(state, numbered.values.values.__getitem__), bounds)
 
 
-def _enable_budgets(walkway: Walkway, budgets: Iterable[str]) -> Model:
+def _enable_budgets(unbounded: UnboundedModel, budgets: Iterable[str]) -> Model:
     """Return the scenario's model with these budgets. With one of 0, it may lack the events, and the data for them."""
-    scenario = walkway.scenario
-    settings = [walkway.bounded.set_by.get(name, name) for name in budgets]
-    raised = {name: walkway.enabled[name] for name in settings if name in walkway.enabled}
-    return structs.replace(scenario, size=scenario.size | raised).model() if raised else walkway.bounded
+    scenario = unbounded.scenario
+    settings = [unbounded.bounded.set_by.get(name, name) for name in budgets]
+    raised = {name: unbounded.enabled[name] for name in settings if name in unbounded.enabled}
+    return structs.replace(scenario, size=scenario.size | raised).model() if raised else unbounded.bounded
 
 
 def _translate(state: GlobalState, translate: Callable[[Any], Hashable]) -> GlobalState:

@@ -22,7 +22,8 @@ def step(scenario: Path, *, node: str | None = None, release: GivenRelease = Non
     `scenario` and `settings` are those of `explore`. Given a counterexample or a saved path (`.ndjson`), it returns the position
     at its end. For a model of your own, use `step_model`. Raises InvalidInput.
     """
-    from kubeproof.conformance.interactive.stepper import Stepper, open_run
+    from kubeproof.conformance.interactive.runs import open_run
+    from kubeproof.conformance.interactive.stepper import Stepper
     from kubeproof.conformance.scenarios.scenario import load
 
     name = "" if callable(scenario) else os.fspath(scenario)
@@ -43,7 +44,8 @@ def step_model(model: Path | Callable[..., Model], run: Path | None = None, **se
 
     The block gets the first state, or the position at the end of a `run` of this model. Raises InvalidInput.
     """
-    from kubeproof.conformance.interactive.stepper import Stepper, open_run
+    from kubeproof.conformance.interactive.runs import open_run
+    from kubeproof.conformance.interactive.stepper import Stepper
     from kubeproof.conformance.scenarios.own_model import import_model
 
     name = locate_function(model) if callable(model) else os.fspath(model)

@@ -140,7 +140,7 @@ def _draw_steps(path: str, history: History, evidence: Sequence[Evidence]) -> Pi
 
 def _list_frames(path: str, history: History) -> Sequence[Frame]:
     """Return the state after each step of a counterexample, or nothing if that takes a user's code or a third party's."""
-    from kubeproof.conformance.interactive.stepper import open_run
+    from kubeproof.conformance.interactive.runs import open_run
 
     if not history.header.is_counterexample or history.header.options.get("node"):
         return ()

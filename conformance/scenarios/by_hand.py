@@ -1,7 +1,7 @@
 """The steps that someone can take by hand in a scenario, and the text form of a path of such steps.
 
-The bounds of a search must hide no step. So a `Walkway` has the scenario's model a second time, without budgets, without a limit
-on messages, and with its other bounds raised. A path is a list of numbers, each the position of a move in the order of
+The bounds of a search must hide no step. So `UnboundedModel` has the scenario's model a second time, without budgets, without a
+limit on messages, and with its other bounds raised. A path is a list of numbers, each the index of a move in the order of
 explore/plain.py: `0.3.12`. A counterexample may have a step that only the search's own model has, such as a shortcut that does
 two things at once. Its number is that of this model, and has the prefix `s`.
 """
@@ -26,38 +26,38 @@ from kubeproof.conformance.scenarios.scenario import Scenario
 from kubeproof.conformance.systems.kubernetes.model.failover import faults, narration
 from kubeproof.conformance.systems.kubernetes.model.failover.names import Names
 from kubeproof.conformance.systems.kubernetes.model.failover.system import Cluster
-from kubeproof.conformance.systems.kubernetes.model.failover.unbounded import KINDS, Moves, Unbounded, get_move
+from kubeproof.conformance.systems.kubernetes.model.failover.unbounded import KINDS, Moves, UnboundedCluster, get_move
 
 STEPS_MAX = 1000
 """The greatest length of a path. A bound that is raised to this is therefore never reached."""
-_TURN = re.compile(r"(s?)(0|[1-9][0-9]{0,5})")
+_NUMBER = re.compile(r"(s?)(0|[1-9][0-9]{0,5})")
 
 
-class Turn(NamedTuple):
+class MoveNumber(NamedTuple):
     """The number of a move. If it `is_of_search`, it is a move of the scenario's own model."""
 
-    number: int
+    value: int
     is_of_search: bool = False
 
     def __str__(self) -> str:
-        return f"s{self.number}" if self.is_of_search else str(self.number)
+        return f"s{self.value}" if self.is_of_search else str(self.value)
 
 
-def parse_turns(text: str) -> list[Turn]:
+def parse_path(text: str) -> list[MoveNumber]:
     """Read the text form of a path. Raises InvalidInput."""
     words = text.split(".") if text else []
     if len(words) > STEPS_MAX:
         raise InvalidInput("path", None, f"expected at most {STEPS_MAX} steps, got {len(words)}")
-    turns: list[Turn] = []
+    numbers: list[MoveNumber] = []
     for word in words:
-        found = _TURN.fullmatch(word)
+        found = _NUMBER.fullmatch(word)
         if found is None:
-            raise InvalidInput("path", None, f"step {len(turns) + 1}: expected a number, got {word[:20]!r}")
-        turns.append(Turn(int(found[2]), bool(found[1])))
-    return turns
+            raise InvalidInput("path", None, f"step {len(numbers) + 1}: expected a number, got {word[:20]!r}")
+        numbers.append(MoveNumber(int(found[2]), bool(found[1])))
+    return numbers
 
 
-class Walkway:
+class UnboundedModel:
     """A scenario's model as a search has it (`bounded`), and as one steps through it by hand (`model`).
 
     For the failover model, `cluster` knows the budgets of each move. `fixed` names the bounds
@@ -67,7 +67,7 @@ class Walkway:
     def __init__(self, scenario: Scenario) -> None:
         self.scenario = structs.replace(scenario, forbid=[])
         self.bounded = self.scenario.model()
-        self.cluster: Unbounded | None = None
+        self.cluster: UnboundedCluster | None = None
         self.fixed: list[str] = []
         self.enabled: dict[str, int] = {}
         if isinstance(self.bounded.system, Cluster):
@@ -79,29 +79,31 @@ class Walkway:
         self._of_search: Model = replace(of_search, budgets=budgets, messages_max=sys.maxsize, link_max=None)
         self.model = replace(_add_properties(raised, self.bounded), budgets=budgets, messages_max=sys.maxsize, link_max=None)
 
-    def generate_steps(self, state: GlobalState, is_of_search: bool = False) -> Iterator[tuple[Turn, plain.Move, Reached | str]]:
+    def generate_steps(
+        self, state: GlobalState, is_of_search: bool = False
+    ) -> Iterator[tuple[MoveNumber, plain.Move, Reached | str]]:
         """Yield the enabled moves of a state, each with what it leads to, or with a bound that could not be lifted."""
         model = self._of_search if is_of_search else self.model
         for number, move in enumerate([*plain.generate_moves(model, state)]):
             if (reached := plain.attempt(model, state, move)) is not None:
-                yield Turn(number, is_of_search), move, reached
+                yield MoveNumber(number, is_of_search), move, reached
 
-    def take(self, state: GlobalState, turn: Turn) -> tuple[plain.Move, Reached] | None:
+    def take(self, state: GlobalState, number: MoveNumber) -> tuple[plain.Move, Reached] | None:
         """Return the move with this number and what it leads to, or None if the state has no such step."""
-        model = self._of_search if turn.is_of_search else self.model
+        model = self._of_search if number.is_of_search else self.model
         moves = [*plain.generate_moves(model, state)]
-        reached = plain.take(model, state, moves[turn.number]) if turn.number < len(moves) else None
-        return None if reached is None else (moves[turn.number], reached)
+        reached = plain.take(model, state, moves[number.value]) if number.value < len(moves) else None
+        return None if reached is None else (moves[number.value], reached)
 
-    def take_all(self, turns: Sequence[Turn], limits: Limits) -> list[Reached]:
+    def take_all(self, numbers: Sequence[MoveNumber], limits: Limits) -> list[Reached]:
         """Take a path from the first state. Raises InvalidInput."""
         way: list[Reached] = []
         state = plain.make_initial_state(self.model)
-        for turn in turns:
+        for number in numbers:
             limits.check()
-            taken = self.take(state, turn)
+            taken = self.take(state, number)
             if taken is None:
-                raise make_missing_step_error(len(way), turn)
+                raise make_missing_step_error(len(way), number)
             way.append(taken[1])
             state = way[-1][1]
         return way
@@ -117,7 +119,7 @@ class Walkway:
             self.fixed = ["scalings"] if bounded.settings.workload.size_field else []
         assert isinstance(full.system, Cluster)
         names = Names(bounded.settings.workload.name, size["masters"], str(scenario.options.get("etcd", faults.STACKED)))
-        self.cluster = Unbounded(bounded, full.system, names)
+        self.cluster = UnboundedCluster(bounded, full.system, names)
         (first,) = bounded.initial()
         model = replace(full, narrate=partial(narration.narrate, get_move, names))
         return (
@@ -155,9 +157,9 @@ class Walkway:
         return model
 
 
-def make_missing_step_error(taken: int, turn: Turn) -> InvalidInput:
+def make_missing_step_error(taken: int, number: MoveNumber) -> InvalidInput:
     """Return the error for a path that names no step after so many have been taken."""
-    return InvalidInput("path", None, f"step {taken + 1}: expected the number of a possible step, got {turn}")
+    return InvalidInput("path", None, f"step {taken + 1}: expected the number of a possible step, got {number}")
 
 
 def _build(scenario: Scenario, size: Mapping[str, int]) -> Model | None:

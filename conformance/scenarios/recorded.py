@@ -58,11 +58,17 @@ class Options(msgspec.Struct, forbid_unknown_fields=True):
 
 
 def write(
-    file: LineSink, source: str, scenario: Scenario, model: Model, way: Way, refines: Sequence[str] = (), turns: str | None = None
+    file: LineSink,
+    source: str,
+    scenario: Scenario,
+    model: Model,
+    way: Way,
+    refines: Sequence[str] = (),
+    numbers: str | None = None,
 ) -> None:
-    """Write the Run: the system's own events if the model has them, else one event per step. A path by hand has its `turns`."""
-    numbers = _number_successors(model, way) if turns is None else turns
-    options = Options(scenario.size, scenario.options, scenario.bugs, numbers, scenario.node, scenario.leaves_out)
+    """Write the Run: the system's own events if the model has them, else one event per step. A path by hand has its `numbers`."""
+    path = _number_successors(model, way) if numbers is None else numbers
+    options = Options(scenario.size, scenario.options, scenario.bugs, path, scenario.node, scenario.leaves_out)
     options.forbid = scenario.forbid or msgspec.UNSET
     options.node_options = scenario.node_options or msgspec.UNSET
     options.refines = [*refines] or msgspec.UNSET
@@ -114,10 +120,10 @@ def restore(scenario: Scenario, numbers: Sequence[int] | str, limits: Limits) ->
     if not isinstance(numbers, str):
         model = scenario.model()
         return model, take(model, numbers, limits)
-    from kubeproof.conformance.scenarios.by_hand import Walkway, parse_turns  # It imports the failover model.
+    from kubeproof.conformance.scenarios.by_hand import UnboundedModel, parse_path  # It imports the failover model.
 
-    walkway = Walkway(scenario)
-    return forbid_hazards(walkway.model, scenario.forbid), walkway.take_all(parse_turns(numbers), limits)
+    unbounded = UnboundedModel(scenario)
+    return forbid_hazards(unbounded.model, scenario.forbid), unbounded.take_all(parse_path(numbers), limits)
 
 
 def take(model: Model, numbers: Sequence[int], limits: Limits) -> Way:

@@ -237,7 +237,7 @@ def _make_counterexample_replayer(header: Header, limits: Limits, node: str | No
 def compare_path(comparison: Comparison, scenario: Scenario, model: Model, way: recorded.Way) -> int:
     """Compare the events of a path with the recorded ones, and return the line of the last."""
     comparison.have_descriptions = model.record is None
-    recorded.write(comparison, "", scenario, model, way, turns="")  # The header is not compared.
+    recorded.write(comparison, "", scenario, model, way, numbers="")  # The header is not compared.
     last = comparison.line
     comparison.end()
     return last

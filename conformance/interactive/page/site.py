@@ -71,7 +71,7 @@ class Shown(Struct, frozen=True):
 
 
 class Outcome(Struct, frozen=True):
-    """The end of a search: the `outcome` of a `Found`, or `invalid`. It has the path to the goal if there is one."""
+    """The end of a search: the `outcome` of a `SearchResult`, or `invalid`. It has the path to the goal if there is one."""
 
     outcome: str
     message: str

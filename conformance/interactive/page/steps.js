@@ -14,7 +14,7 @@ function showSteps(response) {
   byId("filter").value = "";
   showChoices();
   byId("ordinary").scrollTop = byId("faults").scrollTop = 0;
-  byId("run-on").disabled = screen.is_at_rest;
+  byId("run-on").disabled = screen.is_converged;
   byId("save").href = `run.ndjson?${formatPlace(readPlace())}`;
   byId("save").download = `${shown.title.split(",")[0].replace(/\W+/g, "-")}-${screen.path.length}-steps.ndjson`;
   if (hadFocus === "choices") listFocusable()[0]?.focus({ preventScroll: true });
@@ -59,13 +59,13 @@ function drawCaption(step, number) {
 }
 
 function showChoices() {
-  const { actors, faults, hidden, is_at_rest: isAtRest } = shown.screen;
+  const { actors, faults, hidden, is_converged: isConverged } = shown.screen;
   const words = byId("filter").value.toLowerCase().split(/\s+/).filter(Boolean);
   const drawActors = (group) => {
     const drawn = group.map((actor) => drawActor(actor, words)).filter(Boolean);
     return drawn.length ? drawn : drawHint(words.length ? "None has these words." : "None is possible.");
   };
-  const restHint = isAtRest && actors.length > 0 && drawHint("Nothing more happens by itself.");
+  const restHint = isConverged && actors.length > 0 && drawHint("Nothing more happens by itself.");
   const boundsHint = hidden.length > 0 && drawHint(`The model's own bounds hide further steps: ${hidden.join(", ")}.`);
   fill("ordinary", restHint, drawActors(actors), boundsHint);
   fill("faults", drawActors(faults));

@@ -96,8 +96,10 @@ def _show_lease(names: Names, state: State, task: Task) -> Lease:
         name = f"{kind}-{number}"
         if name == holder:
             processes.append(Process(name=name, role="leader"))
+        elif name in believers:
+            processes.append(Process(name=name, role="paused"))
         else:
-            processes.append(Process(name=name, role="paused" if name in believers else "standby"))
+            processes.append(Process(name=name, role="lost" if name in names.lost_processes else "standby"))
     return Lease(name=kind, holder=holder, believers=believers, processes=processes)
 
 

@@ -43,7 +43,7 @@ class Etcd(Part, frozen=True, kw_only=True):
 class Process(Part, frozen=True, kw_only=True):
     """A replica of the controller manager or of the scheduler. One that is `paused` still believes that it holds the Lease."""
 
-    role: Literal["leader", "paused", "standby"]
+    role: Literal["leader", "paused", "standby", "lost"]
 
 
 class Lease(Part, frozen=True, kw_only=True):

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import random
+from pathlib import Path
 
 import msgspec
 import pytest
@@ -144,7 +145,7 @@ def test_running_on_delivers_and_takes_no_fault(start):
     sent = take_all(start, "send", "send")
     rest = sent.run_on()
     assert [step.headline for step in rest.steps[2:]] == ["receiver receives 1", "receiver receives 2"]
-    assert (sent.make_screen().is_at_rest, rest.make_screen().is_at_rest) == (False, True)
+    assert (sent.make_screen().is_converged, rest.make_screen().is_converged) == (False, True)
 
 
 def test_an_address_is_validated(start):
@@ -181,6 +182,13 @@ def test_a_search_has_what_is_left_of_the_budgets(start):
     assert "most=3 messages_max=2 sends=1 breaks=0" in found.message
     assert start.find("deadlock").outcome == "unreachable"
     assert start.find("deadlock", budgets={"breaks": 1}).steps == 1
+
+
+def test_each_bound_that_has_dropped_a_step_is_named(model_file):
+    with kubeproof.step_model(model_file, most=0) as start:
+        found = start.find("reordered")
+    assert found.outcome == "unreachable"
+    assert "most=0" in found.message
 
 
 def test_a_search_goes_on_from_beyond_the_bounds(start):
@@ -307,6 +315,15 @@ def test_etcd_has_sentences():
     assert headlines[0] == "member 1 receives a put from a client"
     assert sum(headline.endswith("acknowledges a put at revision 2") for headline in headlines) == 1
     assert [member.notes for member in position.view.members] == [["store at revision 2"]] * 3
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(("name", "violated"), [("failover", "more_pods"), ("raft", None)])
+def test_a_path_that_an_earlier_version_has_saved_happens_again(name, violated):
+    """Its numbers depend on the order of moves, which therefore must not change."""
+    path = Path(__file__).parent / "saved" / f"{name}.ndjson"
+    assert kubeproof.replay(path).verdict is Verdict.HOLDS
+    assert violated is None or violated in list_reached(kubeproof.step(path))
 
 
 def select_one_scenario_per_system():

@@ -81,6 +81,8 @@ def test_a_lost_machine_takes_its_member_of_etcd(start):
     position = start.take("a control-plane node without a leader is lost")
     assert [machine.is_lost for machine in position.view.machines] == [False, False, True]
     assert position.view.etcd.lost == ["etcd-2"]
+    without_leader = take_all(start, "the node of scheduler-0 is lost", "scheduler-1 crashes", "scheduler-2 crashes")
+    assert [process.role for process in without_leader.view.leases[1].processes] == ["lost", "leader", "standby"]
     assert take_all(position, "etcd elects", "etcd elects").view.etcd.leader == "etcd-0"
     restored = position.take("a control-plane node is lost; etcd loses its quorum")
     assert (restored.view.etcd.lost, restored.view.etcd.restores) == ([], 1)
@@ -126,6 +128,13 @@ def test_a_condition_that_could_never_hold_is_refused(start, condition, problem)
         start.find(condition=condition)
 
 
+def test_a_search_refuses_a_budget_whose_steps_the_model_lacks():
+    full = kubeproof.step("failover", replicas=2, nodes=2)
+    assert full.make_screen().hidden == ["scalings"]
+    with pytest.raises(InvalidInput, match="scalings: expected at most 0"):
+        full.find("more_pods", budgets={"scalings": 1})
+
+
 def test_a_path_is_saved_for_one_of_its_hazards(start, tmp_path):
     position = start.find("more_pods").position
     position.save(tmp_path / "path.ndjson", "two_leaders")
@@ -167,8 +176,8 @@ def test_the_choices_are_those_of_a_search_with_large_bounds(workload):
     before = start
     for position in walk(start, 8, seed=4):
         successors = {describe(after): after for _, after in plain.generate_successors(large, state)}
-        assert {describe(start.open(choice.address).place.state) for choice in before.choices} == successors.keys()
-        state = successors[describe(position.place.state)]
+        assert {describe(start.open(choice.address).tracked.state) for choice in before.choices} == successors.keys()
+        state = successors[describe(position.tracked.state)]
         before = position
 
 
@@ -245,6 +254,7 @@ def test_the_commands_take_a_saved_path(start, tmp_path):
     harmless.save(tmp_path / "harmless.ndjson")
     start.find("more_pods").position.save(tmp_path / "hazard.ndjson")
     (tmp_path / "kubeproof.toml").write_text('replay = ["*.ndjson"]\n')
+    numbers = harmless.address.partition("-")[0]
     with chdir(tmp_path):
         replayed = run(["replay", "harmless.ndjson", "-v"])
         assert replayed.returncode == 0
@@ -255,9 +265,9 @@ def test_the_commands_take_a_saved_path(start, tmp_path):
         assert "etcd elects a new leader" in (tmp_path / "report.html").read_text()
         assert run(["report", "hazard.ndjson"]).returncode == 1
         text = (tmp_path / "harmless.ndjson").read_text()
-        (tmp_path / "other.ndjson").write_text(text.replace(f'"{harmless.trail.text}"', '"0.0.0.0"'))
+        (tmp_path / "other.ndjson").write_text(text.replace(f'"{numbers}"', '"0.0.0.0"'))
         assert run(["replay", "other.ndjson"]).returncode == 1
         with pytest.raises(InvalidInput, match="does not happen again"):
             kubeproof.step("other.ndjson")
-        (tmp_path / "wrong.ndjson").write_text(text.replace(f'"{harmless.trail.text}"', '"0.999"'))
+        (tmp_path / "wrong.ndjson").write_text(text.replace(f'"{numbers}"', '"0.999"'))
         assert run(["replay", "wrong.ndjson"]).returncode == 3

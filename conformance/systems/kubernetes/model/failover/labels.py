@@ -6,6 +6,7 @@ result. They share a headline, and each has a few words on how it differs. `narr
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator, Sequence
 from functools import cache
 
@@ -29,6 +30,7 @@ from kubeproof.conformance.systems.kubernetes.objects.sentences import Clause, c
 WRITES_LENGTH = 80
 """The writes of a step are abridged if they take more characters."""
 MACHINES = "control plane"
+_NEW_IMAGE = re.compile(r"\(\S+\.image: \S+ -> (\S+)\)")
 _MAJOR_VERBS = frozenset(("create", "delete", "remove", "evict", "bind", "scale", "start", "stop", "observe"))
 
 
@@ -184,7 +186,7 @@ def _name_role(names: Names, task: Task) -> str:
 @cache
 def _abridge(kind: str, effect: Effect) -> str:
     """Return the writes of an effect without their subject. What matters least is left out until they fit in a line."""
-    clauses = [*map(_shorten_rejection, list_clauses(kind, effect))]
+    clauses = [*map(_shorten_clause, list_clauses(kind, effect))]
     if len(text := _compose(clauses)) <= WRITES_LENGTH:
         return text
     kept = [clause._replace(detail=clause.detail.partition("(")[0].strip()) for clause in clauses]
@@ -204,5 +206,9 @@ def _rank(clause: Clause) -> int:
     return 2 if clause.verb in _MAJOR_VERBS and not clause.object.startswith("finalizer") else 1
 
 
-def _shorten_rejection(clause: Clause) -> Clause:
-    return Clause("fail", f"to {clause.verb} {clause.object}", clause.detail) if clause.rejection else clause
+def _shorten_clause(clause: Clause) -> Clause:
+    if clause.rejection:
+        return Clause("fail", f"to {clause.verb} {clause.object}", clause.detail)
+    if new_image := _NEW_IMAGE.fullmatch(clause.detail):
+        return Clause(clause.verb, f"the image of {clause.object}", f"to {new_image[1]}")
+    return clause

@@ -29,7 +29,7 @@ class Names(Struct, frozen=True):
     - `leaders` has the number of the replica that leads each kind of process, and `former` that of the last one to be paused.
       The kinds in `paused` have a former leader that has not exited.
     - `senders` has the process that has sent each request on the network. It may have exited since.
-    - `lost` has the numbers of the lost control-plane nodes.
+    - `lost` has the numbers of the lost control-plane nodes, and `lost_processes` the leaders that were lost with them.
     """
 
     workload: str
@@ -42,6 +42,7 @@ class Names(Struct, frozen=True):
     paused: frozenset[str] = frozenset()
     senders: Mapping[tuple[str, int], str] = {}
     lost: tuple[int, ...] = ()
+    lost_processes: frozenset[str] = frozenset()
     etcd_leader: int = 0
     elections: int = 0
     restores: int = 0
@@ -124,13 +125,25 @@ class Names(Struct, frozen=True):
         if move.name not in TAKEOVERS:
             return self
         old = self.leaders.get(kind, 0)
-        new = (old + 1) % self.masters
+        new = self._choose_successor(move)
         if move.name == faults.PAUSE:
             former = {**self.former, kind: old}
             return replace(self, leaders={**self.leaders, kind: new}, former=former, paused=self.paused | {kind})
-        if new == self.former.get(kind) and move.after.past.former:
-            new = (new + 1) % self.masters
-        return replace(self, leaders={**self.leaders, kind: new})
+        lost = {self.name_process(move.task)} if move.name == faults.MACHINE else set()
+        return replace(self, leaders={**self.leaders, kind: new}, lost_processes=self.lost_processes | lost)
+
+    def _choose_successor(self, move: Move) -> int:
+        """Return the next replica that is neither lost nor paused. The old leader comes last, and only if it can restart."""
+        kind = move.task.process
+        old = self.leaders.get(kind, 0)
+        ring = [(old + distance) % self.masters for distance in range(1, self.masters + 1)]
+        if move.name == faults.REPLACE:
+            return ring[0]
+        candidates = ring[:-1] if move.name in (faults.PAUSE, faults.MACHINE) else ring
+        alive = [number for number in candidates if f"{kind}-{number}" not in self.lost_processes]
+        if move.name != faults.PAUSE and move.after.past.former:
+            alive.sort(key=lambda number: number == self.former.get(kind))
+        return (alive or ring)[0]
 
     def _follow_machines(self, state: State, move: Move) -> Names:
         """Count etcd's elections and the lost machines. A machine that is lost without an election does not have the leader."""
@@ -143,7 +156,7 @@ class Names(Struct, frozen=True):
             followers = [number for number in range(self.masters) if number not in (*self.lost, self.etcd_leader)]
             return replace(self, lost=(*self.lost, followers[-1]))
         if self.lost and not move.after.past.lost_machines:
-            return replace(self, lost=())
+            return replace(self, lost=(), lost_processes=frozenset())
         return self
 
 

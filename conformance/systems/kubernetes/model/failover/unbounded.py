@@ -1,8 +1,8 @@
 """The moves of the failover model for stepping by hand: all kinds of fault, whatever is left of the budgets.
 
-A search omits moves for three reasons: its budgets, its kinds of fault, and the `shortcuts`. `Unbounded` lists the moves of a
-cluster that has none of these limits. A state still counts down the budgets of the scenario, but never below 0, so that a search
-can go on from it.
+A search omits moves for three reasons: its budgets, its kinds of fault, and the `shortcuts`. `UnboundedCluster` lists the moves
+of a cluster that has none of these limits. A state still counts down the budgets of the scenario, but never below 0, so that a
+search can go on from it.
 """
 
 from __future__ import annotations
@@ -56,7 +56,7 @@ def get_move(_state: State, event: Event) -> Move:
     return event.argument
 
 
-class Unbounded:
+class UnboundedCluster:
     """Lists the moves of the `full` cluster, which has all kinds of fault, and charges them as the `bounded` one would.
 
     `names` are those of the first state.

@@ -1,0 +1,37 @@
+"""Opens a counterexample or a saved path as a position, from which one can go back or on."""
+
+from __future__ import annotations
+
+from kubeproof.conformance.explore.plain import make_initial_state
+from kubeproof.conformance.interactive.stepper import Position, Stepper
+from kubeproof.conformance.run.difference import ReplayMismatch
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.run import Event, RunReader
+from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.scenarios import recorded
+from kubeproof.conformance.scenarios.own_model import OwnModel
+from kubeproof.conformance.scenarios.replay import Comparison, compare_path
+
+
+def open_run(path: str, own: OwnModel | None = None, node: str | None = None) -> Position:
+    """Return the position at the end of a counterexample or a saved path. Raises InvalidInput."""
+    run = RunReader[Event](path)
+    if recorded.WAY not in run.header.options:
+        raise InvalidInput(path, 1, "expected a counterexample of `kubeproof explore`, or a path that was saved by hand")
+    try:
+        scenario, numbers = recorded.read_header(run.header, node, own)
+        stepper = Stepper(scenario, is_exact=True)
+        unbounded = stepper.unbounded
+        model = unbounded.model if isinstance(numbers, str) else unbounded.bounded
+        way = stepper.open(numbers).list_way() if isinstance(numbers, str) else recorded.take(model, numbers, Limits())
+    except InvalidInput as error:
+        raise InvalidInput(path, 1, str(error)) from error
+    try:
+        compare_path(Comparison(run), scenario, model, way)
+    except ReplayMismatch as different:
+        raise InvalidInput(path, None, f"the Run does not happen again: {different}") from None
+    if isinstance(numbers, str):
+        return stepper.open(numbers)
+    position = stepper.start.follow(model, [make_initial_state(model), *[state for _, state in way]])
+    assert position is not None, "the scenario's own model lacks a step of its counterexample"
+    return position
