@@ -137,9 +137,9 @@ class UnboundedModel:
             return model
         size = self.scenario.size
         budgets = [model.set_by.get(name, name) for name in (*model.budgets, *model.faults, DROP, DUPLICATE)]
-        bounds = [model.set_by.get(name, name) for name in model.bounds]
+        bounds = {model.set_by.get(name, name): value for name, value in model.bounds.items()}
         wanted = {name: 1 for name in sorted(budgets) if size.get(name) == 0}
-        wanted |= {name: STEPS_MAX for name in bounds if size.get(name) or name in wanted}
+        wanted |= {name: STEPS_MAX for name, value in bounds.items() if name in size and (value or name in wanted)}
         accepted: dict[str, int] = {}
         for name, value in wanted.items():
             if (raised := self._build_alike(accepted | {name: value})) is not None:
