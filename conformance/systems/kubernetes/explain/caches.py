@@ -179,12 +179,13 @@ class Cache(View):
         if index is by_namespace:
             namespace = str(value)
         is_listed = store.is_listed(resource, namespace, self.since)
+        may_have_left = index in (by_controller, by_label) and store.has_unknown_owners(namespace, self.since)
         if not is_listed and not store.has_start(value if index is by_controller else namespace):
             self._note_unknown(f"the logs lack the {resource.plural} from before their start")
         elif not is_listed and resource in ESSENTIAL and not store.has_any(resource):
             self._note_unknown(f"the logs lack all {resource.plural}")
-        elif index is by_controller and not store.has_start(value) and store.has_unknown_owners(namespace, self.since):
-            self._note_unknown(f"the logs lack the earlier owners of {resource.plural}")
+        elif may_have_left and not store.has_start(value):
+            self._note_unknown(f"the logs lack the earlier labels and owners of {resource.plural}")
         for key in store.select_keys(resource, index, (UNKNOWN, namespace), self.since, self.until):
             if self._noted:
                 break

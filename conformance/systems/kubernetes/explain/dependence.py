@@ -212,6 +212,8 @@ class Dependence:
         label = namespace, SERVICE_NAME, at(call.body, "metadata", "labels", SERVICE_NAME)
         if len(store.select_keys(ENDPOINT_SLICES, by_label, label, call.began, call.ended)) > 1:
             return False
+        if store.has_unknown_owners(namespace, call.began - store.settings.lag_s):
+            return False  # The pod may have had other labels.
         pod = Key(namespace, str(at(difference.logged, "targetRef", "name")))
         return any(version.value for version in store.list_recent(PODS, pod, call.began - store.settings.lag_s, call.began))
 

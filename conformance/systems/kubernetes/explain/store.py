@@ -97,7 +97,7 @@ class Store:
         self._objects: dict[Resource, dict[str, dict[Key, list[Version]]]] = {}
         self._logged = {*before.resources}
         self._unknown_owners: dict[str, float] = {}
-        """By namespace, until when an object's guessed labels or owners are those from after a patch."""
+        """By namespace, until when an object's guessed labels or owners are those from after a write."""
         self._unknown_changes: dict[str, list[float]] = defaultdict(list)
         self._indexes: dict[tuple[Resource, Index], dict[Hashable, list[Key]]] = {}
         self._periods: dict[Hashable, list[Key]] = {}
@@ -230,7 +230,7 @@ class Store:
         return self.has_unknown_owners(namespace, since) or _has_between(self._unknown_changes.get(namespace, ()), since, until)
 
     def has_unknown_owners(self, namespace: str, time: float) -> bool:
-        """Whether an object is first mentioned after a time, by a patch that may have taken it from its owner."""
+        """Whether an object is first mentioned after a time, by a write that may have taken it from its owner."""
         return time < self._unknown_owners.get(namespace, -inf)
 
     def is_silent(self, node: str) -> bool:
@@ -396,7 +396,11 @@ def _may_hit(purge: Call, key: Key) -> bool:
 
 
 def _may_change_owner(call: Call) -> bool:
-    return call.method == "PATCH" and any(at(call.body, "metadata", name) for name in ("labels", "ownerReferences"))
+    if call.method != "PATCH" or call.subresource:
+        return call.method == "PUT" and not call.subresource and not call.sender
+    if isinstance(call.body, list):
+        return any(str(at(operation, "path")).startswith("/metadata") for operation in call.body)
+    return any(name in (at(call.body, "metadata") or ()) for name in ("labels", "ownerReferences"))
 
 
 def _has_between(times: Sequence[float], since: float, until: float) -> bool:
