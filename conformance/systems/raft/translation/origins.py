@@ -86,10 +86,20 @@ class Origins:
         self._lines = lines
         self._commits: dict[tuple[str, int], int] = {}
         """The highest commit index of each leader in its term."""
+        self._led_terms = set()
+        self._first_lines: dict[str, Line] = {}
+        """Where each node first shows its term. It may have had earlier events."""
         for line in lines:
+            event = line.event
             if line.is_leader:
-                self._commits[line.event.actor, line.term] = line.commit
-        self._open_terms = _list_open_terms(lines)
+                self._commits[event.actor, line.term] = line.commit
+                self._led_terms.add(line.term)
+            if isinstance(event, events.Receive) and event.message.type in ("MsgApp", "MsgHeartbeat", "MsgSnap"):
+                self._led_terms.add(event.message.term)
+            if not isinstance(event, (events.Start, events.ApplyConfChange)):  # A starting node shows term 0 in these.
+                self._first_lines.setdefault(event.actor, line)
+        first_term = max((line.term for line in self._first_lines.values()), default=0)
+        self._open_terms = list(accumulate((max(line.term, first_term) for line in lines), max))
 
     def find_next(self, start: int) -> Origin | None:
         """Return the first origin from a position on."""
@@ -98,17 +108,15 @@ class Origins:
             if not line.is_leader or not isinstance(line.event, _AFTER_APPENDING):
                 continue
             open_term = self._open_terms[position]
-            is_stale = any(line.term < term <= open_term for _, term in self._commits)
-            if not is_stale and self._commits[line.event.actor, line.term] >= line.last:
+            is_stale = any(line.term < term <= open_term for term in self._led_terms)
+            if not is_stale and self._commits[line.event.actor, line.term] >= line.last and self._has_all_later_entries(line):
                 return Origin(position, line.term, line.last, open_term, line.event.actor)
         return None
 
+    def _has_all_later_entries(self, leader: Line) -> bool:
+        """Return whether the trace shows how each node gets its entries after the leader's last one.
 
-def _list_open_terms(lines: Sequence[Line]) -> list[int]:
-    """Return for each position the highest term that a node may have by then, also one whose first event comes later."""
-    first_terms: dict[str, int] = {}
-    for line in lines:
-        if not isinstance(line.event, (events.Start, events.ApplyConfChange)):  # A starting node shows term 0 in these.
-            first_terms.setdefault(line.event.actor, line.term)
-    terms = accumulate((line.term for line in lines), max, initial=max(first_terms.values(), default=0))
-    return list(terms)[1:]
+        A node may have got them from a later leader that has no events, or before its own file starts.
+        """
+        unsure = [line for line in self._first_lines.values() if line.term > leader.term or line.file != leader.file]
+        return all(line.last <= leader.last for line in unsure)

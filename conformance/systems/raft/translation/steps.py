@@ -61,13 +61,14 @@ class Stretch:
 
     def finish(self) -> list[Header | Event]:
         """Return the log of the stretch."""
+        quorums = self._quorums or {"all": list(self._members)}  # No sort is empty.
         memberships: dict[str, list[str]] = {node: [] for node in self._members}
-        for quorum, nodes in self._quorums.items():
+        for quorum, nodes in quorums.items():
             for node in nodes:
                 memberships.setdefault(node, []).append(quorum)
         origin = self.origin
         constants = {"term_0": origin.term_0, "index_0": origin.index, "value_0": PAYLOAD, "pre_vote": False}
-        sorts = {"node": list(memberships), "quorum": list(self._quorums)}
+        sorts = {"node": list(memberships), "quorum": list(quorums)}
         header = Header(self._first.file, self._first.number, sorts, constants | {"member": memberships})
         return [header, *filter(None, self._events)]
 

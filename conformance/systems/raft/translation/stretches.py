@@ -12,7 +12,8 @@ from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.raft.trace import raft_events as events
 from kubeproof.conformance.systems.raft.translation.lines import FIXED_VOTERS, Line, Uncovered
-from kubeproof.conformance.systems.raft.translation.origins import Origins, find_first_start
+from kubeproof.conformance.systems.raft.translation.network import Network
+from kubeproof.conformance.systems.raft.translation.origins import Origin, Origins, find_first_start
 from kubeproof.conformance.systems.raft.translation.steps import Stretch
 from kubeproof.conformance.validation.translation import Translation
 
@@ -23,12 +24,12 @@ NO_ORIGIN = "the trace starts in the middle, and has no leader that commits its 
 def translate(lines: Sequence[Line], limits: Limits) -> Translation:
     """Translate the events of all nodes, in which each message is sent before it is received."""
     translation = Translation(len(lines))
-    if absent := _find_absent_node(lines):
-        translation.gaps.append(absent)
-        return translation
     departures = _find_change_of_voters(lines)
     origins = Origins(lines)
     origin = find_first_start(lines) or origins.find_next(_find_common_start(lines))
+    if absent := _find_absent_node(lines, origin):
+        translation.gaps.append(absent)
+        return translation
     if origin is None:
         translation.gaps.append(Gap(GapKind.UNREAD, NO_ORIGIN))
     elif origin.leader:
@@ -58,12 +59,16 @@ def translate(lines: Sequence[Line], limits: Limits) -> Translation:
     return translation
 
 
-def _find_absent_node(lines: Sequence[Line]) -> Gap | None:
-    """Return a gap if a message comes from a node that has no events, since nothing could explain it."""
+def _find_absent_node(lines: Sequence[Line], origin: Origin | None) -> Gap | None:
+    """Return a gap if a message comes from a node that has no events, unless it may be from before the origin."""
     nodes = {line.event.actor for line in lines}
     for line in lines:
-        if isinstance(line.event, events.Receive) and (sender := line.event.message.from_) not in nodes:
-            reason = f"line {line.number}: node {sender} has sent a message, but has no events: give all files, with --merge"
+        if not isinstance(line.event, events.Receive) or (message := line.event.message).from_ in nodes:
+            continue
+        if origin is None or Network(origin).express_sent(message):
+            reason = (
+                f"line {line.number}: node {message.from_} has sent a message, but has no events: give all files, with --merge"
+            )
             return Gap(GapKind.UNREAD, reason, place=(line.file, line.number))
     return None
 
