@@ -1,0 +1,8 @@
+"""How the specifications `raft` and `election` compare with the rules on real traces: real_traces compare|plant [COUNT [SEED]].
+
+Both read the recordings of tests/README.md.
+
+- `compare` checks each recording with and without `--spec`, and prints both verdicts (comparison.py).
+- `plant` makes COUNT wrong and COUNT right variants for each specification at random, and prints how many of the wrong ones are
+  flagged, and how many of the right ones are left alone (raft_variants.py, lease_variants.py).
+"""
