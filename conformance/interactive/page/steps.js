@@ -7,6 +7,9 @@ function showSteps(response) {
   shown = response;
   const { screen } = shown;
   showTitle(shown.title, screen.title);
+  const { hazard, set } = readPlace();
+  byId("home").href = `#${formatPlace({ set: hazard === null ? set : [] })}`;
+  fill("home-label", screen.view.kind === "failover" ? "Hazards and settings" : "Settings");
   showSearch(shown);
   showPath();
   fill("caption", drawCaption(screen.path.at(-1), screen.path.length), drawReached(screen.reached, screen.path.at(-2)?.reached));

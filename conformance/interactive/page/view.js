@@ -69,11 +69,16 @@ function drawCache(cache) {
     apiserver: ["Cache of ", cache.collection, " in ", element("b", {}, "an API server that lags")],
     backup: [element("b", {}, "Latest backup"), " of etcd"],
   }[cache.kind];
-  const title = element("h5", {}, element("span", {}, owner), isPresent(cache) ? drawTag("stale", "warning") : drawTag("no longer stale"));
-  if (!isPresent(cache)) return drawPart("div", "card cache", cache, title);
-  const heads = ["", cache.kind === "backup" ? "in the backup" : "in the cache", "in the store"];
+  // A cache that has just caught up keeps its table, since the last step has often acted on it.
+  const tag = isPresent(cache) ? drawTag("stale", "warning") : drawTag("was stale until the last step");
+  const title = element("h5", {}, element("span", {}, owner), tag);
+  const verb = isPresent(cache) ? "in" : "was in";
+  const heads = ["", `${verb} the ${cache.kind === "backup" ? "backup" : "cache"}`, `${verb} the store`];
   const head = element("tr", {}, heads.map((text) => element("th", { scope: "col" }, text)));
-  return drawPart("div", "card cache", cache, title, element("table", {}, head, cache.objects.filter(isPresent).map(drawDifference)));
+  const objects = cache.objects.filter(isPresent);
+  const stale = objects.filter((object) => object.is_stale);
+  const others = objects.length > stale.length && element("small", {}, `and ${formatCount(objects.length - stale.length, "object")} as in the store`);
+  return drawPart("div", "card cache", cache, title, element("table", {}, head, stale.map(drawDifference)), others);
 }
 
 function drawDifference(object) {
@@ -83,7 +88,7 @@ function drawDifference(object) {
     const fields = (summary || "present").split(", ");
     return element("td", {}, fields.map((field, index) => [
       index > 0 && ", ",
-      element("span", { class: object.is_stale && !shared.includes(field) && "differs" }, field),
+      element("span", { class: !shared.includes(field) && "differs" }, field),
     ]));
   };
   const name = element("th", { scope: "row" }, object.name);
