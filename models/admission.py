@@ -12,7 +12,6 @@ from __future__ import annotations
 
 from typing import Any
 
-from kubeproof.models.hypotheses import ATOMIC_WRITES
 from kubeproof.models.logic import ANY, Action, Element, Formula, Hypothesis, Release, Specification, View, exists, forall, iff
 from kubeproof.models.logic.specification import Script, Steps
 
@@ -62,7 +61,6 @@ admission = Specification(
             ),
         ),
     ),
-    hypotheses=(ATOMIC_WRITES,),
 )
 
 RECOUNT = Hypothesis(
@@ -212,6 +210,9 @@ def remove(do: Action, n: Namespace) -> None:
     do.require(forall(Object, lambda o: stored(o) >> (namespace(o) != n)), "is_empty")
     do.add(removed, n)
 
+
+# An API server checks these on the version that it has read.
+admission.assume_guards("reserve.resource_version")
 
 # ---- invariants
 

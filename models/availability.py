@@ -11,7 +11,6 @@ surge.py.
 from __future__ import annotations
 
 from kubeproof.models.control_plane import NO_FENCING, ONE_WRITER
-from kubeproof.models.hypotheses import ATOMIC_WRITES
 from kubeproof.models.logic import ANY, Action, Element, Formula, Hypothesis, Release, Specification, View, exists, forall
 from kubeproof.models.logic.specification import Script, Steps
 
@@ -42,7 +41,6 @@ availability = Specification(
         ),
         unmet=(NO_FENCING,),
     ),
-    hypotheses=(ATOMIC_WRITES,),
 )
 
 STATUS = Hypothesis(

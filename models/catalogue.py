@@ -25,6 +25,21 @@ LINKS = (
     "end_to_end_on_mvcc",
     "api_on_end_to_end",
     "election_on_api",
+    "admission_on_api",
+    "scheduling_on_api",
+    "filters_on_api",
+    "replica_set_on_api",
+    "surge_on_api",
+    "rolling_update_on_api",
+    "availability_on_api",
+    "stateful_set_on_api",
+    "job_on_api",
+    "disruption_on_api",
+    "volume_binding_on_api",
+    "ownership_on_api",
+    "nodes_on_api",
+    "kubelets_on_api",
+    "cloud_on_api",
 )
 """The links between them, each named UPPER_on_LOWER. Of two that prove the same guards, the first assumes less."""
 THEOREM = "end_to_end"

@@ -12,7 +12,6 @@ from __future__ import annotations
 from typing import Any
 
 from kubeproof.models.control_plane import NO_FENCING, ONE_WRITER
-from kubeproof.models.hypotheses import ATOMIC_WRITES
 from kubeproof.models.logic import ANY, Action, Element, Formula, Hypothesis, Release, Specification, View, exists, forall
 from kubeproof.models.logic.specification import Script, Steps
 
@@ -58,7 +57,6 @@ cloud = Specification(
             "The controllers trust their caches for the ranges of nodes and the finalizers of Services.",
         ),
     ),
-    hypotheses=(ATOMIC_WRITES,),
 )
 
 CLOUD = Hypothesis(
@@ -278,6 +276,9 @@ def observe_deletion(do: Action, c: Controller, n: Node) -> None:
     do.require(forall(Range, lambda r: ~assigning(n, r)), "updates_have_ended")
     do.remove(occupied, c, n, ANY)
 
+
+# An API server checks these on the version that it has read.
+cloud.assume_guards("add_finalizer.not_deleted", "write_range.exists", "write_range.has_no_range")
 
 # ---- invariants
 

@@ -13,7 +13,6 @@ it builds on the stored `disruptedPods`.
 from __future__ import annotations
 
 from kubeproof.models.control_plane import NO_FENCING, ONE_WRITER
-from kubeproof.models.hypotheses import ATOMIC_WRITES
 from kubeproof.models.logic import ANY, Action, Element, Formula, Hypothesis, Release, Specification, View, exists, forall
 from kubeproof.models.logic.specification import Script, Steps
 
@@ -46,7 +45,6 @@ disruption = Specification(
             ),
         ),
     ),
-    hypotheses=(ATOMIC_WRITES,),
 )
 
 STATUS = Hypothesis(
@@ -165,6 +163,10 @@ def delete(do: Action, p: Pod) -> None:
     """The API server deletes a healthy pod for an eviction."""
     do.require(disrupted(p), "was_counted")
     do.remove(healthy, p)
+
+
+# An API server checks these on the version that it has read.
+disruption.assume_guards("evict.compare_and_swap")
 
 
 @disruption.invariant

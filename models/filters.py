@@ -7,7 +7,6 @@ filter for resources.
 
 from __future__ import annotations
 
-from kubeproof.models.hypotheses import ATOMIC_WRITES
 from kubeproof.models.logic import ANY, Action, Element, Formula, Hypothesis, Release, Specification, View, exists, forall
 from kubeproof.models.logic.specification import Script, Steps
 
@@ -47,7 +46,6 @@ filters = Specification(
             "If two pods of a node have the same host port, it counts as free when one of them is deleted.",
         ),
     ),
-    hypotheses=(ATOMIC_WRITES,),
 )
 
 COUNTED = Hypothesis(

@@ -12,7 +12,6 @@ its resourceVersion, so `count` and `finish` build on the stored status.
 from __future__ import annotations
 
 from kubeproof.models.control_plane import NO_FENCING, ONE_WRITER
-from kubeproof.models.hypotheses import ATOMIC_WRITES
 from kubeproof.models.logic import Action, Element, Formula, Hypothesis, Release, Specification, View, exists, forall
 from kubeproof.models.logic.specification import Script, Steps
 
@@ -45,7 +44,6 @@ job = Specification(
             "A pod that is being deleted can still succeed. Here it counts as failed.",
         ),
     ),
-    hypotheses=(ATOMIC_WRITES,),
 )
 
 OWN_WRITES = Hypothesis(
@@ -175,6 +173,10 @@ def finish(do: Action) -> None:
     """The controller has counted as many successes as completions, and marks the Job as complete."""
     do.require(forall(Task, lambda t: exists(Pod, lambda p: counted(p) & works_on(p, t))), "enough_successes")
     do.add(complete)
+
+
+# An API server checks these on the version that it has read.
+job.assume_guards("succeed.is_active", "count.is_listed")
 
 
 @job.invariant(source="Job, completions")

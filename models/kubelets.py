@@ -11,7 +11,6 @@ it has confirmed.
 
 from __future__ import annotations
 
-from kubeproof.models.hypotheses import ATOMIC_WRITES
 from kubeproof.models.logic import ANY, Action, Element, Formula, Hypothesis, Release, Specification, View, exists, forall
 from kubeproof.models.logic.specification import Script, Steps
 
@@ -47,7 +46,6 @@ kubelets = Specification(
             "After etcd is restored from a backup, a pod can run twice.",
         ),
     ),
-    hypotheses=(ATOMIC_WRITES,),
 )
 
 FORCE = Hypothesis(
@@ -158,6 +156,10 @@ def reboot(do: Action, k: Kubelet) -> None:
     do.remove(sees, k, ANY)
     do.remove(stopped, k, ANY)
 
+
+# An API server checks these on the version that it has read.
+kubelets.assume_guards("create.name_is_free", "bind.exists", "bind.not_bound", "delete.exists", "remove_unbound.exists")
+kubelets.assume_guards("remove_unbound.not_bound", "confirm.deleting")
 
 # ---- invariants
 

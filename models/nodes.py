@@ -13,7 +13,6 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
-from kubeproof.models.hypotheses import ATOMIC_WRITES
 from kubeproof.models.logic import (
     Action,
     Element,
@@ -56,7 +55,6 @@ nodes = Specification(
             ),
         ),
     ),
-    hypotheses=(ATOMIC_WRITES,),
 )
 
 DELAY = Hypothesis(

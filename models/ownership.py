@@ -16,7 +16,6 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
-from kubeproof.models.hypotheses import ATOMIC_WRITES
 from kubeproof.models.logic import (
     ANY,
     ENABLED,
@@ -56,7 +55,6 @@ ownership = Specification(
             "A controller's deletion names no version, so it can remove an object that the controller has just lost.",
         ),
     ),
-    hypotheses=(ATOMIC_WRITES,),
 )
 
 After = Callable[[Any], Any]
@@ -259,6 +257,12 @@ def dequeue(do: Action, g: Client, o: Object) -> None:
     do.require(forall(Object, lambda w: dangles(o, w) >> event(g, w)), "nothing_dangles")
     do.remove(queued, g, o)
 
+
+# An API server checks these on the version that it has read.
+ownership.assume_guards("add_owner.exists", "adopt.exists", "adopt.has_no_controller", "release.exists")
+ownership.assume_guards("delete.has_no_finalizer", "delete_orphaning.exists", "finish_orphaning.orphaning")
+ownership.assume_guards("collect.resource_version", "collect.has_no_finalizer", "delete_controlled.resource_version")
+ownership.assume_guards("delete_controlled.has_no_finalizer")
 
 # ---- invariants
 

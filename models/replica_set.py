@@ -14,7 +14,6 @@ from collections.abc import Callable
 from typing import Any
 
 from kubeproof.models.control_plane import NO_FENCING, ONE_WRITER
-from kubeproof.models.hypotheses import ATOMIC_WRITES
 from kubeproof.models.logic import (
     ANY,
     ENABLED,
@@ -64,7 +63,6 @@ replica_set = Specification(
             "A failed creation has no effect. In a release, one that has timed out can still be applied, as a surplus pod.",
         ),
     ),
-    hypotheses=(ATOMIC_WRITES,),
 )
 
 LISTS = Hypothesis(
@@ -348,6 +346,9 @@ def apply_deletion(do: Action, p: Pod) -> None:
     do.remove(deleting, p)
     do.add(removed, p)
 
+
+# An API server checks this on the version that it has read.
+replica_set.assume_guards("evict.exists")
 
 # ---- invariants
 

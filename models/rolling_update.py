@@ -12,7 +12,6 @@ reduce its ReplicaSets is in availability.py.
 from __future__ import annotations
 
 from kubeproof.models.control_plane import NO_FENCING, ONE_WRITER
-from kubeproof.models.hypotheses import ATOMIC_WRITES
 from kubeproof.models.logic import Action, Element, Formula, Hypothesis, Release, Specification, View, exists, forall
 from kubeproof.models.logic.specification import Script, Steps
 
@@ -47,7 +46,6 @@ rolling_update = Specification(
         ),
         unmet=(NO_FENCING,),
     ),
-    hypotheses=(ATOMIC_WRITES,),
 )
 
 SIZES = Hypothesis(

@@ -18,7 +18,6 @@ from collections.abc import Callable
 from typing import Any
 
 from kubeproof.models.control_plane import NO_FENCING, ONE_WRITER
-from kubeproof.models.hypotheses import ATOMIC_WRITES
 from kubeproof.models.logic import (
     ANY,
     ENABLED,
@@ -73,7 +72,6 @@ scheduling = Specification(
         differs=("A pod whose binding has an unknown outcome stays counted; kube-scheduler forgets it (kubernetes#100140).",),
         unmet=(NO_FENCING,),
     ),
-    hypotheses=(ATOMIC_WRITES,),
 )
 
 After = Callable[[Any], Any]
@@ -302,6 +300,9 @@ def delete_node(do: Action, n: Node) -> None:
     """A node is deleted, or loses units."""
     do.remove(available, n)
 
+
+# An API server checks these on the version that it has read.
+scheduling.assume_guards("bind.not_bound", "bind.exists")
 
 # ---- invariants
 

@@ -13,7 +13,6 @@ from __future__ import annotations
 from typing import Any
 
 from kubeproof.models.control_plane import NO_FENCING, ONE_WRITER
-from kubeproof.models.hypotheses import ATOMIC_WRITES
 from kubeproof.models.logic import (
     ENABLED,
     Action,
@@ -68,7 +67,6 @@ stateful_set = Specification(
             " (processCondemned).",
         ),
     ),
-    hypotheses=(ATOMIC_WRITES,),
 )
 
 # ---- the StatefulSet, as the controller has cached it
@@ -291,6 +289,9 @@ def collect_claim(do: Action, i: Ordinal) -> None:
     do.require(forall(Pod, lambda p: ~stored(p, i)), "pod_is_removed")
     do.remove(stale_claim, i)
 
+
+# An API server checks these on the version that it has read.
+stateful_set.assume_guards("create.name_is_free", "delete.name", "become_ready.exists", "remove.is_terminating")
 
 # ---- invariants
 

@@ -16,7 +16,6 @@ from typing import Any
 
 from kubeproof.models import replica_set as inner
 from kubeproof.models.control_plane import NO_FENCING, ONE_WRITER
-from kubeproof.models.hypotheses import ATOMIC_WRITES
 from kubeproof.models.logic import (
     ENABLED,
     Action,
@@ -72,7 +71,6 @@ surge = Specification(
         ),
         unmet=(NO_FENCING,),
     ),
-    hypotheses=(ATOMIC_WRITES,),
 )
 
 # ---- the Deployment
@@ -320,6 +318,9 @@ def report(do: Action, o: ReplicaSet) -> None:
     """A ReplicaSet writes the number of its available pods to its status."""
     do.set(reported, lambda p: ite(owner(p) == o, available(p), reported(p)))
 
+
+# An API server checks this on the version that it has read.
+surge.assume_guards("become_available.is_active")
 
 # ---- invariants
 

@@ -7,7 +7,6 @@ claim name the volume. Two volumes may name one claim for a while, and the one t
 
 from __future__ import annotations
 
-from kubeproof.models.hypotheses import ATOMIC_WRITES
 from kubeproof.models.logic import ANY, Action, Element, Formula, Release, Specification, View, exists, forall
 from kubeproof.models.logic.specification import Script, Steps
 
@@ -38,7 +37,6 @@ volume_binding = Specification(
             ),
         ),
     ),
-    hypotheses=(ATOMIC_WRITES,),
 )
 
 satisfies = volume_binding.relation("satisfies", Volume, Claim, rigid=True, says="by size, modes, class and labels")
@@ -104,6 +102,10 @@ def release(do: Action, v: Volume, c: Claim) -> None:
     do.require(gone(c), "claim_is_gone")
     do.add(released, v)
     do.remove(is_current, ANY, v)
+
+
+# An API server checks these on the version that it has read.
+volume_binding.assume_guards("reserve.compare_and_swap", "complete.is_unbound", "unreserve.is_reserved", "release.is_reserved")
 
 
 @volume_binding.invariant

@@ -77,7 +77,7 @@ def is_second_proof(link: Link) -> bool:
     """Whether earlier links prove all its guards, so that no result needs its hypotheses."""
     links = list_direct_links(link.upper)
     proven = {guard for earlier in links[: links.index(link)] for guard in earlier.list_proven_guards()}
-    return proven.issuperset(link.list_proven_guards())
+    return bool(proven) and proven.issuperset(link.list_proven_guards())
 
 
 def list_hypotheses(spec: Specification, target: Property | Theorem | None = None) -> list[Hypothesis]:

@@ -33,13 +33,11 @@ from kubeproof.models.logic.formulas import (
     Element,
     Formula,
     LanguageError,
-    Relation,
     Sort,
     Symbol,
     Variable,
     conjunction,
     forall,
-    iff,
     ite,
     name_of,
 )
@@ -48,8 +46,17 @@ from kubeproof.models.logic.joints import PROPHECY, SUCCESSOR, Joint
 from kubeproof.models.logic.obligations import lemma_names, names_for
 from kubeproof.models.logic.receptiveness import Conditions, find_hidden, is_on_inputs, state_receptiveness
 from kubeproof.models.logic.renaming import Renaming
-from kubeproof.models.logic.rewriting import Update, closed, for_some, free_variables, substitute, symbols_of
-from kubeproof.models.logic.specification import Kind, Lemma, Property, Script, Specification, Steps
+from kubeproof.models.logic.rewriting import (
+    Update,
+    closed,
+    equate,
+    for_some,
+    free_variables,
+    make_arguments,
+    substitute,
+    symbols_of,
+)
+from kubeproof.models.logic.specification import Kind, Lemma, Property, Script, Specification, Steps, Witness
 from kubeproof.models.logic.theorems import find_parameters
 
 __all__ = ["Call", "Joint", "Link"]
@@ -102,6 +109,7 @@ class Link:
         every_sort = tuple(dict.fromkeys((*upper.sorts, *self._renaming.sorts.values())))
         self.product = Specification(self.name, sentence, every_sort, universes, upper.examples, hypotheses=tuple(assumes))
         self.product.symbols.extend(dict.fromkeys((*upper.symbols, *self._renaming.symbols.values())))
+        self.product.sizes.update(upper.sizes)
         self.product.pictures.update(upper.pictures)
         self._inherited = frozenset(self.product.symbols)
         if len({symbol.name for symbol in self._inherited}) < len(self._inherited):
@@ -114,8 +122,8 @@ class Link:
 
     def _check_vocabulary(self) -> None:
         sorts = self._renaming.sorts
-        if self.lower.sizes or self.upper.sizes:
-            raise LanguageError(f"{self.name}: specifications with sizes are connected by relies_on")
+        if self.lower.sizes:
+            raise LanguageError(f"{self.name}: a lower specification with sizes is connected by relies_on")
         if len(set(sorts.values())) < len(sorts) or any(old.ordered != new.ordered for old, new in sorts.items()):
             raise LanguageError(f"{self.name}: the map must keep sorts apart, and map ordered sorts to ordered ones")
         if not all(old.rigid and new.rigid for old, new in self._shared.items()):
@@ -135,6 +143,10 @@ class Link:
         """Declare a joint step (decorator). Its actions then happen in joint steps only."""
         step = Joint(function.__name__, annotated_variables(function, besides="do"), sentence_of(function))
         function(step, *step.parameters)
+        self.add_step(step)
+
+    def add_step(self, step: Joint) -> None:
+        """Declare a joint step that a program has built."""
         if not self._inherited.isdisjoint(step.updates):
             raise LanguageError(f"{step.name} may change only the history variables of the link")
         if step.source is not None and self._renaming.each is None:
@@ -181,6 +193,8 @@ class Link:
         for name, each in self.upper.properties.items():
             self._add_property(replace(each, layer=0 if name in above else UNUSED))
         self.uses += [(self.upper, self.upper.properties[name]) for name in above]
+        if self.upper.sizes:  # The facts about sizes need the proof that the sets are finite, which comes with these.
+            self.uses += [(self.upper, invariant) for invariant in self.upper.invariants()]
         for step in (*self.steps, *self._make_single_steps(omits)):
             self._add_action(step)
         self._require_receptiveness((*self._list_usable(), *witnessed))
@@ -188,19 +202,24 @@ class Link:
     def run_witnesses(
         self, translate: Callable[[list[Call]], Iterable[str | Call]], sizes: Mapping[str, int], given: Formula = TRUE
     ) -> None:
-        """Declare each witness of the upper specification in the product, unless it has an omitted action.
+        """Declare the upper witnesses in the product.
 
         `translate` adds the steps of the lower layer to a script. `sizes` and `given` are added to those of the script.
         """
-        omitted = {name for name, action in self.upper.actions.items() if action in self.omitted}
-        for name, witness in self.upper.witnesses.items():
+        for name, witness in self.list_upper_witnesses().items():
             calls = witness.script.calls()
-            if witness.theorem or not omitted.isdisjoint(action for action, _ in calls):
-                continue
             script = Script(
                 [*translate(calls)], {**witness.script.sizes, **sizes}, witness.script.given & given, witness.script.ends
             )
             self.product.sometimes(name, witness.sentence, script, witness.reaches)
+
+    def list_upper_witnesses(self) -> dict[str, Witness]:
+        """Return the finite example runs of the upper specification that have no omitted action."""
+        omitted = {name for name, action in self.upper.actions.items() if action in self.omitted}
+        finite = {name: witness for name, witness in self.upper.witnesses.items() if not witness.theorem}
+        return {
+            name: witness for name, witness in finite.items() if omitted.isdisjoint(step for step, _ in witness.script.calls())
+        }
 
     def list_obligations(self) -> list[str]:
         """Return the names of the obligations in the product, without those of the inherited properties."""
@@ -362,7 +381,7 @@ class Link:
             action.require(step.case, "case")
         if step.predictions:
             action.require(
-                conjunction(*(_equate(symbol, step.predicted_at, to) for symbol, to in step.predictions.items())), PROPHECY
+                conjunction(*(equate(symbol(step.predicted_at), to) for symbol, to in step.predictions.items())), PROPHECY
             )
         if step.lower is not None:
             self._take_lower(action, step, self.lower.find_action(step.lower.name))
@@ -407,12 +426,5 @@ class Link:
 
 def _keep(symbol: Any) -> Update:
     """Return the update that gives a symbol the values that it has."""
-    parameters = tuple(Variable(f"x{position}", sort) for position, sort in enumerate(symbol.sorts))
+    parameters = make_arguments(symbol)
     return Update(parameters, symbol(*parameters))
-
-
-def _equate(symbol: Any, element: Element, value: Any) -> Any:
-    """Return the formula that a relation or function has this value at the element."""
-    if isinstance(symbol, Relation):
-        return iff(symbol(element), value)
-    return symbol(element) == value

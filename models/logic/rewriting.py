@@ -27,6 +27,7 @@ from kubeproof.models.logic.formulas import (
     Symbol,
     Variable,
     check_sort,
+    iff,
 )
 
 
@@ -174,9 +175,19 @@ def for_some(variables: tuple[Variable, ...], body: Formula) -> Formula:
     return Quantified(False, variables, body) if variables else body
 
 
+def equate(one: Any, other: Any) -> Any:
+    """Return the formula that two terms, or two formulas, have the same value."""
+    return iff(one, other) if isinstance(one, Formula) else one == other
+
+
+def make_arguments(symbol: Symbol) -> tuple[Variable, ...]:
+    """Return a new variable for each argument of a symbol."""
+    return tuple(Variable(f"x{place}", sort) for place, sort in enumerate(symbol.sorts))
+
+
 def prime(symbol: Symbol) -> Update:
     """Return the substitution of a symbol by a new one, which stands for it in the next state."""
-    parameters = tuple(Variable(f"x{place}", sort) for place, sort in enumerate(symbol.sorts))
+    parameters = make_arguments(symbol)
     primed: Any = copy(symbol)
     primed.name = f"{symbol.name}'"
     return Update(parameters, primed(*parameters))

@@ -15,6 +15,8 @@ from kubeproof.conformance.proofs.work import ProofOptions
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.models import catalogue
+from kubeproof.models.hypotheses import ATOMIC_WRITES
+from kubeproof.models.links.objects import Objects, ObjectsOnApi
 from kubeproof.models.logic import (
     FALSE,
     Action,
@@ -275,7 +277,7 @@ def test_the_upper_witnesses_notice_inputs_that_never_come(mistakes, exists):
 def test_every_shipped_link_names_its_inputs_and_runs_the_upper_witnesses():
     for link in map(catalogue.load_link, catalogue.LINKS):
         assert link.inputs is not None
-        omitted = {action.name for action in link.omitted}
+        omitted = {name for name, action in link.upper.actions.items() if action in link.omitted}
         for name, witness in link.upper.witnesses.items():
             is_possible = not witness.theorem and omitted.isdisjoint(action for action, _ in witness.script.calls())
             assert (name in link.product.witnesses) == is_possible
@@ -354,12 +356,15 @@ def test_every_link_is_listed_and_has_a_mutant_below() -> None:
     for name in catalogue.LINKS:
         link = catalogue.load_link(name)
         assert link in chain.list_links(link.upper)
-        assert link.list_proven_guards()
         assert link.product.mutants
         for mutant in link.product.mutants.values():
+            assert [guard.partition(".")[2].startswith(link.lower.name) for guard in mutant.without] == [True]
+            if mutant.name == "update_without_compare":  # A link of objects also proves that the store keeps their fields.
+                assert mutant.breaks.endswith("_is_stored")
+                continue
+            assert link.list_proven_guards()
             assert mutant.script is not None
             assert link.upper.properties[mutant.breaks].source
-            assert [guard.partition(".")[2].startswith(link.lower.name) for guard in mutant.without] == [True]
 
 
 @pytest.mark.long
@@ -403,9 +408,45 @@ def test_a_property_does_not_hold_above_a_broken_layer(monkeypatch: pytest.Monke
 
 @pytest.mark.long
 def test_a_result_lists_its_hypotheses_and_the_report_draws_them(tmp_path: Path) -> None:
-    done = run(["prove", "kubelets", "--jobs", "1", "--report", str(tmp_path / "proof.html")])
-    assert "assumed hypotheses: no_forced_deletion\nunproven links: atomic_writes\n" in done.stdout
-    assert "+-- hypothesis no_forced_deletion (unmet as released)" in (tmp_path / "proof.html").read_text()
+    done = run(["prove", "conditional_binding", "lease", "--jobs", "1", "--report", str(tmp_path / "proof.html")])
+    assert "unproven links: atomic_writes, " in done.stdout
+    assert "assumed hypotheses: " in done.stdout
+    assert "+-- unproven link atomic_writes: " in (tmp_path / "proof.html").read_text()
+
+
+def test_a_specification_of_objects_rests_on_the_whole_chain() -> None:
+    kubelets = catalogue.load("kubelets")
+    names = ["end_to_end_on_membership", "end_to_end_on_mvcc", "api_on_end_to_end", "kubelets_on_api"]
+    assert [link.name for link in chain.list_links(kubelets)] == names
+    assert {"durable_log", "undisturbed_removals"} <= {hypothesis.name for hypothesis in chain.list_hypotheses(kubelets)}
+    assert "+-- hypothesis no_forced_deletion (unmet as released)" in "".join(chain.draw_graph(kubelets))
+    assumes_it = [name for name in catalogue.NAMES if ATOMIC_WRITES in catalogue.load(name).hypotheses]
+    assert assumes_it == ["conditional_binding", "control_plane"]
+
+
+@pytest.mark.parametrize(
+    ("mistake", "refuted"),
+    [
+        ("", []),
+        ("reads another object", ["claim: (lemma) claim.is_free"]),
+        ("writes another object", ["claim: taken_is_stored"]),
+        ("misses a write", ["claim: latest_is_unchanged"]),
+    ],
+)
+def test_only_one_object_is_written_atomically(mistake, refuted):
+    upper = Specification("desks", "", (Desk,))
+    taken = upper.relation("taken", Desk)
+    unchanged = upper.relation("unchanged", Desk)
+
+    @upper.action
+    def claim(do: Action, d: Desk, e: Desk) -> None:
+        do.require(~taken(e if mistake == "reads another object" else d), "is_free")
+        do.add(taken, e if mistake == "writes another object" else d)
+        do.remove(unchanged, e if mistake == "misses a write" else d)
+
+    upper.assume_guards("claim.is_free")
+    link = ObjectsOnApi(upper, Objects("desk", Desk, [taken], unchanged=unchanged)).close()
+    assert list_unproven(link) == dict.fromkeys(refuted, Status.REFUTED)
 
 
 @pytest.mark.long

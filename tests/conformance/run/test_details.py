@@ -51,7 +51,7 @@ COMMANDS = {
     "check": (check.check, "conformance/cli/examples/failover traces/bad-vote-not-stored.ndjson missing.log"),
     "exploration": (explore.explore, "failover --set workload=replicaset fault=pause deletions=0"),
     "manifests": (manifests.manifests, f"{CHART} --jobs 1"),
-    "proof": (prove.prove, "scheduling --property bound_once --jobs 1"),
+    "proof": (prove.prove, "control_plane --property bound_once --jobs 1"),
     "mutant": (prove.prove, "backup missing.py --mutants --jobs 1"),
     "simulation": (simulate.simulate, "raft --events 2000 --faults crash,partition --bug vote_not_stored"),
     "replay": (replay.replay, "traces/good-plain.ndjson"),

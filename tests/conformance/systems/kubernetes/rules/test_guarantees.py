@@ -51,5 +51,5 @@ def test_a_scenario_forbids_and_expects_a_guarantee_by_any_name():
 
 @pytest.mark.long
 def test_a_proof_is_found_by_an_alias():
-    [proved] = kubeproof.prove("scheduling", only="bind_once")
-    assert (proved.holds, proved.subject) == (True, "scheduling bound_once")
+    [proved] = kubeproof.prove("control_plane", only="bind_once")
+    assert (proved.holds, proved.subject) == (True, "control_plane bound_once")

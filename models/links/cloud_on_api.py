@@ -1,0 +1,25 @@
+"""The Services and nodes of cloud.py are objects of api.py."""
+
+from kubeproof.models import cloud as upper
+from kubeproof.models.links.objects import Objects, ObjectsOnApi
+
+store = ObjectsOnApi(
+    upper.cloud,
+    Objects(
+        "service",
+        upper.Service,
+        [upper.present, upper.deleting, upper.finalizer],
+        creations=[upper.create_service],
+        removals=[upper.delete_service, upper.remove_finalizer],
+        exists=upper.present,
+    ),
+    Objects(
+        "node",
+        upper.Node,
+        [upper.registered, upper.has_range],
+        creations=[upper.register],
+        removals=[upper.delete_node, upper.delete_node_by_hand],
+        overtaken=upper.delete_node_by_hand,
+    ),
+)
+link = store.close()

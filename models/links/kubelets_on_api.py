@@ -1,0 +1,19 @@
+"""The pods of kubelets.py are objects of api.py."""
+
+from kubeproof.models import kubelets as upper
+from kubeproof.models.links.objects import Objects, ObjectsOnApi
+
+store = ObjectsOnApi(
+    upper.kubelets,
+    Objects(
+        "pod",
+        upper.Pod,
+        [upper.created, upper.removed, upper.deleting, upper.bound],
+        creations=[upper.create],
+        removals=[upper.remove_unbound, upper.confirm],
+        name=upper.identity,
+    ),
+    names=upper.Identity,
+)
+store.hold_names(store.versions[0], upper.present)
+link = store.close()

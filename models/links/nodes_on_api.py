@@ -1,0 +1,11 @@
+"""The nodes of nodes.py and their Leases are objects of api.py."""
+
+from kubeproof.models import nodes as upper
+from kubeproof.models.links.objects import Objects, ObjectsOnApi
+
+store = ObjectsOnApi(
+    upper.nodes,
+    Objects("lease", upper.Node, [upper.stored], owner=upper.node),
+    Objects("node", upper.Node, [upper.evicted]),
+)
+link = store.close()
