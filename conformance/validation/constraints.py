@@ -105,7 +105,7 @@ class Constraints(TraceEncoding):
         new = [decision for decision in wanted if decision not in self._in_model]
         for cell, value in new:
             if (cell, value) not in self._values:
-                self._values[cell, value] = self.has_value(*cell, value, 0)
+                self._values[cell, value] = self.has_value(cell[0], cell[1], value, 0)
         if self._model is None or not all(is_true_in(self._model, self._values[decision]) for decision in new):
             model = self.find_model([self._values[decision] for decision in wanted], BUDGET_S)
             if model is None:

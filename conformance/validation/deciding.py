@@ -99,7 +99,7 @@ class Decider:
             outcome = Outcome()
             self._attempts.append(outcome)
             with suppress(TimeoutError):
-                solver.solve(SOLVER_S * 2**round_, outcome)
+                solver.attempt(SOLVER_S * 2**round_, outcome)
             if outcome.run:
                 return outcome
             if outcome.is_exhaustive:

@@ -269,12 +269,12 @@ def _list_culprits(start: Start, formula: Formula, values: Values) -> Iterator[t
         shown = [*_list_culprits(start, formula.body, witness)]
         yield from shown or [(_format_values(formula.variables, witness), None)]
     else:
-        for part in walk(formula):
-            if isinstance(part, Holds | Apply | Count) and free_variables(part) <= values.keys():
-                name = part.size.name if isinstance(part, Count) else part.symbol.name
-                place = tuple(_evaluate(start, argument, values) for argument in part.arguments)
-                cell = None if isinstance(part, Count) else (part.symbol, place)
-                value = format_value(_evaluate(start, part, values))
+        for atom in walk(formula):
+            if isinstance(atom, Holds | Apply | Count) and free_variables(atom) <= values.keys():
+                name = atom.size.name if isinstance(atom, Count) else atom.symbol.name
+                place = tuple(_evaluate(start, argument, values) for argument in atom.arguments)
+                cell = None if isinstance(atom, Count) else (atom.symbol, place)
+                value = format_value(_evaluate(start, atom, values))
                 if place or value != name:  # A constant may be the element of its own name.
                     yield f"{format_cell(name, place)} is {value}", cell
         if isinstance(formula, Quantified):

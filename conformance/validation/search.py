@@ -138,14 +138,14 @@ class _Search:
         self._visited: dict[Positions, dict[int, float]] = {}
         """The fingerprints at each position, with the fewest hidden steps that have led to them."""
         root = _Node((0,) * len(self._ends), None)
-        stack = [(self._enter(root), root, 0, self._enter)]
+        stack: list[tuple[Iterator[_Node], _Node, int]] = [(self._enter(root), root, 0)]
         while stack:
-            successors, node, mark, expand = stack[-1]
+            successors, node, mark = stack[-1]
             try:
                 successor = next(successors, None)
             except Undecided as undecided:
                 state.undo(mark)
-                stack[-1] = (self._branch(node, undecided), node, mark, expand)
+                stack[-1] = (self._branch(node, undecided), node, mark)
                 continue
             if successor is None:
                 stack.pop()
@@ -153,9 +153,8 @@ class _Search:
                 self._outcome.run = self._make_run(successor.last)
                 return
             else:
-                if successor is not node:
-                    expand = self._expand
-                stack.append((expand(successor), successor, len(state.trail), expand))
+                expand = self._enter if successor is root else self._expand
+                stack.append((expand(successor), successor, len(state.trail)))
         if any(parameter in start.compiler.sampled for action in self._trace.actions for parameter in action.parameters):
             self._outcome.is_exhaustive = False
 
@@ -313,7 +312,7 @@ class _Search:
             outcome.furthest.append(self._make_run(last))
 
     def _make_run(self, last: Move | None) -> Run:
-        return Run({**self._start.constants, **self._state.decisions}, last)  # type: ignore[dict-item]
+        return Run({**self._start.constants, **self._state.decisions}, last)
 
 
 def _shuffle_batches(options: Iterator[T], random: Random) -> Iterator[T]:

@@ -44,7 +44,7 @@ class Solver(TraceEncoding):
         """For each log, the condition that so many of its events are in the slots until now."""
         self._has_start = False
 
-    def solve(self, budget_s: float, outcome: Outcome) -> None:
+    def attempt(self, budget_s: float, outcome: Outcome) -> None:
         """Fill in the outcome. Raises TimeoutError if the budget is spent; a further call continues the work."""
         if not self._has_start:
             self._add_start()

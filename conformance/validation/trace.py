@@ -335,6 +335,8 @@ def _read_number(value: object) -> int | Fraction | None:
     """Convert a number, or a text such as "1/3". A float stands for its shortest decimal form, so 0.1 is a tenth."""
     if isinstance(value, str) and (len(value) > NUMBER_LENGTH_MAX or "e" in value.lower()):
         return None
+    if isinstance(value, str) and value.isdecimal():  # The keys of JSON objects are text.
+        return int(value)
     if not isinstance(value, str | float | Fraction):
         return None
     try:

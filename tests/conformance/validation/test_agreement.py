@@ -28,7 +28,7 @@ def run_search(trace, properties, **how):
 
 def run_solver(trace, properties):
     outcome = Outcome()
-    Solver(trace, properties, (trace.gap or 1) if trace.hidden else 0).solve(60, outcome)
+    Solver(trace, properties, (trace.gap or 1) if trace.hidden else 0).attempt(60, outcome)
     if outcome.run:
         assert Decider(trace, properties, Limits()).replay(outcome.run).run
     return outcome
