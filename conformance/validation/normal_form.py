@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Hashable, Iterable, Sequence
 from typing import Any
 
 from kubeproof.models.logic.formulas import (
@@ -67,6 +67,39 @@ def list_conjuncts(formula: Formula) -> list[Formula]:
     return [*formula.parts] if isinstance(formula, And) else [formula]
 
 
+def propagate_literals(parts: Sequence[Formula]) -> list[Formula]:
+    """Return an equivalent conjunction, in whose other parts the atoms of its literals are replaced by their truth."""
+    known = {_identify(_get_atom(part)): not isinstance(part, Not) for part in parts if _is_literal(part)}
+
+    def rewrite(formula: Any) -> Any:
+        if not _is_literal(formula):
+            return with_children(formula, tuple(map(rewrite, children(formula))))
+        truth = known.get(_identify(_get_atom(formula)))
+        if truth is None:
+            return formula
+        return FALSE if truth == isinstance(formula, Not) else TRUE
+
+    simpler = list_conjuncts(join_all([part if _is_literal(part) else normalize(rewrite(part)) for part in parts]))
+    return propagate_literals(simpler) if sum(map(_is_literal, simpler)) > sum(map(_is_literal, parts)) else simpler
+
+
+def _is_literal(formula: Formula) -> bool:
+    return not isinstance(formula, And | Or | Quantified)
+
+
+def _get_atom(literal: Formula) -> Formula:
+    return literal.part if isinstance(literal, Not) else literal
+
+
+def _identify(expression: Expression) -> Hashable:
+    """Return a value that is equal for atoms and terms that are written alike."""
+    if isinstance(expression, Holds | Apply):
+        return expression.symbol, *map(_identify, expression.arguments)
+    if isinstance(expression, Equal | LessOrEqual):
+        return type(expression), _identify(expression.left), _identify(expression.right)
+    return id(expression)
+
+
 def make_variables(symbol: Symbol) -> tuple[Variable, ...]:
     """Return a new variable for each argument of a symbol."""
     return tuple(Variable(f"x{position}", sort) for position, sort in enumerate(symbol.sorts))
@@ -128,7 +161,7 @@ def restrict_to_change(formula: Formula, symbol: Symbol, place: Sequence[Variabl
         body = restrict_to_change(formula.body, symbol, place, becomes=becomes)
         some = normalize(for_some(formula.variables, body))
         return join_all([some, formula]) if formula.universal else some
-    atom = formula.part if isinstance(formula, Not) else formula
+    atom = _get_atom(formula)
     if becomes == isinstance(formula, Not):
         mentions = join_any([_mentions(part, symbol, place) for part in children(atom)])
     else:

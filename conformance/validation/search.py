@@ -184,6 +184,12 @@ class _Search:
         state = self._state
         if not self._trace.hidden and positions in self._visited and state.compute_fingerprint() in self._visited[positions]:
             return
+        if len(positions) == 1 and not self._trace.hidden:
+            mark = len(state.trail)
+            if (ahead := self._run_ahead(node)).last is not last:
+                yield ahead
+                state.undo(mark)
+                return
         numbers = self._order_logs(node)
         if self._trace.hidden and not self._visit(positions, 0):
             return
@@ -207,6 +213,28 @@ class _Search:
             yield from self._take_event(number, positions, last)
         self._visit(positions, 0)
         self._note_progress(positions, last)
+
+    def _run_ahead(self, node: _Node) -> _Node:
+        """Take the events of a single log for as long as each fits exactly one step, which saves a node for each."""
+        [position], last, _ = node
+        [log] = self._trace.logs
+        transitions = self._matcher.transitions
+        trail = self._state.trail
+        while position < len(log) and (observation := log[position]).is_determined:
+            _, action, _, arguments, _, _ = observation
+            mark = len(trail)
+            self._spend()
+            try:
+                is_enabled = action is None or transitions[action].is_enabled(*arguments)
+                fits = is_enabled and self._matcher.take(action, arguments, observation) is Fit.FITS
+            except Undecided:
+                fits = False
+            if not fits:
+                self._state.undo(mark)
+                break
+            last = Move(last, observation, action, arguments)
+            position += 1
+        return _Node((position,), last)
 
     def _is_stuck(self, reordering: Reordering, number: int, positions: Positions) -> bool:
         observation = self._trace.logs[number][positions[number]]

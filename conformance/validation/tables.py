@@ -7,13 +7,14 @@ search branches only on those open values that matter.
 
 from __future__ import annotations
 
+from bisect import bisect_left, insort
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from functools import partial
 from itertools import product
 from operator import itemgetter
 from random import Random
-from typing import Any
+from typing import Any, NamedTuple
 
 from kubeproof.models.logic.formulas import Sort, Symbol
 
@@ -37,6 +38,19 @@ class Undecided(Exception):
         self.place = place
 
 
+class _SortedIndex(NamedTuple):
+    select: Callable[[Place], Any]
+    order: Callable[[Place], Any]
+    lists: dict[Any, list[Place]]
+
+    def put(self, place: Place, value: bool) -> None:
+        rows = self.lists.setdefault(self.select(place), [])
+        if value:
+            insort(rows, place, key=self.order)
+        else:
+            del rows[rows.index(place, bisect_left(rows, self.order(place), key=self.order))]
+
+
 class SetTable:
     """The true tuples of a relation without open values, with an index for each way in which they are looked up."""
 
@@ -44,6 +58,7 @@ class SetTable:
         self.symbol = symbol
         self.rows: Rows = dict.fromkeys(rows)
         self._indexes: dict[tuple[int, ...], tuple[Callable[[Place], Any], dict[Any, Rows]]] = {}
+        self._sorted: dict[tuple[int, ...], _SortedIndex] = {}
 
     def __getitem__(self, place: Place) -> bool:
         return place in self.rows
@@ -60,6 +75,9 @@ class SetTable:
             del self.rows[place]
             for select, index in self._indexes.values():
                 del index[select(place)][place]
+        if self._sorted:
+            for sorted_index in self._sorted.values():
+                sorted_index.put(place, value)
 
     def index_by(self, positions: tuple[int, ...]) -> dict[Any, Rows]:
         """Return the tuples by their elements at these positions. The key for a single position is the element itself."""
@@ -70,6 +88,15 @@ class SetTable:
                 index.setdefault(select(place), {})[place] = None
             self._indexes[positions] = (select, index)
         return self._indexes[positions][1]
+
+    def sort_by(self, positions: tuple[int, ...], order: int) -> dict[Any, list[Place]]:
+        """Return an index like `index_by`, whose tuples are sorted by their element at the position `order`."""
+        key = (*positions, order)
+        if key not in self._sorted:
+            index = self._sorted[key] = _SortedIndex(itemgetter(*positions) if positions else lambda _: (), itemgetter(order), {})
+            for place in sorted(self.rows, key=index.order):
+                index.put(place, True)
+        return self._sorted[key].lists
 
     def list_cells(self) -> Iterable[tuple[Place, Any]]:
         """Return the stored places with their values."""

@@ -8,6 +8,7 @@ import pytest
 
 from kubeproof.conformance.run.decision import decide
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.validation import planner
 from kubeproof.conformance.validation.checking import check_logs
 from kubeproof.conformance.validation.deciding import Decider
 from kubeproof.conformance.validation.projection import project
@@ -66,10 +67,12 @@ def compare(seed):
 @pytest.mark.parametrize(
     "seeds",
     [
-        pytest.param(range(24), marks=pytest.mark.long, id="0"),
+        pytest.param(range(12), marks=pytest.mark.long, id="0"),
         *[pytest.param(range(first, first + 100), marks=pytest.mark.slow, id=str(first)) for first in range(100, 2000, 100)],
     ],
 )
-def test_all_engines_agree(seeds):
+@pytest.mark.parametrize("large_sort", [1, planner.LARGE_SORT], ids=["plans-for-large-sorts", "plain-plans"])
+def test_all_engines_agree(seeds, large_sort, monkeypatch):
+    monkeypatch.setattr(planner, "LARGE_SORT", large_sort)
     verdicts = Counter(has_run for seed in seeds for has_run in compare(seed))
     assert min(verdicts[True], verdicts[False]) > verdicts.total() / 5
