@@ -20,7 +20,7 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.ndjson import read_blocks
 from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.validation.checking import check_logs
-from kubeproof.conformance.validation.ndjson import read_ndjson
+from kubeproof.conformance.validation.formats.ndjson import read_ndjson
 from kubeproof.models.election import election
 from kubeproof.spec import ANY, Element, Specification, forall, ite
 

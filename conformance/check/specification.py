@@ -28,8 +28,8 @@ from kubeproof.conformance.run.ndjson import (
 from kubeproof.conformance.run.verdict import InvalidInput, Result
 from kubeproof.conformance.validation.checking import check_logs
 from kubeproof.conformance.validation.events import Event, Header
-from kubeproof.conformance.validation.itf import is_itf, read_itf
-from kubeproof.conformance.validation.ndjson import EVENT_FIELDS, HEADER_FIELDS, read_ndjson
+from kubeproof.conformance.validation.formats.itf import is_itf, read_itf
+from kubeproof.conformance.validation.formats.ndjson import EVENT_FIELDS, HEADER_FIELDS, read_ndjson
 from kubeproof.conformance.validation.translation import CheckLog
 from kubeproof.models import catalogue
 from kubeproof.models.logic.deadline import limit_time

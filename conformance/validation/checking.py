@@ -17,12 +17,12 @@ from kubeproof.conformance.run.format import CheckedTrace, cite_finding
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.verdict import shortened
-from kubeproof.conformance.validation.deciding import Decider
+from kubeproof.conformance.validation.evaluation.matching import Run
+from kubeproof.conformance.validation.evaluation.trace import Trace, resolve_trace
 from kubeproof.conformance.validation.events import Log
-from kubeproof.conformance.validation.matching import Run
-from kubeproof.conformance.validation.rejection import FOLLOWS, Unexplained, explain_rejection
-from kubeproof.conformance.validation.search import Outcome
-from kubeproof.conformance.validation.trace import Trace, resolve_trace
+from kubeproof.conformance.validation.explanation.rejection import FOLLOWS, Unexplained, explain_rejection
+from kubeproof.conformance.validation.search.deciding import Decider
+from kubeproof.conformance.validation.search.depth_first import Outcome
 from kubeproof.models.logic.deadline import limit_time
 from kubeproof.models.logic.specification import Property, Specification
 

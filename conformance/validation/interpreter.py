@@ -7,14 +7,14 @@ from operator import itemgetter
 from typing import Any
 
 from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.validation.evaluation.initial import list_starts
+from kubeproof.conformance.validation.evaluation.matching import Matcher
+from kubeproof.conformance.validation.evaluation.tables import OPEN, MapTable, Place
+from kubeproof.conformance.validation.evaluation.trace import resolve_facts, resolve_trace
+from kubeproof.conformance.validation.evaluation.transitions import Transition
 from kubeproof.conformance.validation.events import Header, Named, Step
-from kubeproof.conformance.validation.explaining import describe_difference, explain_guards, explain_property
-from kubeproof.conformance.validation.initial import list_starts
-from kubeproof.conformance.validation.matching import Matcher
-from kubeproof.conformance.validation.rejection import explain_missing_start
-from kubeproof.conformance.validation.tables import OPEN, MapTable, Place
-from kubeproof.conformance.validation.trace import resolve_facts, resolve_trace
-from kubeproof.conformance.validation.transitions import Transition
+from kubeproof.conformance.validation.explanation.obstacles import describe_difference, explain_guards, explain_property
+from kubeproof.conformance.validation.explanation.rejection import explain_missing_start
 from kubeproof.models.logic.actions import Action
 from kubeproof.models.logic.formulas import Relation, name_of
 from kubeproof.models.logic.specification import Specification

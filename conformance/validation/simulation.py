@@ -21,9 +21,9 @@ from kubeproof.conformance.run.run import LineSink
 from kubeproof.conformance.run.simulation import Outcome, conclude, require_between, run_simulation
 from kubeproof.conformance.run.verdict import Result, format_step_count
 from kubeproof.conformance.validation.events import Event, Header, Named, Step
+from kubeproof.conformance.validation.formats.itf import format_itf
+from kubeproof.conformance.validation.formats.ndjson import format_line
 from kubeproof.conformance.validation.interpreter import Interpreter
-from kubeproof.conformance.validation.itf import format_itf
-from kubeproof.conformance.validation.ndjson import format_line
 from kubeproof.models.logic.rewriting import symbols_of
 from kubeproof.models.logic.specification import Specification
 

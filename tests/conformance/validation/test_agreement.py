@@ -8,13 +8,13 @@ import pytest
 
 from kubeproof.conformance.run.decision import decide
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.validation import planner
 from kubeproof.conformance.validation.checking import check_logs
-from kubeproof.conformance.validation.deciding import Decider
-from kubeproof.conformance.validation.projection import project
-from kubeproof.conformance.validation.search import Outcome, Strategy, search
-from kubeproof.conformance.validation.solving import Solver
-from kubeproof.conformance.validation.trace import resolve_trace
+from kubeproof.conformance.validation.evaluation import planner
+from kubeproof.conformance.validation.evaluation.trace import resolve_trace
+from kubeproof.conformance.validation.search.deciding import Decider
+from kubeproof.conformance.validation.search.depth_first import Outcome, Strategy, search
+from kubeproof.conformance.validation.search.projection import project
+from kubeproof.conformance.validation.search.solving import Solver
 from tests.conformance.validation.generated import Generator, count_explained, list_initial_states, make_logs
 
 TRACES = 4

@@ -11,9 +11,9 @@ from fractions import Fraction
 from functools import partial
 from typing import Any
 
-from kubeproof.conformance.validation.normal_form import normalize
-from kubeproof.conformance.validation.planner import plan_loops
-from kubeproof.conformance.validation.tables import Place, SetTable, State
+from kubeproof.conformance.validation.evaluation.normal_form import normalize
+from kubeproof.conformance.validation.evaluation.planner import plan_loops
+from kubeproof.conformance.validation.evaluation.tables import Place, SetTable, State
 from kubeproof.models.logic.formulas import (
     And,
     Apply,

@@ -9,8 +9,8 @@ from __future__ import annotations
 from functools import cached_property
 from operator import lt
 
-from kubeproof.conformance.validation.footprints import AccessIndex, Call, Footprint, Footprints
-from kubeproof.conformance.validation.trace import Trace
+from kubeproof.conformance.validation.evaluation.trace import Trace
+from kubeproof.conformance.validation.search.footprints import AccessIndex, Call, Footprint, Footprints
 from kubeproof.models.logic.formulas import Symbol
 from kubeproof.models.logic.rewriting import symbols_of
 

@@ -8,12 +8,12 @@ from itertools import islice
 from typing import Any, NamedTuple
 
 from kubeproof.conformance.run.verdict import shortened
-from kubeproof.conformance.validation.initial import Start
-from kubeproof.conformance.validation.matching import Matcher
-from kubeproof.conformance.validation.normal_form import normalize
-from kubeproof.conformance.validation.tables import OPEN, Cell, Place
-from kubeproof.conformance.validation.trace import Observation
-from kubeproof.conformance.validation.transitions import Difference, Transition
+from kubeproof.conformance.validation.evaluation.initial import Start
+from kubeproof.conformance.validation.evaluation.matching import Matcher
+from kubeproof.conformance.validation.evaluation.normal_form import normalize
+from kubeproof.conformance.validation.evaluation.tables import OPEN, Cell, Place
+from kubeproof.conformance.validation.evaluation.trace import Observation
+from kubeproof.conformance.validation.evaluation.transitions import Difference, Transition
 from kubeproof.models.logic.actions import Action
 from kubeproof.models.logic.formulas import (
     TRUE,

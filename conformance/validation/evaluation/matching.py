@@ -6,12 +6,12 @@ from collections.abc import Collection, Iterator, Sequence
 from enum import Enum, auto
 from typing import Any, NamedTuple
 
+from kubeproof.conformance.validation.evaluation.initial import Start
+from kubeproof.conformance.validation.evaluation.properties import Monitor
+from kubeproof.conformance.validation.evaluation.tables import OPEN, Cell, MapTable, Place, Write
+from kubeproof.conformance.validation.evaluation.trace import NO_FACTS, Facts, Observation, Trace
+from kubeproof.conformance.validation.evaluation.transitions import Difference, Transition
 from kubeproof.conformance.validation.events import Event
-from kubeproof.conformance.validation.initial import Start
-from kubeproof.conformance.validation.properties import Monitor
-from kubeproof.conformance.validation.tables import OPEN, Cell, MapTable, Place, Write
-from kubeproof.conformance.validation.trace import NO_FACTS, Facts, Observation, Trace
-from kubeproof.conformance.validation.transitions import Difference, Transition
 from kubeproof.models.logic.actions import Action
 from kubeproof.models.logic.formulas import Symbol
 from kubeproof.models.logic.specification import Property

@@ -7,11 +7,11 @@ from collections.abc import Hashable, Iterable, Iterator
 from functools import cached_property
 from typing import Any
 
-from kubeproof.conformance.validation.initial import Start
-from kubeproof.conformance.validation.matching import Candidate
-from kubeproof.conformance.validation.reductions import Positions
-from kubeproof.conformance.validation.tables import Place, SetTable
-from kubeproof.conformance.validation.trace import Observation
+from kubeproof.conformance.validation.evaluation.initial import Start
+from kubeproof.conformance.validation.evaluation.matching import Candidate
+from kubeproof.conformance.validation.evaluation.tables import Place, SetTable
+from kubeproof.conformance.validation.evaluation.trace import Observation
+from kubeproof.conformance.validation.search.reductions import Positions
 from kubeproof.models.logic.formulas import Function, Sort, Symbol
 
 Member = tuple[Sort, Any]

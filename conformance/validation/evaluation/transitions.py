@@ -6,9 +6,15 @@ from collections.abc import Callable, Collection, Iterator, Sequence
 from functools import cached_property
 from typing import Any
 
-from kubeproof.conformance.validation.compiler import Compiler, Query
-from kubeproof.conformance.validation.normal_form import assume_old_value, join_any, list_assignments, make_variables, normalize
-from kubeproof.conformance.validation.tables import Place, SetTable, Write
+from kubeproof.conformance.validation.evaluation.compiler import Compiler, Query
+from kubeproof.conformance.validation.evaluation.normal_form import (
+    assume_old_value,
+    join_any,
+    list_assignments,
+    make_variables,
+    normalize,
+)
+from kubeproof.conformance.validation.evaluation.tables import Place, SetTable, Write
 from kubeproof.models.logic.actions import Action
 from kubeproof.models.logic.formulas import FALSE, TRUE, Element, Formula, Function, Relation, Symbol, Variable, conjunction
 from kubeproof.models.logic.rewriting import substitute

@@ -15,14 +15,14 @@ from random import Random
 from typing import NamedTuple, TypeVar
 
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.validation.footprints import Footprints
-from kubeproof.conformance.validation.initial import Start, list_starts
-from kubeproof.conformance.validation.matching import Candidate, Fit, Matcher, Move, Run
-from kubeproof.conformance.validation.reductions import Positions, Reordering, list_relevant_symbols
-from kubeproof.conformance.validation.stubborn import StubbornSets
-from kubeproof.conformance.validation.symmetry import Symmetry
-from kubeproof.conformance.validation.tables import Place, Undecided, Write
-from kubeproof.conformance.validation.trace import Observation, Trace
+from kubeproof.conformance.validation.evaluation.initial import Start, list_starts
+from kubeproof.conformance.validation.evaluation.matching import Candidate, Fit, Matcher, Move, Run
+from kubeproof.conformance.validation.evaluation.tables import Place, Undecided, Write
+from kubeproof.conformance.validation.evaluation.trace import Observation, Trace
+from kubeproof.conformance.validation.search.footprints import Footprints
+from kubeproof.conformance.validation.search.reductions import Positions, Reordering, list_relevant_symbols
+from kubeproof.conformance.validation.search.stubborn import StubbornSets
+from kubeproof.conformance.validation.search.symmetry import Symmetry
 from kubeproof.models.logic.actions import Action
 from kubeproof.models.logic.formulas import Function, Real
 from kubeproof.models.logic.specification import Property

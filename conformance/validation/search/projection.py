@@ -9,8 +9,8 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable
 from dataclasses import replace
 
-from kubeproof.conformance.validation.normal_form import normalize
-from kubeproof.conformance.validation.trace import Facts, Observation, Trace
+from kubeproof.conformance.validation.evaluation.normal_form import normalize
+from kubeproof.conformance.validation.evaluation.trace import Facts, Observation, Trace
 from kubeproof.models.logic.actions import Action
 from kubeproof.models.logic.formulas import TRUE, And, Formula, Or, Quantified, Symbol
 from kubeproof.models.logic.rewriting import children, symbols_of, with_children

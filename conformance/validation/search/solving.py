@@ -9,11 +9,11 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any, NamedTuple
 
-from kubeproof.conformance.validation.constraints import TraceEncoding, encode_element, equal_element
-from kubeproof.conformance.validation.initial import list_axioms
-from kubeproof.conformance.validation.matching import Move, Run
-from kubeproof.conformance.validation.search import Outcome
-from kubeproof.conformance.validation.trace import Observation, Trace
+from kubeproof.conformance.validation.evaluation.constraints import TraceEncoding, encode_element, equal_element
+from kubeproof.conformance.validation.evaluation.initial import list_axioms
+from kubeproof.conformance.validation.evaluation.matching import Move, Run
+from kubeproof.conformance.validation.evaluation.trace import Observation, Trace
+from kubeproof.conformance.validation.search.depth_first import Outcome
 from kubeproof.models.logic.formulas import Function
 from kubeproof.models.logic.grounded import Condition, all_of, either, is_true_in, negate
 from kubeproof.models.logic.rewriting import closed

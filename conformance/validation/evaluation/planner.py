@@ -13,8 +13,8 @@ from itertools import chain
 from operator import itemgetter
 from typing import Any, NamedTuple, Protocol
 
-from kubeproof.conformance.validation.normal_form import list_conjuncts, normalize, propagate_literals
-from kubeproof.conformance.validation.tables import Place, SetTable, State
+from kubeproof.conformance.validation.evaluation.normal_form import list_conjuncts, normalize, propagate_literals
+from kubeproof.conformance.validation.evaluation.tables import Place, SetTable, State
 from kubeproof.models.logic.formulas import (
     And,
     Element,

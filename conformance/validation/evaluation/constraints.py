@@ -8,9 +8,9 @@ from typing import Any
 
 import z3
 
-from kubeproof.conformance.validation.compiler import simplify_number
-from kubeproof.conformance.validation.tables import OPEN, Cell, Place
-from kubeproof.conformance.validation.trace import InitialValues, Trace
+from kubeproof.conformance.validation.evaluation.compiler import simplify_number
+from kubeproof.conformance.validation.evaluation.tables import OPEN, Cell, Place
+from kubeproof.conformance.validation.evaluation.trace import InitialValues, Trace
 from kubeproof.models.logic.formulas import Formula, Function, Real, Sort, Symbol
 from kubeproof.models.logic.grounded import Cases, Condition, either, is_true_in, negate
 from kubeproof.models.logic.rewriting import symbols_of

@@ -13,11 +13,11 @@ from itertools import count
 from math import inf
 
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.validation.matching import Run
-from kubeproof.conformance.validation.projection import project
-from kubeproof.conformance.validation.search import Outcome, Strategy, search
-from kubeproof.conformance.validation.solving import Solver
-from kubeproof.conformance.validation.trace import Trace
+from kubeproof.conformance.validation.evaluation.matching import Run
+from kubeproof.conformance.validation.evaluation.trace import Trace
+from kubeproof.conformance.validation.search.depth_first import Outcome, Strategy, search
+from kubeproof.conformance.validation.search.projection import project
+from kubeproof.conformance.validation.search.solving import Solver
 from kubeproof.models.logic.counterexamples import ReadersDisagree
 from kubeproof.models.logic.specification import Property
 

@@ -6,9 +6,9 @@ from collections.abc import Callable, Sequence
 from functools import lru_cache
 from typing import Any
 
-from kubeproof.conformance.validation.compiler import Compiler
-from kubeproof.conformance.validation.normal_form import make_variables, normalize, restrict_to_change
-from kubeproof.conformance.validation.tables import Place, Table, Write
+from kubeproof.conformance.validation.evaluation.compiler import Compiler
+from kubeproof.conformance.validation.evaluation.normal_form import make_variables, normalize, restrict_to_change
+from kubeproof.conformance.validation.evaluation.tables import Place, Table, Write
 from kubeproof.models.logic.actions import Action
 from kubeproof.models.logic.formulas import FALSE, Formula, Relation, Symbol
 from kubeproof.models.logic.obligations import FOLLOWS, Obligation

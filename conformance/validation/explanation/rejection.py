@@ -15,8 +15,12 @@ from kubeproof.conformance.run.details.proof import SpecificationState
 from kubeproof.conformance.run.findings import Finding
 from kubeproof.conformance.run.format import TraceFinding
 from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.validation.evaluation.initial import Start, list_starts
+from kubeproof.conformance.validation.evaluation.matching import Matcher, Move, Run
+from kubeproof.conformance.validation.evaluation.tables import Cell, Place, Undecided
+from kubeproof.conformance.validation.evaluation.trace import Trace
 from kubeproof.conformance.validation.events import Event, Header
-from kubeproof.conformance.validation.explaining import (
+from kubeproof.conformance.validation.explanation.obstacles import (
     Obstacle,
     explain_property,
     find_culprits,
@@ -25,11 +29,7 @@ from kubeproof.conformance.validation.explaining import (
     format_cell,
     format_value,
 )
-from kubeproof.conformance.validation.initial import Start, list_starts
-from kubeproof.conformance.validation.matching import Matcher, Move, Run
-from kubeproof.conformance.validation.search import Outcome
-from kubeproof.conformance.validation.tables import Cell, Place, Undecided
-from kubeproof.conformance.validation.trace import Trace
+from kubeproof.conformance.validation.search.depth_first import Outcome
 from kubeproof.models.logic.formulas import Symbol
 from kubeproof.models.logic.specification import Property
 

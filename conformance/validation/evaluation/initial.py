@@ -12,11 +12,11 @@ from contextlib import suppress
 from functools import cached_property, partial
 from typing import Any, NamedTuple
 
-from kubeproof.conformance.validation.compiler import Compiler
-from kubeproof.conformance.validation.constraints import Constraints
-from kubeproof.conformance.validation.normal_form import equate, join_any, make_variables, normalize
-from kubeproof.conformance.validation.tables import OPEN, Cell, MapTable, Place, SetTable, State, Table, Undecided
-from kubeproof.conformance.validation.trace import InitialValues, Trace
+from kubeproof.conformance.validation.evaluation.compiler import Compiler
+from kubeproof.conformance.validation.evaluation.constraints import Constraints
+from kubeproof.conformance.validation.evaluation.normal_form import equate, join_any, make_variables, normalize
+from kubeproof.conformance.validation.evaluation.tables import OPEN, Cell, MapTable, Place, SetTable, State, Table, Undecided
+from kubeproof.conformance.validation.evaluation.trace import InitialValues, Trace
 from kubeproof.models.logic.formulas import (
     TRUE,
     And,

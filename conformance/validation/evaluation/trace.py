@@ -11,9 +11,9 @@ from typing import Any, NamedTuple, TypeVar
 
 from kubeproof.conformance.run.names import explain_unknown_value
 from kubeproof.conformance.run.verdict import InvalidInput, shortened
-from kubeproof.conformance.validation.compiler import simplify_number
+from kubeproof.conformance.validation.evaluation.compiler import simplify_number
+from kubeproof.conformance.validation.evaluation.tables import OPEN, Cell, Place, Rows, Universes
 from kubeproof.conformance.validation.events import Event, Header, Log, Named
-from kubeproof.conformance.validation.tables import OPEN, Cell, Place, Rows, Universes
 from kubeproof.models.logic.actions import Action
 from kubeproof.models.logic.formulas import Function, Quantified, Real, Relation, Sort, Symbol, name_of
 from kubeproof.models.logic.rewriting import walk

@@ -7,10 +7,10 @@ from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from itertools import product
 from typing import Any, NamedTuple
 
-from kubeproof.conformance.validation.normal_form import list_conjuncts, normalize
-from kubeproof.conformance.validation.tables import Place
-from kubeproof.conformance.validation.trace import Observation, Trace
-from kubeproof.conformance.validation.transitions import list_effects
+from kubeproof.conformance.validation.evaluation.normal_form import list_conjuncts, normalize
+from kubeproof.conformance.validation.evaluation.tables import Place
+from kubeproof.conformance.validation.evaluation.trace import Observation, Trace
+from kubeproof.conformance.validation.evaluation.transitions import list_effects
 from kubeproof.models.logic.actions import Action
 from kubeproof.models.logic.formulas import And, Apply, Equal, Expression, Formula, Holds, Not, Or, Quantified, Symbol
 from kubeproof.models.logic.rewriting import children

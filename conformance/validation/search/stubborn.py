@@ -13,10 +13,10 @@ from itertools import product
 from math import prod
 from typing import Any
 
-from kubeproof.conformance.validation.footprints import ANY, Access, Call, Footprint, Footprints, list_reads
-from kubeproof.conformance.validation.matching import Candidate, Matcher
-from kubeproof.conformance.validation.normal_form import normalize
-from kubeproof.conformance.validation.trace import Observation
+from kubeproof.conformance.validation.evaluation.matching import Candidate, Matcher
+from kubeproof.conformance.validation.evaluation.normal_form import normalize
+from kubeproof.conformance.validation.evaluation.trace import Observation
+from kubeproof.conformance.validation.search.footprints import ANY, Access, Call, Footprint, Footprints, list_reads
 from kubeproof.models.logic.formulas import And, Formula, Or, Quantified, Real, Variable
 
 INSTANCES_MAX = 64
