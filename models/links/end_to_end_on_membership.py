@@ -204,8 +204,8 @@ def replicate(e: int) -> Steps:
 
 
 def add_consensus(calls: list[Call]) -> Iterator[str | Call]:
-    """Yield the steps of a script of end_to_end.py, with those of Raft. Member 0 is the leader and the only voter."""
-    yield from link.name_below([*lower.wins(0, 1), ("update_term", {"n": 1, "t2": 1})])
+    """Yield the steps of a script of end_to_end.py, with those of Raft. Member 0 is elected, and is a quorum by itself."""
+    yield from link.name_below(lower.wins(0, 1, 1))
     entries: dict[int, int] = {}
     for name, fixed in calls:
         if name == "deliver":
@@ -230,6 +230,7 @@ first_write: Steps = (
     *(("deliver", {"m": 0, "e": 1}), ("apply", {"m": 0}), "acknowledge"),
 )
 """Member 0 is elected, and acknowledges a creation."""
+first_voters = lower.config(lower.entry_0)
 FEW = {**SIZES, **lower.two, "request": 2, "config": 2, "term": 2, "version": 2}
 product.sometimes(
     "new_voter_starts_from_snapshot",
@@ -255,6 +256,21 @@ product.sometimes(
         Quorum,
         lambda m, d, q: (raft.applied(m, d) & link.lift(lower.is_quorum(q, lower.config(d)))) >> raft.member(m, q),
     ),
+)
+product.sometimes(
+    "write_after_all_voters_have_left",
+    "The only voter is replaced through a joint configuration. The new one is elected, and acknowledges a write.",
+    Script(
+        (
+            *link.name_below([*lower.enters_and_leaves, *lower.learns_and_wins]),
+            *(("send_creation", {"q": 0}), ("propose", {"n": 1, "q": 0, "e": 3}), *commit(1, 3)),
+            *(("deliver", {"m": 1, "e": 1}), "reject", ("deliver", {"m": 1, "e": 2}), "reject"),
+            *(("deliver", {"m": 1, "e": 3}), "apply", "acknowledge"),
+        ),
+        {**SIZES, **lower.two, "request": 2, "entry": 4, "index": 4, "revision": 2},
+        link.lift(lower.one_by_one),
+    ),
+    exists(Member, Term, lambda m, t: raft.elected(m, t) & ~link.lift(lower.is_quorum(lower.voters_of(t), first_voters))),
 )
 
 product.never(
