@@ -18,7 +18,8 @@ from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.verdict import shortened
 from kubeproof.conformance.validation.evaluation.matching import Run
-from kubeproof.conformance.validation.evaluation.trace import Trace, resolve_trace
+from kubeproof.conformance.validation.evaluation.properties import account_for_properties
+from kubeproof.conformance.validation.evaluation.trace import Observation, Trace, resolve_trace
 from kubeproof.conformance.validation.events import Log
 from kubeproof.conformance.validation.explanation.rejection import FOLLOWS, Unexplained, explain_rejection
 from kubeproof.conformance.validation.search.deciding import Decider
@@ -45,18 +46,16 @@ def check_logs(
     except LimitReached as limit:
         reason = str(limit)
         outcome = replace(decider.best, is_exhaustive=False)
-    names = [claim.name for claim in properties]
     if outcome.run:
-        checked = _describe_run(trace, outcome.run, names)
+        checked = _describe_run(trace, outcome.run, properties)
     elif outcome.is_exhaustive:
         checked = _describe_rejection(trace, outcome, properties)
     else:
         checked = _describe_doubt(trace, outcome, properties, reason)
-    checked.account.outside |= dict.fromkeys(spec.theorems, "a finite trace cannot violate a property of liveness")
     return checked._replace(details=checked.details | CheckDetails(spec=spec.name))
 
 
-def _describe_run(trace: Trace, run: Run, properties: Sequence[str]) -> CheckedTrace:
+def _describe_run(trace: Trace, run: Run, properties: Sequence[Property]) -> CheckedTrace:
     moves = run.list_moves()
     counts = Counter(move.action for move in moves)
     actions = {name: counts[action] for name, action in trace.spec.actions.items()}
@@ -68,13 +67,13 @@ def _describe_run(trace: Trace, run: Run, properties: Sequence[str]) -> CheckedT
         initial_values=len(run.initial),
     )
     details = CheckDetails(actions=actions, assumed=assumed)
-    if not _is_constraining(trace, has_properties=bool(properties)):
-        gap = Gap(
-            GapKind.UNCHECKED, "the trace constrains nothing: no event has an action with a guard, or a value that can change"
-        )
-        return CheckedTrace(trace.length, Account(gaps=[gap]), details=details)
+    if not any(_is_constraining(trace, observation, properties) for observation in chain(*trace.logs)):
+        reason = "the trace constrains nothing: no event has an action with a guard, or a value that can change"
+        return CheckedTrace(trace.length, Account(gaps=[Gap(GapKind.UNCHECKED, reason)]), details=details)
+    account = Account([FOLLOWS])
+    account.extend(account_for_properties(trace.spec, properties, filter(None, counts)))
     remarks = describe_explanation(trace.spec.name, actions, assumed, len(trace.logs))
-    return CheckedTrace(trace.length, Account([FOLLOWS, *properties]), sum(astuple(assumed)), remarks, details)
+    return CheckedTrace(trace.length, account, sum(astuple(assumed)), remarks, details)
 
 
 def describe_explanation(specification: str, actions: dict[str, int], assumed: RunAssumptions, logs: int = 1) -> list[str]:
@@ -82,14 +81,16 @@ def describe_explanation(specification: str, actions: dict[str, int], assumed: R
     return [f"a run of {specification} explains the trace", _list_actions(actions), _list_assumptions(assumed, logs)]
 
 
-def _is_constraining(trace: Trace, *, has_properties: bool) -> bool:
-    """Return whether any event could have been rejected."""
-    for observation in chain(*trace.logs):
-        if observation.facts.values or observation.facts.sets:
-            return True
-        if observation.action and (observation.action.guards or observation.framed or has_properties):
-            return True
-    return False
+def _is_constraining(trace: Trace, observation: Observation, properties: Sequence[Property]) -> bool:
+    """Return whether an event could have been rejected."""
+    if observation.facts.list_symbols():
+        return True
+    action = observation.action
+    if action is None:
+        return False
+    if action.guards or not observation.framed.isdisjoint(action.updates):
+        return True
+    return bool(account_for_properties(trace.spec, properties, [action]).checked)
 
 
 def _list_actions(actions: dict[str, int]) -> str:
@@ -127,9 +128,9 @@ def _describe_doubt(trace: Trace, outcome: Outcome, properties: Sequence[Propert
         with suppress(Unexplained, LimitReached, TimeoutError):
             finding, _ = explain_rejection(trace, outcome, properties)
             reason += f", and stops at {cite_finding(finding)}"
-    advice = (
-        "log more arguments and values, or bound the hidden steps with `gap`" if trace.hidden else "log more arguments and values"
-    )
+    advice = "log more arguments and values"
+    if trace.hidden and trace.gap is None:
+        advice += ", or bound the hidden steps with `gap`"
     gap = Gap(GapKind.LIMIT, shortened(reason), (FOLLOWS, *[claim.name for claim in properties]))
     return CheckedTrace(
         trace.length, Account(gaps=[gap]), remarks=[advice], details=CheckDetails(accepted=max(outcome.events, 0))

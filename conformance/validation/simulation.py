@@ -20,11 +20,11 @@ from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.run import LineSink
 from kubeproof.conformance.run.simulation import Outcome, conclude, require_between, run_simulation
 from kubeproof.conformance.run.verdict import Result, format_step_count
+from kubeproof.conformance.validation.evaluation.properties import account_for_properties
 from kubeproof.conformance.validation.events import Event, Header, Named, Step
 from kubeproof.conformance.validation.formats.itf import format_itf
 from kubeproof.conformance.validation.formats.ndjson import format_line
 from kubeproof.conformance.validation.interpreter import Interpreter
-from kubeproof.models.logic.rewriting import symbols_of
 from kubeproof.models.logic.specification import Specification
 
 STEPS = 100
@@ -91,18 +91,10 @@ def _draw_step(interpreter: Interpreter, taken: Counter[str], random: Random) ->
 
 
 def _account_for_properties(spec: Specification, violations: Named, taken: Counter[str]) -> Account:
-    """A property was checked only if some step of the run could have made it false."""
-    account = Account()
-    written = {symbol for action in taken for symbol in spec.actions[action].updates}
-    for name, claim in spec.properties.items():
-        if name in violations:
-            message = f"after {format_step_count(taken.total())}, {violations[name]}"
-            account.findings.append(Finding(name, message))
-        elif written.isdisjoint(symbols_of(claim.across({}))):
-            account.outside[name] = "no step of the run changes what it is about"
-        else:
-            account.checked.append(name)
-    account.outside |= dict.fromkeys(spec.theorems, "a finite run cannot show liveness")
+    true = [claim for name, claim in spec.properties.items() if name not in violations]
+    account = account_for_properties(spec, true, [spec.actions[name] for name in taken])
+    after = f"after {format_step_count(taken.total())}"
+    account.findings += [Finding(name, f"{after}, {violations[name]}") for name in spec.properties if name in violations]
     return account
 
 

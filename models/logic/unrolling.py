@@ -56,6 +56,9 @@ def _count_atoms(spec: Specification, sizes: Sizes) -> int:
 class Unrolling(Grounding):
     """A run that starts in any state in which the axioms hold. The solver chooses each action, and keeps what it has learned."""
 
+    patience = 3
+    """A budget counts Z3's work. It is also given up after this multiple of its seconds by the clock."""
+
     def __init__(self, spec: Specification, sizes: Sizes, *, is_short: bool = False) -> None:
         super().__init__(spec, sizes, spec.examples)
         self.sizes = sizes
@@ -155,7 +158,7 @@ class Unrolling(Grounding):
         self._solver.add(*self._conditions)
         self._conditions.clear()
         self._solver.set(rlimit=int(budget_s * WORK_PER_S))
-        outcome = solve_within(self._solver, 3 * budget_s, switches)
+        outcome = solve_within(self._solver, self.patience * budget_s, switches)
         if outcome == z3.unknown:
             raise TimeoutError(f"no result for {self.length} steps with {self.described()}")
         return self._solver.model() if outcome == z3.sat else None

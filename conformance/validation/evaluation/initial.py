@@ -16,7 +16,7 @@ from kubeproof.conformance.validation.evaluation.compiler import Compiler
 from kubeproof.conformance.validation.evaluation.constraints import Constraints
 from kubeproof.conformance.validation.evaluation.normal_form import equate, join_any, make_variables, normalize
 from kubeproof.conformance.validation.evaluation.tables import OPEN, Cell, MapTable, Place, SetTable, State, Table, Undecided
-from kubeproof.conformance.validation.evaluation.trace import InitialValues, Trace
+from kubeproof.conformance.validation.evaluation.trace import InitialValues, Trace, is_constant
 from kubeproof.models.logic.formulas import (
     TRUE,
     And,
@@ -271,8 +271,7 @@ def list_starts(trace: Trace, order: Callable[[Iterator[Any]], Any] = iter) -> I
 
 
 def _can_enumerate(undecided: Undecided) -> bool:
-    symbol = undecided.symbol
-    return isinstance(symbol, Function) and symbol.rigid and not symbol.sorts and symbol.result is not Real
+    return is_constant(undecided.symbol) and undecided.symbol.result is not Real
 
 
 def _may_hold(test: Callable[[], bool]) -> bool:

@@ -2,23 +2,36 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from functools import lru_cache
 from typing import Any
 
+from kubeproof.conformance.run.decision import Account
 from kubeproof.conformance.validation.evaluation.compiler import Compiler
 from kubeproof.conformance.validation.evaluation.normal_form import make_variables, normalize, restrict_to_change
 from kubeproof.conformance.validation.evaluation.tables import Place, Table, Write
 from kubeproof.models.logic.actions import Action
 from kubeproof.models.logic.formulas import FALSE, Formula, Relation, Symbol
 from kubeproof.models.logic.obligations import FOLLOWS, Obligation
-from kubeproof.models.logic.rewriting import Update, for_some, prime, substitute
-from kubeproof.models.logic.specification import Kind, Property
+from kubeproof.models.logic.rewriting import Update, for_some, prime, substitute, symbols_of
+from kubeproof.models.logic.specification import Kind, Property, Specification
 from kubeproof.models.logic.translation import Translator
 from kubeproof.models.logic.unbounded import Status, Try, prove
 
 Tests = list[tuple[Property, Callable[..., bool]]]
 """Properties, each with a function that tells whether it is violated."""
+
+
+def account_for_properties(spec: Specification, properties: Iterable[Property], taken: Iterable[Action]) -> Account:
+    """Return the account of properties that are true in a run. One was checked only if a step could have made it false."""
+    account = Account(outside=dict.fromkeys(spec.theorems, "a finite run cannot show liveness"))
+    written = {symbol for action in taken for symbol in action.updates}
+    for claim in properties:
+        if written.isdisjoint(symbols_of(claim.across({}))):
+            account.outside[claim.name] = "no step of the run changes what it is about"
+        else:
+            account.checked.append(claim.name)
+    return account
 
 
 class Monitor:

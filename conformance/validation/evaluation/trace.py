@@ -7,7 +7,7 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from fractions import Fraction
-from typing import Any, NamedTuple, TypeVar
+from typing import Any, NamedTuple, TypeGuard, TypeVar
 
 from kubeproof.conformance.run.names import explain_unknown_value
 from kubeproof.conformance.run.verdict import InvalidInput, shortened
@@ -132,7 +132,7 @@ def resolve_trace(spec: Specification, logs: Iterable[Log], *, takes_any_action:
         raise InvalidInput(resolver.origin.file, None, "expected a line with `action` or `state`, but the trace has no event")
     universes = resolver.list_universes(actions)
     for symbol in spec.symbols:
-        if _is_constant(symbol) and symbol.name in resolver.elements.get(symbol.result, ()):  # type: ignore[attr-defined]
+        if is_constant(symbol) and symbol.name in resolver.elements.get(symbol.result, ()):
             resolver.initial.add(symbol, (), symbol.name)
     hidden = [*resolver.hidden] if resolver.gap != 0 else []
     return Trace(spec, resolver.origin, universes, resolver.initial, [*filter(None, resolved)], hidden, resolver.gap, actions)
@@ -149,7 +149,8 @@ def resolve_facts(spec: Specification, state: Named, universes: Universes) -> Fa
     return facts
 
 
-def _is_constant(symbol: Symbol) -> bool:
+def is_constant(symbol: Symbol) -> TypeGuard[Function]:
+    """Return whether a symbol stands for one element or number throughout a run."""
     return isinstance(symbol, Function) and symbol.rigid and not symbol.sorts
 
 

@@ -10,10 +10,12 @@ from __future__ import annotations
 import json
 import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from functools import partial
 from typing import Any, NamedTuple
 
 from kubeproof.conformance.run.names import explain_unknown_value
 from kubeproof.conformance.run.verdict import InvalidInput, shortened
+from kubeproof.conformance.validation.evaluation.trace import is_constant
 from kubeproof.conformance.validation.events import Event, Header, Named, Step
 from kubeproof.models.logic.formulas import Function, Relation, Sort, Symbol, name_of
 from kubeproof.models.logic.specification import Specification
@@ -47,8 +49,8 @@ def is_itf(start: bytes) -> bool:
     return _ITF_START.match(start) is not None
 
 
-def read_itf(spec: Specification, path: str, text: bytes) -> Iterator[Header | Event]:
-    """Yield the first state as a header, and each further one as an event. Raises InvalidInput."""
+def read_itf(spec: Specification, path: str, text: bytes) -> list[Header | Event]:
+    """Return the first state as a header, and each further one as an event. Raises InvalidInput."""
     try:
         document = json.loads(text)
     except (ValueError, RecursionError) as error:
@@ -61,6 +63,12 @@ def read_itf(spec: Specification, path: str, text: bytes) -> Iterator[Header | E
     meta = document.get("#meta") if isinstance(document.get("#meta"), dict) else {}
     reader = _Reader(spec, first_index=0 if str(meta.get("source", "")).endswith(".qnt") else 1)
     sorts = meta["sorts"] if isinstance(meta.get("sorts"), dict) else {}
+    records = [*_read_states(reader, path, states, sorts)]
+    # Only now is it known which tags the earlier states lack.
+    return [*_read_states(reader, path, states, sorts)] if reader.tags else records
+
+
+def _read_states(reader: _Reader, path: str, states: Sequence[Named], sorts: Named) -> Iterator[Header | Event]:
     for index, state in enumerate(states):
         label = f"state {index}"
         try:
@@ -82,7 +90,9 @@ class _Reader:
         self._spec = spec
         self._first_index = first_index
         self._symbols = {symbol.name: symbol for symbol in spec.symbols}
-        self._tags: dict[str, dict[str, Symbol]] = {}
+        self._constants = [symbol.name for symbol in spec.symbols if is_constant(symbol)]
+        self.tags: dict[str, dict[str, Symbol]] = {}
+        """For each set of variants, the relation of each tag that has occurred."""
 
     def read_step(self, state: Mapping[str, Any]) -> tuple[str | None, Named]:
         """Return the action and its arguments. Quint lists the picks of all actions in each state."""
@@ -94,7 +104,7 @@ class _Reader:
             if taken.rpartition("::")[2].lower() in UNNAMED_ACTIONS:
                 return None, {}
             raise ValueError(f"{ACTION}: {explain_unknown_value(taken, self._spec.actions)}")
-        picks = _decode(state.get(PICKS, {}))
+        picks = _decode(state.get(PICKS, {}), self._constants)
         if not isinstance(picks, dict):
             raise ValueError(f"{PICKS}: expected a record")
         parameters = [parameter.name for parameter in self._spec.actions[name].parameters]
@@ -108,7 +118,7 @@ class _Reader:
         values: dict[str, Any] = {}
         for name, value in state.items():
             if not name.startswith(("#", "mbt::")):
-                self._read_variable([name], _decode(value), values)
+                self._read_variable([name], _decode(value, self._constants), values)
         return values
 
     def _read_variable(self, path: list[str], value: Any, values: dict[str, Any]) -> None:
@@ -131,8 +141,8 @@ class _Reader:
         return None
 
     def _read_variants(self, path: list[str], variants: Sequence[_Variant], values: dict[str, Any]) -> None:
-        """Read a set of messages as a relation for each tag. A tag that has occurred before and is absent now has no tuples."""
-        symbols = self._tags.setdefault(".".join(path), {})
+        """Read a set of messages as a relation for each tag. A tag that is absent has no tuples."""
+        symbols = self.tags.setdefault(".".join(path), {})
         for variant in variants:
             symbol = self._find_symbol([*path, variant.tag])
             if not isinstance(symbol, Relation):
@@ -179,23 +189,24 @@ class _Reader:
             yield row
 
 
-def _decode(value: Any) -> Any:
-    """Return sequences as lists, records as dicts, and the other kinds as their classes."""
+def _decode(value: Any, constants: Sequence[str]) -> Any:
+    """Return sequences as lists, records as dicts, and the other kinds as their classes. A tag may name a constant."""
+    decode = partial(_decode, constants=constants)
     match value:
         case {"#bigint": str(digits)}:
             return int(digits)
         case {"#set": list(items)}:
-            return _Set([*map(_decode, items)])
+            return _Set([*map(decode, items)])
         case {"#tup": list(items)}:
-            return _Tuple([*map(_decode, items)])
+            return _Tuple([*map(decode, items)])
         case {"#map": list(pairs)} if all(isinstance(pair, list) and len(pair) == 2 for pair in pairs):
-            return _Map([(_decode(key), _decode(inner)) for key, inner in pairs])
+            return _Map([(decode(key), decode(inner)) for key, inner in pairs])
         case {"tag": str(tag), "value": payload} if len(value) == 2:
-            return _Variant(tag, _decode(payload))
+            return _Variant(_match_name(tag, constants) or tag, decode(payload))
         case dict() if not any(key.startswith("#") for key in value):
-            return {key: _decode(inner) for key, inner in value.items()}
+            return {key: decode(inner) for key, inner in value.items()}
         case list():
-            return [*map(_decode, value)]
+            return [*map(decode, value)]
         case str() | int() | float():
             return value
     raise ValueError(f"expected a value of ITF, got {json.dumps(value)}")
@@ -233,8 +244,8 @@ def _is_truth_table(value: Any) -> bool:
 
 
 def _unwrap_option(value: Any) -> list[Any]:
-    if isinstance(value, _Variant) and value.tag in ("Some", "None"):
-        return [value.payload] if value.tag == "Some" else []
+    if isinstance(value, _Variant) and value.tag.lower() in ("some", "none"):
+        return [value.payload] if value.tag.lower() == "some" else []
     return [value]
 
 
@@ -258,6 +269,8 @@ def _name_element(value: Any) -> Any:
     match value:
         case _Variant(tag, _Tuple([]) | {"tag": "UNIT"} | "U_OF_UNIT"):
             return tag
+        case _Variant("Some", payload):
+            return _name_element(payload)
         case _Variant(tag, payload):
             return f"{tag}({join(payload.items if isinstance(payload, _Tuple) else [payload])})"
         case _Tuple(items):

@@ -24,7 +24,7 @@ from kubeproof.models.logic.specification import Property
 WORK_PER_EVENT = 20
 WORK_MIN = 3000
 SOLVER_S = 0.25
-"""The first budget of Z3. Each round doubles all budgets."""
+"""The first budget of Z3: the work (rlimit) of so many seconds on a usual machine. Each round doubles all budgets."""
 ROUNDS = 7
 """Without a time limit, the result is unknown after so many rounds."""
 
