@@ -70,7 +70,7 @@ def collect_originals(invariants: Sequence[Invariant], owner: Owner, owners: Seq
         if other is not owner and any(invariant.may_observe(other.value) for invariant in related):
             originals.append(other.value | {"status": {"desiredNumberScheduled": other.replicas}})
     modelled = owner.placement.nodes[:nodes]
-    for value in owner.objects:
+    for value in owner.cluster.objects:
         if value["kind"] == "Node" and "Node" in kinds and value not in modelled:
             originals.append(value | {"metadata": value["metadata"] | {"name": f"other-{len(originals)}"}})
         elif value["kind"] in kinds - {*KINDS, "Node", "Pod", "ControllerRevision"} and value not in originals:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass, field
+from functools import cached_property
 
 import msgspec
 from msgspec.structs import replace
@@ -52,7 +53,7 @@ class Search:
         ref = self.owner.ref
         return format_object_name(ref.kind, ref.name, ref.namespace)
 
-    @property
+    @cached_property
     def key(self) -> str:
         """What is equal for searches that differ only in the names of their objects."""
         nameless = [replace(scenario, given=omit_names(scenario.given)) for scenario in self.scenarios]
@@ -152,7 +153,7 @@ class _Planner:
         """Evaluate the invariants that need no search, and return those that a search can check."""
         site = self._site
         account = self._plan.account
-        written = [value for value in site.objects if make_ref(value) in {*site.written}]
+        written = [value for value in site.objects if make_ref(value) in site.written]
         assessment = assess(site.invariants, site.invariants, written, [], [])
         account.checked += [invariant.name for invariant in assessment.evaluated]
         account.findings += assessment.findings

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 
@@ -51,7 +51,7 @@ class Site:
     """What was not understood of the control plane, with the names under which the description could ignore it."""
     objects: Sequence[Json] = ()
     """The nodes, the workloads and all that belongs to them. Without a workload there are none."""
-    written: Sequence[Ref] = ()
+    written: Collection[Ref] = ()
     """The objects that are in the files, and not merely assumed."""
     left_out: Sequence[LeftOut] = ()
     """The owners of pods whose controllers are not modelled, unless the user accepts that."""
@@ -120,7 +120,7 @@ def _add_workloads(
             raise InvalidInput(_name_source(facts, paths), None, error.args[2]) from None
         return
     site.objects = replace_nodes(inputs, given, plane) if plane and uses_machines else inputs.objects
-    site.written = [*inputs.origins]
+    site.written = inputs.origins
     site.left_out = find_unaccepted(_list_left_out(inputs), [*inputs.accepted, *accepted], "failover")
     stand_ins = {stand_in.ref for stand_in in inputs.stand_ins}
     site.objects = [value for value in site.objects if make_ref(value) not in stand_ins]

@@ -104,13 +104,15 @@ def explore_files(
     is_unbounded = "replicas" in stated or limits.has_time_limit
     share = SHARED_STATES // max(1, len({search.key for search in plan.searches}))
     done: list[Searched] = []
+    by_key: dict[str, Searched] = {}
     for search in plan.searches:
+        equal = by_key.get(search.key)
         # A violation is searched again, so that its steps have the right names.
-        equal = next((other for other in done if other.search.key == search.key and not other.result.property), None)
-        if equal:
+        if equal and not equal.result.property:
             done.append(equal._replace(search=search, same_as=equal.search.workload))
         else:
             done.append(_grow(name, search, forbidden, share, limits, how, is_unbounded=is_unbounded))
+            by_key[search.key] = done[-1]
     account = _merge_accounts(plan, done)
     looked_for = {hazard.id for searched in done for hazard in searched.details.observable or ()}
     for hazard in forbidden:

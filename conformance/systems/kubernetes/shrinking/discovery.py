@@ -10,7 +10,7 @@ from kubeproof.conformance.systems.kubernetes.objects import fields
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, make_ref
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
 from kubeproof.conformance.systems.kubernetes.shrinking.owners import JOBS, KINDS, Owner, get_job_spec
-from kubeproof.conformance.systems.kubernetes.shrinking.placement import find_placement
+from kubeproof.conformance.systems.kubernetes.shrinking.placement import Surroundings, find_placement
 
 JOB_CONTROLLER = "kubernetes.io/job-controller"
 Admit = Callable[[str, Json], Json | str]
@@ -29,6 +29,7 @@ class Discovery:
 def discover_owners(objects: Sequence[Json], admit: Admit) -> Discovery:
     """Sort the workloads among some objects, which include their nodes. What a workload has created belongs to that."""
     found = Discovery()
+    cluster = Surroundings(objects)
     for value in objects:
         kind = value["kind"]
         ref = make_ref(value)
@@ -41,7 +42,7 @@ def discover_owners(objects: Sequence[Json], admit: Admit) -> Discovery:
         elif kind in KINDS and _is_idle(value):
             found.idle[ref] = "it runs no pods"
         elif kind in KINDS:
-            owner = _place(value, objects, admit)
+            owner = _place(value, cluster, admit)
             if isinstance(owner, str):
                 found.unmodelled[ref] = owner
             elif owner.replicas:
@@ -59,7 +60,7 @@ def _is_idle(value: Json) -> bool:
     return bool(is_finished or value["spec"].get("suspend") or 0 in (spec.get("parallelism"), spec.get("completions")))
 
 
-def _place(value: Json, objects: Sequence[Json], admit: Admit) -> Owner | str:
+def _place(value: Json, cluster: Surroundings, admit: Admit) -> Owner | str:
     """Return a workload with its placement, or why it cannot be searched."""
     spec = get_job_spec(value)
     template = spec["template"]
@@ -71,8 +72,8 @@ def _place(value: Json, objects: Sequence[Json], admit: Admit) -> Owner | str:
         return f"its scheduler {pod['spec']['schedulerName']} is not modelled"
     if spec.get("managedBy", JOB_CONTROLLER) != JOB_CONTROLLER:
         return "the controller in its `managedBy` is not modelled"
-    placement = find_placement(pod, template, objects, is_daemon=value["kind"] == "DaemonSet")
-    owner = Owner(value, placement, objects)
+    placement = find_placement(pod, template, cluster, is_daemon=value["kind"] == "DaemonSet")
+    owner = Owner(value, placement, cluster)
     if placement.capacity < owner.replicas and (placement.apart or placement.pods_per_node < PODS_PER_NODE_MAX):
         return f"only {placement.capacity} of its {format_count(owner.replicas, 'pod')} find a node (see `kubeproof manifests`)"
     return owner

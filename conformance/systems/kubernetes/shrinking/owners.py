@@ -29,7 +29,7 @@ from kubeproof.conformance.systems.kubernetes.model.failover.workloads import DE
 from kubeproof.conformance.systems.kubernetes.objects import fields
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, make_ref
 from kubeproof.conformance.systems.kubernetes.objects.sentences import join_with_and
-from kubeproof.conformance.systems.kubernetes.shrinking.placement import PREFERRED, Placement
+from kubeproof.conformance.systems.kubernetes.shrinking.placement import PREFERRED, Placement, Surroundings
 
 KINDS = ("Deployment", "StatefulSet", "DaemonSet", "ReplicaSet", "Job", "CronJob")
 JOBS = ("Job", "CronJob")
@@ -59,11 +59,11 @@ def get_job_spec(value: Json) -> Json:
 
 @dataclass
 class Owner:
-    """A workload, with the `objects` of its cluster."""
+    """A workload, with the other objects of its `cluster`."""
 
     value: Json
     placement: Placement
-    objects: Sequence[Json]
+    cluster: Surroundings
 
     @property
     def ref(self) -> Ref:
@@ -195,8 +195,8 @@ class Owner:
         )
         return given, nodes.count
 
-    def _list_neighbours(self, kind: str) -> list[Json]:
-        return [value for value in self.objects if value["kind"] == kind and fields.namespace(value) == self.ref.namespace]
+    def _list_neighbours(self, kind: str) -> Sequence[Json]:
+        return self.cluster.select(kind, self.ref.namespace)
 
     def _shares_budget(self) -> bool:
         selector = self.budgets[0]["spec"].get("selector")

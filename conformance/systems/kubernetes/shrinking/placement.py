@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections import Counter
+from collections import Counter, defaultdict
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
@@ -16,6 +16,32 @@ from kubeproof.impl.scheduler.plugins.requests import allocatable, requests
 PREFERRED = "preferredDuringSchedulingIgnoredDuringExecution"
 VERSION_LABELS = ("pod-template-hash", "controller-revision-hash")
 SELECTOR = {"labelSelector": {"matchLabels": LABELS}}
+
+
+class Surroundings:
+    """The objects of a cluster by their kinds, and the capacity that the pods of a dump leave `free` on each node."""
+
+    def __init__(self, objects: Sequence[Json]) -> None:
+        self.objects = objects
+        self._selections: dict[tuple[str, str], list[Json]] = {}
+        for value in objects:
+            self._selections.setdefault((value["kind"], value["metadata"].get("namespace", "")), []).append(value)
+        self.free = {fields.name(node): Counter(allocatable(ObjectInfo(node))) for node in self.select("Node")}
+        for value in objects:
+            if value["kind"] == "Pod" and _occupies_node(value) and fields.node_of(value) in self.free:
+                self.free[fields.node_of(value)].subtract(_compute_needs(value))
+
+    def select(self, kind: str, namespace: str = "") -> Sequence[Json]:
+        """Return the objects of a kind in a namespace."""
+        return self._selections.get((kind, namespace), ())
+
+
+def _occupies_node(pod: Json) -> bool:
+    return bool(fields.node_of(pod)) and not fields.has_ended(pod)
+
+
+def _compute_needs(pod: Json) -> dict[str, int]:
+    return {**requests(PodInfo(pod)), "pods": 1}
 
 
 class Placement(NamedTuple):
@@ -47,18 +73,23 @@ class Placement(NamedTuple):
         return min([len(self.nodes) * self.pods_per_node, *map(self.count_domains, self.apart)])
 
 
-def find_placement(pod: Json, template: Json, objects: Sequence[Json], *, is_daemon: bool) -> Placement:
+def find_placement(pod: Json, template: Json, cluster: Surroundings, *, is_daemon: bool) -> Placement:
     """Return the placement of a pod as it is admitted. Its rules are read from the `template`, before admission extends them."""
-    loads = _sum_other_pods(pod, objects)
-    needs = requests(PodInfo(pod)) | {"pods": 1}
-    slots = {}
-    for node in objects:
-        if node["kind"] == "Node" and _may_run(pod, node, is_daemon=is_daemon):
-            free = Counter(allocatable(ObjectInfo(node)))
-            free.subtract(loads.get(fields.name(node), {}))
-            slots[fields.name(node)] = min(free[name] // amount for name, amount in needs.items() if amount)
-    nodes = [node for node in objects if node["kind"] == "Node" and slots.get(fields.name(node), 0) > 0]
-    per_node = sum(min(slots[fields.name(node)], PODS_PER_NODE_MAX) for node in nodes) // max(1, len(nodes))
+    needs = {name: amount for name, amount in _compute_needs(pod).items() if amount}
+    own: dict[str, Counter[str]] = defaultdict(Counter)
+    for other in cluster.select("Pod", fields.namespace(pod)):
+        if _occupies_node(other) and fields.labels(pod).items() <= fields.labels(other).items():
+            own[fields.node_of(other)].update(_compute_needs(other))
+    nodes = []
+    slots = 0
+    for node in cluster.select("Node"):
+        free = cluster.free[fields.name(node)]
+        held = own.get(fields.name(node), {})
+        count = min((free[name] + held.get(name, 0)) // amount for name, amount in needs.items())
+        if count > 0 and _may_run(pod, node, is_daemon=is_daemon):
+            nodes.append(node)
+            slots += min(count, PODS_PER_NODE_MAX)
+    per_node = slots // max(1, len(nodes))
     # The scheduler and the kubelet treat a host port as they treat a resource of which a node has one.
     if any(port.get("hostPort") for container in pod["spec"]["containers"] for port in container.get("ports", ())):
         per_node = 1
@@ -71,7 +102,7 @@ def find_placement(pod: Json, template: Json, objects: Sequence[Json], *, is_dae
         [_rewrite(term) for term in required if _selects(term, pod)],
         [entry | {"podAffinityTerm": _rewrite(term)} for entry in preferred if _selects(term := entry["podAffinityTerm"], pod)],
         [_rewrite(rule, "maxSkew", "whenUnsatisfiable", "minDomains") for rule in spread if _selects(rule, pod)],
-        [*_list_other_rules(pod, template, objects)],
+        [*_list_other_rules(pod, template, cluster)],
     )
 
 
@@ -84,19 +115,6 @@ def _may_run(pod: Json, node: Json, *, is_daemon: bool) -> bool:
     elif fields.at(node, "spec", "unschedulable"):
         return False
     return all(fields.find_tolerations(pod, taint) for taint in taints)
-
-
-def _sum_other_pods(pod: Json, objects: Sequence[Json]) -> dict[str, Counter[str]]:
-    """Return what the pods of other workloads in a dump request of each node."""
-    loads: dict[str, Counter[str]] = {}
-    for other in objects:
-        if other["kind"] == "Pod" and fields.node_of(other) and not fields.has_ended(other):
-            is_own = (
-                fields.namespace(other) == fields.namespace(pod) and fields.labels(pod).items() <= fields.labels(other).items()
-            )
-            if not is_own:
-                loads.setdefault(fields.node_of(other), Counter()).update(requests(PodInfo(other)) | {"pods": 1})
-    return loads
 
 
 def _selects(term: Json, pod: Json) -> bool:
@@ -113,7 +131,7 @@ def _rewrite(term: Json, *kept: str) -> Json:
     return rewritten | {"matchLabelKeys": keys} if keys else rewritten
 
 
-def _list_other_rules(pod: Json, template: Json, objects: Sequence[Json]) -> Iterator[str]:
+def _list_other_rules(pod: Json, template: Json, cluster: Surroundings) -> Iterator[str]:
     spec = template["spec"]
     required = fields.items(spec, "affinity", "podAntiAffinity", fields.REQUIRED)
     if fields.items(spec, "affinity", "podAffinity", fields.REQUIRED):
@@ -126,5 +144,5 @@ def _list_other_rules(pod: Json, template: Json, objects: Sequence[Json]) -> Ite
         yield "resource claims"
     if any("persistentVolumeClaim" in volume or "ephemeral" in volume for volume in spec.get("volumes", ())):
         yield "volumes"
-    if any(value["kind"] == "ResourceQuota" and fields.namespace(value) == fields.namespace(pod) for value in objects):
+    if cluster.select("ResourceQuota", fields.namespace(pod)):
         yield "the ResourceQuota"

@@ -20,11 +20,12 @@ from kubeproof.conformance.explore.liveness import NotReached
 from kubeproof.conformance.explore.whole import WholeExploration
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.systems.kubernetes.model.failover import model
+from kubeproof.conformance.systems.kubernetes.model.failover.faults import PAUSE, read_faults
 from kubeproof.conformance.systems.kubernetes.model.failover.given import Activity
 from kubeproof.conformance.systems.kubernetes.shrinking.owners import Owner, omit_names
 from kubeproof.impl.release import MIXED, Release
 
-STATES_MAX = 3_000
+STATES_MAX = 1_200
 SHARES = 20
 """With more different searches than this, each gets fewer states."""
 STATES_MIN = 500
@@ -49,7 +50,7 @@ class Sighting(NamedTuple):
 
 
 class _Stopped(Exception):
-    """A search has used up its states."""
+    """A search has used up its states, or has found all hazards."""
 
 
 def survey_hazards(
@@ -82,11 +83,16 @@ def survey_hazards(
 
 @lru_cache(1 << 10)
 def _search(arguments: str, fault: str, release: Release, most: int) -> tuple[str, ...]:
+    searched = model(**json.loads(arguments), fault=fault, release=release)
+    wanted = {hazard.id for hazard in searched.observable}
+    if PAUSE not in read_faults(fault):
+        wanted.remove("two_leaders")
+
     def stop(exploration: WholeExploration) -> None:
-        if exploration.statistics.distinct > most:
+        if exploration.statistics.distinct > most or wanted.issubset(exploration.witnessed):
             raise _Stopped
 
-    exploration = WholeExploration(model(**json.loads(arguments), fault=fault, release=release), Limits(), stop)
+    exploration = WholeExploration(searched, Limits(), stop)
     with suppress(_Stopped, Broken, NotReached):
         exploration.run()
     return tuple(exploration.witnessed)
