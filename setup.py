@@ -32,6 +32,7 @@ setup(
         "kubeproof.conformance.report": ["*.html", "*.css", "*.js"],
         "kubeproof.conformance.run.details": ["*.schema.json"],
         "kubeproof.conformance.scenarios": ["*/*.yaml"],
+        "kubeproof.conformance.systems.kubernetes.shrinking": ["surveyed.ndjson"],
         "kubeproof.conformance.systems.raft.interaction": ["testdata/*.txt"],
         "kubeproof.conformance.systems.raft.trace": ["*.schema.json"],
     },

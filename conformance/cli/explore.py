@@ -36,12 +36,17 @@ from kubeproof.conformance.cli.scenario_help import print_scenarios, write_setti
 from kubeproof.conformance.cli.table import print_text
 from kubeproof.conformance.jobs.explore import UserInputs, explore_input, load_input, split_arguments
 from kubeproof.conformance.report.exploration import format_exploration
+from kubeproof.conformance.report.lines import make_printable
 from kubeproof.conformance.run.limits import Limits, available_processors
 from kubeproof.conformance.run.verdict import Result
 from kubeproof.impl.release import Release
 
 if TYPE_CHECKING:
     from kubeproof.conformance.workers.cluster import Cluster
+
+
+def _note(text: str) -> None:
+    print_text([make_printable(text)], sys.stderr)
 
 
 class _Explore(Command):
@@ -192,7 +197,7 @@ def explore(
             raise click.UsageError("expected one SCENARIO or --model with --interactive")
         if models:
             return serve_model(models[0], settings)
-        return serve_scenario(load_input(scenarios[0], settings, inputs, node))
+        return serve_scenario(load_input(scenarios[0], settings, inputs, node, _note))
     from kubeproof.conformance.explore.progress import progress_line
     from kubeproof.conformance.scenarios.explore import How, explore_scenario
     from kubeproof.conformance.scenarios.own_model import import_model
@@ -224,7 +229,7 @@ def explore(
 
     def take_walks(name: str, limits: Limits) -> Result:
         if name not in models:
-            return walk(name, load_input(name, settings, inputs, node), walks or 0, seed, limits, forbid)
+            return walk(name, load_input(name, settings, inputs, node, _note), walks or 0, seed, limits, forbid)
         with import_model(name) as own:
             return walk(name, own.make_scenario(settings=settings), walks or 0, seed, limits, forbid)
 

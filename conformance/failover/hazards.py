@@ -7,7 +7,6 @@ from collections.abc import Iterator, Sequence
 from kubeproof.conformance.failover.failures import Failure
 from kubeproof.conformance.failover.plane import Plane
 from kubeproof.conformance.failover.records import ELECTED, ETCD, KUBELET
-from kubeproof.conformance.failover.search.control_plane import size_plane
 from kubeproof.conformance.failover.spec import ClusterSpec
 from kubeproof.conformance.run.details.failover import FailoverHazard
 from kubeproof.conformance.run.limits import LimitReached, Limits
@@ -17,6 +16,9 @@ from kubeproof.conformance.systems.kubernetes.model.failover.properties import H
 from kubeproof.conformance.systems.kubernetes.shrinking.discovery import discover_owners
 from kubeproof.conformance.systems.kubernetes.shrinking.survey import survey_hazards
 from kubeproof.impl.control_plane.cluster import API_SERVER
+
+FAULTS = (faults.CRASH, faults.PARTITION, faults.API_SERVER, faults.ETCD_LEADER, faults.NODE)
+"""The faults of the search that failures can include."""
 
 
 def find_hazards(
@@ -32,15 +34,15 @@ def find_hazards(
         return [[] for _ in failures]
     owners = [owner for owner in owners if owner.ref not in spec.stand_ins]
     faults_by_row = [{*_translate_faults(spec.plane, failure)} for failure in failures]
-    kinds = [kind for kind in faults.NAMES if any(kind in own for own in faults_by_row)]
-    sightings = [*survey_hazards(owners, kinds, size_plane(spec.plane).settings, release, limits)]
+    kinds = [kind for kind in FAULTS if any(kind in own for own in faults_by_row)]
+    findings = [*survey_hazards(owners, kinds, release, limits, has_standbys=len(spec.plane.list_running(API_SERVER)) > 1)]
     rows = []
     for own in faults_by_row:
         hazards: dict[tuple[str, str], FailoverHazard] = {}
-        for sighting in sightings:
-            key = sighting.hazard, sighting.owner.ref.kind
-            if sighting.fault in own and key not in hazards:
-                hazards[key] = FailoverHazard(*key, *HAZARDS[sighting.hazard], sighting.format_command(files, release))
+        for finding in findings:
+            key = finding.hazard, finding.owner.ref.kind
+            if finding.fault in own and key not in hazards:
+                hazards[key] = FailoverHazard(*key, *HAZARDS[finding.hazard], finding.format_command(files, release))
         rows.append([*hazards.values()])
     return rows
 

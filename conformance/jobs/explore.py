@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 import re
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import replace
 from typing import TYPE_CHECKING, NamedTuple
 
@@ -63,15 +63,20 @@ def explore_input(name: str, settings: Sequence[str], inputs: UserInputs, limits
     return explore(name, settings, limits, replace(how, invariants=_write_invariants(inputs)))
 
 
-def load_input(name: str, settings: Sequence[str], inputs: UserInputs, node: str | None = None) -> Scenario:
-    """Return a single scenario that needs no files. Of several workloads it has the first. Raises InvalidInput."""
+def load_input(
+    name: str, settings: Sequence[str], inputs: UserInputs, node: str | None = None, tell: Callable[[str], object] | None = None
+) -> Scenario:
+    """Return a scenario that needs no files. Of several searches it is the first, as it will `tell`. Raises InvalidInput."""
     from kubeproof.conformance.scenarios.scenario import list_stated, load
 
     scenario = load(name, settings, node, inputs.files)
     if scenario.files:
         from kubeproof.conformance.failover.search.result import choose_scenario
 
-        return choose_scenario(name, scenario, list_stated(name, settings), _read_invariants(inputs))
+        chosen, note = choose_scenario(name, scenario, list_stated(name, settings), _read_invariants(inputs))
+        if note and tell:
+            tell(note)
+        return chosen
     return scenario.add_invariants(_write_invariants(inputs))
 
 

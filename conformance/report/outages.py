@@ -172,7 +172,7 @@ def _format_hazards(rows: Sequence[FailoverDetails]) -> list[str]:
         lines.append(f"hazard {hazard.id} of a {hazard.workload}: {hazard.sentence}")
         lines.append(keep_whole(f"  steps and prevention: {hazard.command}"))
     names = ", ".join(dict.fromkeys(hazard.id for hazard in hazards))
-    return abridge(lines, [f"hazards that Kubernetes allows: {names}"])
+    return abridge(lines, [f"hazards that Kubernetes allows: {names} (`kubeproof explore failover` looks for more)"])
 
 
 def _merge_explanations(rows: Sequence[FailoverDetails], explain: Callable[[FailoverDetails], Iterable[str]]) -> Iterator[str]:

@@ -13,7 +13,7 @@ from kubeproof.conformance.failover.flags import is_decisive
 from kubeproof.conformance.failover.plane import Plane
 from kubeproof.conformance.failover.readers.facts import ENDPOINT_TIMERS, TRACK_SCRIPT
 from kubeproof.conformance.failover.records import ELECTED, ENDPOINT, ETCD
-from kubeproof.conformance.failover.search.reading import Site
+from kubeproof.conformance.failover.search.reading import ClusterFiles
 from kubeproof.conformance.systems.kubernetes.model.failover.faults import EXTERNAL, STACKED
 from kubeproof.conformance.systems.kubernetes.model.failover.gates import CONSISTENCY, WATCH_LIST
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
@@ -28,7 +28,7 @@ STALE_START = "any_state_at_the_start"
 
 
 @dataclass
-class Translation:
+class PlaneModel:
     """The settings of the model, with sentences on what they stand for and on what they lack."""
 
     settings: dict[str, int | str] = field(default_factory=dict)
@@ -38,45 +38,45 @@ class Translation:
     gaps: list[str] = field(default_factory=list)
 
 
-def translate_plane(site: Site) -> Translation:
+def translate_plane(cluster: ClusterFiles) -> PlaneModel:
     """Return what the files of a control plane mean for the model."""
-    plane = site.plane
-    translation = size_plane(plane) if plane else Translation()
-    translation.gaps += [text for name, text in site.gaps if name not in (*WITHOUT_EFFECT, GATES_FLAG, "workloads")]
+    plane = cluster.plane
+    modelled = _size_plane(plane) if plane else PlaneModel()
+    modelled.gaps += [text for name, text in cluster.gaps if name not in (*WITHOUT_EFFECT, GATES_FLAG, "workloads")]
     if plane is None:
-        return translation
-    translation.gaps += _list_unelected(plane)
-    if any(name == GATES_FLAG for name, _ in site.gaps):
-        _read_gates(site, translation)
+        return modelled
+    modelled.gaps += _list_unelected(plane)
+    if any(name == GATES_FLAG for name, _ in cluster.gaps):
+        _read_gates(cluster, modelled)
     if plane.version.label != plane.release.label:
-        translation.reductions.append(f"Kubernetes {plane.version.label} is searched as {plane.release}, the oldest modelled")
-    return translation
+        modelled.reductions.append(f"Kubernetes {plane.version.label} is searched as {plane.release}, the oldest modelled")
+    return modelled
 
 
-def size_plane(plane: Plane) -> Translation:
+def _size_plane(plane: Plane) -> PlaneModel:
     """Return the size at which the same number of lost nodes stops the cluster."""
-    translation = Translation()
+    modelled = PlaneModel()
     servers = {process.host for process in plane.list_running(API_SERVER)}
     members = len(plane.list_hosts(ETCD))
     running = {process.host for process in plane.list_running(ETCD)}
     fatal = len(running) - members // 2
     candidates = min(len(plane.list_running(component)) for component in ELECTED)
-    translation.summary = f"{format_count(len(servers), 'API server')}, {format_count(members, 'member')} of etcd"
+    modelled.summary = f"{format_count(len(servers), 'API server')}, {format_count(members, 'member')} of etcd"
     if len(running) < members:
-        translation.summary += f" ({members - len(running)} down)"
+        modelled.summary += f" ({members - len(running)} down)"
     if not (servers and candidates) or (members and fatal < 1):
-        translation.gaps.append("a control plane that is down already")
-        return translation
+        modelled.gaps.append("a control plane that is down already")
+        return modelled
     masters = len(servers)
     etcd = STACKED if members and fatal <= len(running & servers) else EXTERNAL
     if etcd == STACKED and masters - masters // 2 != fatal:
         masters = 2 * fatal
         lost = format_count(fatal, "lost node")
-        translation.reductions.append(f"the control plane has {masters} nodes, so that etcd loses its quorum with {lost}")
+        modelled.reductions.append(f"the control plane has {masters} nodes, so that etcd loses its quorum with {lost}")
     if candidates == 1 < masters:
-        translation.reductions.append("each leader has a standby, although one of yours has none and would only restart")
-    translation.settings |= {"masters": masters, "etcd": etcd}
-    return translation
+        modelled.reductions.append("each leader has a standby, although one of yours has none and would only restart")
+    modelled.settings |= {"masters": masters, "etcd": etcd}
+    return modelled
 
 
 def _list_unelected(plane: Plane) -> Iterator[str]:
@@ -89,23 +89,23 @@ def _list_unelected(plane: Plane) -> Iterator[str]:
             )
 
 
-def _read_gates(site: Site, translation: Translation) -> None:
-    modelled = {SCHEDULER: (WATCH_LIST,), CONTROLLER_MANAGER: (WATCH_LIST, *CONSISTENCY)}
+def _read_gates(cluster: ClusterFiles, modelled: PlaneModel) -> None:
+    known = {SCHEDULER: (WATCH_LIST,), CONTROLLER_MANAGER: (WATCH_LIST, *CONSISTENCY)}
     values: dict[tuple[str, str], str] = {}
-    for component, flag in site.gates:
+    for component, flag in cluster.gates:
         for entry in filter(None, flag.text.replace(" ", "").split(",")):
             name, _, value = entry.partition("=")
             value = value.lower()
-            if name in modelled.get(component, ()) and value in ("true", "false"):
+            if name in known.get(component, ()) and value in ("true", "false"):
                 if values.setdefault((component, name), value) != value:
-                    translation.gaps.append(f"different values of the feature gate {name} of {component}, at {flag.source}")
+                    modelled.gaps.append(f"different values of the feature gate {name} of {component}, at {flag.source}")
             elif name not in (WATCH_LIST, *CONSISTENCY) and is_decisive(GATES_FLAG, entry):
-                translation.gaps.append(f"the feature gate {name} of {component} at {flag.source}")
+                modelled.gaps.append(f"the feature gate {name} of {component} at {flag.source}")
     # The controller manager has had this gate on for longer than the scheduler.
     if values.pop((CONTROLLER_MANAGER, WATCH_LIST), None) == "false":
-        translation.bugs.append(STALE_START)
-        translation.summary += f", {CONTROLLER_MANAGER} without {WATCH_LIST}"
+        modelled.bugs.append(STALE_START)
+        modelled.summary += f", {CONTROLLER_MANAGER} without {WATCH_LIST}"
     if gates := [f"{name}={value}" for (_, name), value in values.items()]:
-        translation.settings["feature_gates"] = ",".join(gates)
-        translation.summary += f", {', '.join(gates)}"
-    translation.gaps = [*dict.fromkeys(translation.gaps)]
+        modelled.settings["feature_gates"] = ",".join(gates)
+        modelled.summary += f", {', '.join(gates)}"
+    modelled.gaps = [*dict.fromkeys(modelled.gaps)]

@@ -17,7 +17,7 @@ from kubeproof.conformance.systems.kubernetes.model.failover.given import DELETI
 from kubeproof.conformance.systems.kubernetes.objects import fields
 from kubeproof.conformance.systems.kubernetes.objects.references import Json
 from kubeproof.conformance.systems.kubernetes.objects.sentences import join_with_and
-from kubeproof.conformance.systems.kubernetes.shrinking.owners import KINDS, Owner
+from kubeproof.conformance.systems.kubernetes.shrinking.owners import KINDS, UserWorkload
 from kubeproof.impl.apiserver.label_selectors import OPERATORS
 from kubeproof.impl.apiserver.selectors import Requirement
 
@@ -27,7 +27,7 @@ CONFIDENTIAL = ("env", "envFrom", "command", "args", "annotations", "data", "bin
 """A Run has these fields only if an invariant names them, since they may have passwords."""
 
 
-def applies(invariant: Invariant, owner: Owner, activity: Activity, *, loses_nodes: bool) -> bool:
+def applies(invariant: Invariant, owner: UserWorkload, activity: Activity, *, loses_nodes: bool) -> bool:
     """Whether a search checks an invariant. As in `kubeproof manifests`, a scaling does so only on request."""
     if not invariant.may_observe(owner.value):
         return False
@@ -37,7 +37,7 @@ def applies(invariant: Invariant, owner: Owner, activity: Activity, *, loses_nod
     return includes_any(parse_event(event), invariant.events)
 
 
-def explain_unsearchable(invariant: Invariant, owners: Sequence[Owner]) -> str:
+def explain_unsearchable(invariant: Invariant, owners: Sequence[UserWorkload]) -> str:
     """Return why no search can check an invariant, or nothing."""
     if untracked := find_untracked(invariant):
         return f"it reads {join_with_and(untracked)}, which this search does not keep"
@@ -61,7 +61,9 @@ def list_read_labels(invariants: Sequence[Invariant]) -> set[str]:
     return keys
 
 
-def collect_originals(invariants: Sequence[Invariant], owner: Owner, owners: Sequence[Owner], nodes: int) -> list[Json]:
+def collect_originals(
+    invariants: Sequence[Invariant], owner: UserWorkload, owners: Sequence[UserWorkload], nodes: int
+) -> list[Json]:
     """Return a workload, and then the other objects that invariants read, apart from so many `nodes` that the model has."""
     kinds = {kind.name for invariant in invariants for kind in (*invariant.kinds, *invariant.subjects)}
     related = [invariant for invariant in invariants if not invariant.is_per_workload]

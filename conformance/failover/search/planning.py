@@ -11,8 +11,8 @@ import msgspec
 from msgspec.structs import replace
 
 from kubeproof.conformance.failover.search import invariants as of_invariants
-from kubeproof.conformance.failover.search.control_plane import Translation, translate_plane
-from kubeproof.conformance.failover.search.reading import Site
+from kubeproof.conformance.failover.search.control_plane import PlaneModel, translate_plane
+from kubeproof.conformance.failover.search.reading import ClusterFiles
 from kubeproof.conformance.run.decision import Account
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import Limits
@@ -28,7 +28,7 @@ from kubeproof.conformance.systems.kubernetes.model.failover.given import Activi
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref, make_ref
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_object_name, join_with_and
 from kubeproof.conformance.systems.kubernetes.shrinking.discovery import discover_owners
-from kubeproof.conformance.systems.kubernetes.shrinking.owners import Owner, omit_names
+from kubeproof.conformance.systems.kubernetes.shrinking.owners import UserWorkload, omit_names
 from kubeproof.impl.release import MIXED
 
 REPLICAS_MAX = 3
@@ -42,7 +42,7 @@ class Search:
     """What happens to one workload, as a scenario for each size, the smallest first. A built-in workload has no `owner`."""
 
     scenarios: list[Scenario]
-    owner: Owner | None = None
+    owner: UserWorkload | None = None
     activity: str = ""
 
     @property
@@ -61,10 +61,10 @@ class Search:
 
 
 @dataclass
-class Plan:
+class SearchPlan:
     """The searches, and all that is known before them."""
 
-    control_plane: Translation
+    control_plane: PlaneModel
     searches: list[Search] = field(default_factory=list)
     account: Account = field(default_factory=Account)
     """What is not modelled, and what the invariants say that need no search."""
@@ -72,25 +72,25 @@ class Plan:
     not_modelled: list[str] = field(default_factory=list)
 
 
-def plan_searches(site: Site, scenario: Scenario, stated: Collection[str], limits: Limits) -> Plan:
+def plan_searches(cluster: ClusterFiles, scenario: Scenario, stated: Collection[str], limits: Limits) -> SearchPlan:
     """Return the searches with the settings of a scenario. Those that the user has `stated` override what the files say.
 
     Raises InvalidInput and LimitReached.
     """
-    translation = translate_plane(site)
-    plan = Plan(translation, reductions=[*translation.reductions])
-    plan.account.gaps += [Gap(GapKind.UNREAD, f"not modelled: {text}") for text in translation.gaps]
-    plan.account.gaps += [Gap(GapKind.UNREAD, text) for name, text in site.gaps if name == "workloads"]
-    if site.left_out:
-        plan.account.gaps.append(report_left_out(site.left_out))
-    base = _apply_settings(scenario, translation.settings, stated)
+    modelled = translate_plane(cluster)
+    plan = SearchPlan(modelled, reductions=[*modelled.reductions])
+    plan.account.gaps += [Gap(GapKind.UNREAD, f"not modelled: {text}") for text in modelled.gaps]
+    plan.account.gaps += [Gap(GapKind.UNREAD, text) for name, text in cluster.gaps if name == "workloads"]
+    if cluster.left_out:
+        plan.account.gaps.append(report_left_out(cluster.left_out))
+    base = _apply_settings(scenario, modelled.settings, stated)
     base = _apply_settings(base, {"fault": ",".join(_choose_faults(base))}, stated)
-    release = None if site.release is MIXED else site.release.value
-    base = replace(base, files=[], invariants={}, distinct=[], release=release, bugs=[*base.bugs, *translation.bugs])
-    if site.objects:
-        _Planner(site, plan, base, stated, limits).add_searches()
-    elif not any(name == "workloads" for name, _ in site.gaps):
-        built_in = replace(base, invariants=of_invariants.write_table(site.invariants))
+    release = None if cluster.release is MIXED else cluster.release.value
+    base = replace(base, files=[], invariants={}, distinct=[], release=release, bugs=[*base.bugs, *modelled.bugs])
+    if cluster.objects:
+        _Planner(cluster, plan, base, stated, limits).add_searches()
+    elif not any(name == "workloads" for name, _ in cluster.gaps):
+        built_in = replace(base, invariants=of_invariants.write_table(cluster.invariants))
         plan.searches.append(Search([validate_scenario("--set", built_in)]))
     return plan
 
@@ -114,14 +114,14 @@ def _apply_settings(scenario: Scenario, settings: dict[str, int | str], stated: 
 class _Planner:
     """Adds the searches of the user's own workloads to a plan."""
 
-    def __init__(self, site: Site, plan: Plan, base: Scenario, stated: Collection[str], limits: Limits) -> None:
-        self._site = site
+    def __init__(self, cluster: ClusterFiles, plan: SearchPlan, base: Scenario, stated: Collection[str], limits: Limits) -> None:
+        self._cluster = cluster
         self._plan = plan
         self._stated = stated
         self._wanted = str(base.options.get("workload", "")).lower().replace("/", " ").split() if "workload" in stated else []
         self._base = replace(base, options={key: value for key, value in base.options.items() if key != "workload"})
         self._loses_nodes = faults.NODE in faults.read_faults(str(base.options.get("fault", faults.CRASH)))
-        self._found = discover_owners(site.objects, Api(site.objects, limits, site.release).admit)
+        self._found = discover_owners(cluster.objects, Api(cluster.objects, limits, cluster.release).admit)
         self._owners = self._found.owners
         self._invariants = self._assess_invariants()
 
@@ -142,7 +142,7 @@ class _Planner:
             raise InvalidInput("--set workload", None, explain_unknown_value("/".join(self._wanted), dict.fromkeys(names)))
         searched = {name for search in plan.searches for name in search.scenarios[0].invariants}
         open_ = {name for gap in plan.account.gaps for name in gap.properties or ()}
-        for invariant in self._site.invariants:
+        for invariant in self._cluster.invariants:
             if invariant.name not in (*searched, *open_, *plan.account.checked):
                 plan.account.outside[invariant.name] = "it applies to none of these workloads and searches"
 
@@ -151,10 +151,10 @@ class _Planner:
 
     def _assess_invariants(self) -> list[Invariant]:
         """Evaluate the invariants that need no search, and return those that a search can check."""
-        site = self._site
+        cluster = self._cluster
         account = self._plan.account
-        written = [value for value in site.objects if make_ref(value) in site.written]
-        assessment = assess(site.invariants, site.invariants, written, [], [])
+        written = [value for value in cluster.objects if make_ref(value) in cluster.written]
+        assessment = assess(cluster.invariants, cluster.invariants, written, [], [])
         account.checked += [invariant.name for invariant in assessment.evaluated]
         account.findings += assessment.findings
         searchable = []
@@ -165,7 +165,7 @@ class _Planner:
                 searchable.append(invariant)
         return searchable
 
-    def _add_search(self, owner: Owner, activity: Activity) -> None:
+    def _add_search(self, owner: UserWorkload, activity: Activity) -> None:
         invariants = [
             invariant
             for invariant in self._invariants
@@ -188,7 +188,7 @@ class _Planner:
             text = f"{join_with_and(unmodelled)} of {owner.ref}"
             self._plan.not_modelled = [*dict.fromkeys([*self._plan.not_modelled, text])]
 
-    def _build(self, owner: Owner, activity: Activity, replicas: int, invariants: Sequence[Invariant]) -> Scenario:
+    def _build(self, owner: UserWorkload, activity: Activity, replicas: int, invariants: Sequence[Invariant]) -> Scenario:
         given, nodes = owner.shrink(activity, replicas, of_invariants.list_read_labels(invariants) if invariants else None)
         if invariants:
             given = replace(given, originals=of_invariants.collect_originals(invariants, owner, self._owners, nodes))

@@ -39,7 +39,7 @@ RENDERED = ("Chart.yaml", "kustomization.yaml", "kustomization.yml", "Kustomizat
 
 
 @dataclass
-class Site:
+class ClusterFiles:
     """All that the files say."""
 
     release: Release
@@ -58,9 +58,9 @@ class Site:
     assumptions: list[str] = field(default_factory=list)
 
 
-def read_site(
+def read_cluster(
     paths: Sequence[str], invariants: Sequence[Invariant], accepted: Sequence[Acceptance], release: GivenRelease, limits: Limits
-) -> Site:
+) -> ClusterFiles:
     """Read the files of a cluster. A `release` overrides theirs. Raises InvalidInput and LimitReached."""
     if paths.count("-") > 1:
         raise InvalidInput("-", None, "expected standard input only once")
@@ -68,26 +68,29 @@ def read_site(
     others = [path for path in paths if path not in charts]
     files = open_files(others, limits, name=paths[0])
     if not _describes_plane(files):
-        for source in files.facts.unrecognised:
+        if files.facts.unrecognised:
+            source = files.facts.unrecognised[0]
             raise InvalidInput(source.file, source.line, "expected manifests, or the files of a control plane")
-        site = Site(read_release(release), invariants)
-        _add_workloads(site, Description(), files.facts, charts, accepted, limits)
-        return site
+        cluster = ClusterFiles(read_release(release), invariants)
+        _add_workloads(cluster, Description(), files.facts, charts, accepted, limits)
+        return cluster
 
-    def build(tree: Tree) -> Site:
+    def build(tree: Tree) -> ClusterFiles:
         given = convert(strip_sources(tree), Description)
         plane = build_plane(given, tree)
         origin = files.written.origin
         gaps = [(name, text) for name, texts in files.facts.gaps.items() for text in texts]
         gaps = [(name, text) for name, text in (*gaps, *list_unmodelled(plane)) if name not in given.ignore]
-        site = Site(plane.release, [*read_described_invariants(given, origin), *invariants], plane, files.facts.gates, gaps)
-        site.assumptions += [f"{name} makes no difference" for name in given.ignore]
+        cluster = ClusterFiles(
+            plane.release, [*read_described_invariants(given, origin), *invariants], plane, files.facts.gates, gaps
+        )
+        cluster.assumptions += [f"{name} makes no difference" for name in given.ignore]
         named = [os.path.join(os.path.dirname(origin.file), path) for path in given.workloads]
         # A file that is named twice would define each of its objects twice.
         known = {*map(os.path.realpath, paths)}
         named = [path for path in named if os.path.realpath(path) not in known]
-        _add_workloads(site, given, files.facts, [*named, *charts], accepted, limits)
-        return site
+        _add_workloads(cluster, given, files.facts, [*named, *charts], accepted, limits)
+        return cluster
 
     return merge_files(files, None if release is None else str(release), build)
 
@@ -104,30 +107,30 @@ def _describes_plane(files: Files) -> bool:
 
 
 def _add_workloads(
-    site: Site, given: Description, facts: Facts, paths: Sequence[str], accepted: Sequence[Acceptance], limits: Limits
+    cluster: ClusterFiles, given: Description, facts: Facts, paths: Sequence[str], accepted: Sequence[Acceptance], limits: Limits
 ) -> None:
-    plane = site.plane
+    plane = cluster.plane
     # Without known workers, the nodes are those that `kubeproof manifests` would invent.
     uses_machines = plane is not None and not facts.nodes and "zones" not in facts.gaps
     nodes = Nodes(1, 1, given.node_size) if uses_machines else Nodes(size=given.node_size)
     try:
-        inputs = read_workloads(given, facts, load_workloads(paths, limits), site.invariants, site.release, limits, nodes)
+        inputs = read_workloads(given, facts, load_workloads(paths, limits), cluster.invariants, cluster.release, limits, nodes)
     except OnlyLeftOut as error:
-        site.gaps = [*site.gaps, ("workloads", error.args[2])]
+        cluster.gaps = [*cluster.gaps, ("workloads", error.args[2])]
         return
     except NoWorkload as error:
         if plane is None or paths or any(manifest.value["kind"] not in ("Node", "Pod") for manifest in facts.objects):
             raise InvalidInput(_name_source(facts, paths), None, error.args[2]) from None
         return
-    site.objects = replace_nodes(inputs, given, plane) if plane and uses_machines else inputs.objects
-    site.written = inputs.origins
-    site.left_out = find_unaccepted(_list_left_out(inputs), [*inputs.accepted, *accepted], "failover")
+    cluster.objects = replace_nodes(inputs, given, plane) if plane and uses_machines else inputs.objects
+    cluster.written = inputs.origins
+    cluster.left_out = find_unaccepted(_list_left_out(inputs), [*inputs.accepted, *accepted], "failover")
     stand_ins = {stand_in.ref for stand_in in inputs.stand_ins}
-    site.objects = [value for value in site.objects if make_ref(value) not in stand_ins]
+    cluster.objects = [value for value in cluster.objects if make_ref(value) not in stand_ins]
     if inputs.has_invented_nodes and not uses_machines:
-        site.assumptions.append(inputs.assumptions[0])
+        cluster.assumptions.append(inputs.assumptions[0])
     elif uses_machines and not given.node_size:
-        site.assumptions.append("each node has capacity for all pods")
+        cluster.assumptions.append("each node has capacity for all pods")
 
 
 def _name_source(facts: Facts, paths: Sequence[str]) -> str:

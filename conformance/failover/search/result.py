@@ -6,7 +6,6 @@ states. So the sizes depend on the input, and not on the speed of the machine.
 
 from __future__ import annotations
 
-import shutil
 import time
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
@@ -17,8 +16,8 @@ import msgspec
 from msgspec import UNSET
 
 from kubeproof.conformance.explore.explorer import Exploration
-from kubeproof.conformance.failover.search.planning import Plan, Search, plan_searches
-from kubeproof.conformance.failover.search.reading import Site, read_site
+from kubeproof.conformance.failover.search.planning import Search, SearchPlan, plan_searches
+from kubeproof.conformance.failover.search.reading import ClusterFiles, read_cluster
 from kubeproof.conformance.run.decision import Account, decide, report_gap
 from kubeproof.conformance.run.details.exploration import ExplorationDetails, ExploredHazard, SearchBound, WorkloadSearch
 from kubeproof.conformance.run.findings import Finding
@@ -43,7 +42,7 @@ GROWTH = 8
 """One more replica multiplies the states by about so much."""
 
 
-class Searched(NamedTuple):
+class SearchResult(NamedTuple):
     """A search with the scenario of the largest size that it has run, and its result."""
 
     search: Search
@@ -64,27 +63,38 @@ class Searched(NamedTuple):
 
 def read_plan(
     name: str, scenario: Scenario, stated: Sequence[str], invariants: Sequence[Invariant], limits: Limits
-) -> tuple[Site, Plan]:
+) -> tuple[ClusterFiles, SearchPlan]:
     """Read the files of a scenario, and the invariants of the configuration. Raises InvalidInput and LimitReached."""
     configured, accepted = read_expectations(Path())
     applying = [invariant for path in scenario.files for invariant in select_for(Application(path), configured)]
     own = read_invariants(scenario.invariants, name, has_tables=True)
     invariants = [*dict.fromkeys(applying), *[invariant.resolve(READABLE) for invariant in (*own, *invariants)]]
-    site = read_site(scenario.files, invariants, accepted, scenario.release, limits)
+    cluster = read_cluster(scenario.files, invariants, accepted, scenario.release, limits)
     taken = {*GUARANTEES, *HAZARDS}
-    for invariant in site.invariants:
+    for invariant in cluster.invariants:
         if invariant.name in taken:
             raise invariant.make_error("expected another name: a property or another invariant has this one")
         taken.add(invariant.name)
-    return site, plan_searches(site, scenario, stated, limits)
+    return cluster, plan_searches(cluster, scenario, stated, limits)
 
 
-def choose_scenario(name: str, scenario: Scenario, stated: Sequence[str], invariants: Sequence[Invariant]) -> Scenario:
-    """Return the first search of some files at its largest size, which needs them no more. Raises InvalidInput."""
+def choose_scenario(
+    name: str, scenario: Scenario, stated: Sequence[str], invariants: Sequence[Invariant]
+) -> tuple[Scenario, str]:
+    """Return the first search of some files at its largest size, and a sentence on the others. Raises InvalidInput."""
     _, plan = read_plan(name, scenario, stated, invariants, Limits())
     if not plan.searches:
         raise InvalidInput(scenario.files[0], None, f"expected a workload that can be searched: {_explain_nothing(plan)}")
-    return plan.searches[0].scenarios[-1]
+    first, *others = plan.searches
+    note = ""
+    if others:
+        note = f"this is the {_name_search(first)}; for another, use --set workload={' or '.join(map(_select, others[:3]))}"
+    return first.scenarios[-1], note
+
+
+def _select(search: Search) -> str:
+    assert search.owner is not None
+    return f"{search.owner.ref.name}/{search.activity}"
 
 
 def explore_files(
@@ -98,13 +108,13 @@ def explore_files(
     if how.refines or scenario.refines or how.checkpoint or how.cluster:
         raise InvalidInput(subject, None, "expected no --refines, --checkpoint or --ray with files")
     try:
-        site, plan = read_plan(name, scenario, stated, invariants, limits)
+        cluster, plan = read_plan(name, scenario, stated, invariants, limits)
     except LimitReached as limit:
         return report_gap(subject, "exploration", Gap(GapKind.LIMIT, f"{limit} while the files were read"))
     is_unbounded = "replicas" in stated or limits.has_time_limit
     share = SHARED_STATES // max(1, len({search.key for search in plan.searches}))
-    done: list[Searched] = []
-    by_key: dict[str, Searched] = {}
+    done: list[SearchResult] = []
+    by_key: dict[str, SearchResult] = {}
     for search in plan.searches:
         equal = by_key.get(search.key)
         # A violation is searched again, so that its steps have the right names.
@@ -118,7 +128,7 @@ def explore_files(
     for hazard in forbidden:
         if hazard not in looked_for and not any(hazard in searched.scenario.forbid for searched in done):
             account.outside[hazard] = "none of these workloads and faults has this hazard"
-    result = decide(account).make_result(subject, "exploration", _merge_details(site, plan, done))
+    result = decide(account).make_result(subject, "exploration", _merge_details(cluster, plan, done))
     as_expected = scenario.expects(result.verdict, result.property) or (False if Path(name).suffix else None)
     expectation = ExplorationDetails(expected=scenario.expected, expected_property=scenario.property, as_expected=as_expected)
     return replace(result, seconds=time.perf_counter() - started, details=result.details | expectation)
@@ -126,7 +136,7 @@ def explore_files(
 
 def _grow(
     name: str, search: Search, forbidden: Sequence[str], share: int, limits: Limits, how: How, *, is_unbounded: bool
-) -> Searched:
+) -> SearchResult:
     """Run a search at growing sizes. Return the first that is violated, or else the largest that is complete."""
     last = None
     for scenario in search.scenarios:
@@ -137,7 +147,7 @@ def _grow(
         most: int | None = share
         if last is None:
             most = None if is_unbounded else STATES_MAX
-        searched = Searched(search, scenario, explore_scenario(name, scenario, limits, _limit_states(how, most)))
+        searched = SearchResult(search, scenario, explore_scenario(name, scenario, limits, _limit_states(how, most)))
         if last and searched.result.verdict is Verdict.UNKNOWN:
             _remove_runs(searched)
             break
@@ -155,22 +165,24 @@ def _limit_states(how: How, most: int | None) -> How:
         if how.progress is not None:
             how.progress(exploration)
         if most is not None and exploration.statistics.distinct > most:
-            raise LimitReached(f"the search has stopped after {most:,} states (with a --time-limit, it goes on until then)")
+            raise LimitReached(f"the search has stopped after {most:,} states (with a --time-limit, it continues until then)")
 
     return replace(how, progress=check, forbids=())
 
 
-def _remove_runs(searched: Searched) -> None:
+def _remove_runs(searched: SearchResult) -> None:
     """Delete the Runs of a size that is not reported. Each is in a folder of its own."""
     for hazard in searched.hazards:
-        shutil.rmtree(Path(str(hazard.run)).parent)
+        run = Path(str(hazard.run))
+        run.unlink()
+        run.parent.rmdir()
 
 
-def _explain_nothing(plan: Plan) -> str:
+def _explain_nothing(plan: SearchPlan) -> str:
     return "; ".join([*[gap.reason for gap in plan.account.gaps], *plan.not_modelled])
 
 
-def _merge_accounts(plan: Plan, done: Sequence[Searched]) -> Account:
+def _merge_accounts(plan: SearchPlan, done: Sequence[SearchResult]) -> Account:
     account = Account()
     for searched in done:
         result = searched.result
@@ -192,15 +204,15 @@ def _name_search(search: Search) -> str:
     return f"{search.activity} of {search.workload}" if search.activity else search.workload
 
 
-def _merge_details(site: Site, plan: Plan, done: Sequence[Searched]) -> ExplorationDetails:
+def _merge_details(cluster: ClusterFiles, plan: SearchPlan, done: Sequence[SearchResult]) -> ExplorationDetails:
     """Return the details of the first violation or else of the first search, with the sums and the hazards of all."""
     merged = ExplorationDetails(
         control_plane=plan.control_plane.summary,
         searches=[*map(_describe, done)],
         reductions=[*plan.reductions, *_list_reductions(done)],
-        assumed=site.assumptions,
+        assumed=cluster.assumptions,
         not_modelled=plan.not_modelled,
-        release=site.release.label,
+        release=cluster.release.label,
     )
     if not done:
         return merged
@@ -216,7 +228,7 @@ def _merge_details(site: Site, plan: Plan, done: Sequence[Searched]) -> Explorat
     return main.details | sums | merged
 
 
-def _describe(searched: Searched) -> WorkloadSearch:
+def _describe(searched: SearchResult) -> WorkloadSearch:
     owner = searched.search.owner
     size = searched.scenario.size
     return WorkloadSearch(
@@ -236,7 +248,7 @@ def _describe(searched: Searched) -> WorkloadSearch:
     )
 
 
-def _list_reductions(done: Sequence[Searched]) -> Iterable[str]:
+def _list_reductions(done: Sequence[SearchResult]) -> Iterable[str]:
     owners = {searched.search.workload: searched for searched in done if searched.search.owner}
     if len(owners) > 1:
         yield "one workload changes at a time, and takes no capacity from the others"

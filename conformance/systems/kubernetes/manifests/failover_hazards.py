@@ -1,7 +1,7 @@
 """Adds to the results of the event `failover` the hazards that the search of `kubeproof explore failover` finds.
 
-That search has the caches and the requests in flight that the states here lack. So it also covers a leader that is paused or cut
-off, and a write without a response, though for one workload at a time.
+That search has the caches and the requests in flight that the states here lack. So it also covers a leader that is paused, and
+a write without a response, though for one workload at a time.
 """
 
 from __future__ import annotations
@@ -18,14 +18,13 @@ from kubeproof.conformance.run.verdict import Result
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.api import Api
 from kubeproof.conformance.systems.kubernetes.manifests.left_out import list_event_names
 from kubeproof.conformance.systems.kubernetes.manifests.reading import Inputs
-from kubeproof.conformance.systems.kubernetes.model.failover.faults import OF_CONTROL_PLANE
+from kubeproof.conformance.systems.kubernetes.model.failover import faults
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count, join_with_and
 from kubeproof.conformance.systems.kubernetes.shrinking.discovery import discover_owners
 from kubeproof.conformance.systems.kubernetes.shrinking.survey import survey_hazards
 from kubeproof.impl.release import Release
 
-STATES_MAX = 600
-"""A note should cost no more than the event itself."""
+FAULTS = (faults.CRASH, faults.PAUSE, faults.ETCD_LEADER)
 
 
 def add_hazards(results: Sequence[Result], inputs: Inputs, release: Release, limits: Limits) -> list[Result]:
@@ -47,8 +46,8 @@ def _describe_hazards(inputs: Inputs, release: Release, limits: Limits) -> Itera
     owners = discover_owners(inputs.objects, Api(inputs.objects, limits, release).admit).owners
     owners = [owner for owner in owners if owner.ref not in stand_ins]
     workloads: dict[str, dict[str, None]] = {}
-    for sighting in survey_hazards(owners, [",".join(OF_CONTROL_PLANE)], {}, release, limits, STATES_MAX):
-        workloads.setdefault(sighting.hazard, {})[str(sighting.owner.ref)] = None
+    for finding in survey_hazards(owners, FAULTS, release, limits):
+        workloads.setdefault(finding.hazard, {})[str(finding.owner.ref)] = None
     hazards = []
     for hazard, (first, *others) in workloads.items():
         hazards.append(f"{hazard} ({first} and {format_count(len(others), 'other')})" if others else f"{hazard} ({first})")

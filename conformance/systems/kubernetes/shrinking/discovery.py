@@ -9,7 +9,7 @@ from kubeproof.conformance.systems.kubernetes.model.failover.given import PODS_P
 from kubeproof.conformance.systems.kubernetes.objects import fields
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, make_ref
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
-from kubeproof.conformance.systems.kubernetes.shrinking.owners import JOBS, KINDS, Owner, get_job_spec
+from kubeproof.conformance.systems.kubernetes.shrinking.owners import JOBS, KINDS, UserWorkload, get_job_spec
 from kubeproof.conformance.systems.kubernetes.shrinking.placement import Surroundings, find_placement
 
 JOB_CONTROLLER = "kubernetes.io/job-controller"
@@ -19,9 +19,9 @@ Admit = Callable[[str, Json], Json | str]
 
 @dataclass
 class Discovery:
-    """The owners of pods. A failover does nothing to the `idle` ones, and what it does to the `unmodelled` ones is unknown."""
+    """The owners of pods. The `idle` ones have no pods to manage, and the `unmodelled` ones cannot be searched."""
 
-    owners: list[Owner] = field(default_factory=list)
+    owners: list[UserWorkload] = field(default_factory=list)
     idle: dict[Ref, str] = field(default_factory=dict)
     unmodelled: dict[Ref, str] = field(default_factory=dict)
 
@@ -60,7 +60,7 @@ def _is_idle(value: Json) -> bool:
     return bool(is_finished or value["spec"].get("suspend") or 0 in (spec.get("parallelism"), spec.get("completions")))
 
 
-def _place(value: Json, cluster: Surroundings, admit: Admit) -> Owner | str:
+def _place(value: Json, cluster: Surroundings, admit: Admit) -> UserWorkload | str:
     """Return a workload with its placement, or why it cannot be searched."""
     spec = get_job_spec(value)
     template = spec["template"]
@@ -73,7 +73,7 @@ def _place(value: Json, cluster: Surroundings, admit: Admit) -> Owner | str:
     if spec.get("managedBy", JOB_CONTROLLER) != JOB_CONTROLLER:
         return "the controller in its `managedBy` is not modelled"
     placement = find_placement(pod, template, cluster, is_daemon=value["kind"] == "DaemonSet")
-    owner = Owner(value, placement, cluster)
+    owner = UserWorkload(value, placement, cluster)
     if placement.capacity < owner.replicas and (placement.apart or placement.pods_per_node < PODS_PER_NODE_MAX):
         return f"only {placement.capacity} of its {format_count(owner.replicas, 'pod')} find a node (see `kubeproof manifests`)"
     return owner

@@ -58,7 +58,7 @@ def get_job_spec(value: Json) -> Json:
 
 
 @dataclass
-class Owner:
+class UserWorkload:
     """A workload, with the other objects of its `cluster`."""
 
     value: Json
@@ -153,12 +153,11 @@ class Owner:
 
     def count_budgets(self, activity: Activity, replicas: int) -> dict[str, int]:
         """Return how often users delete or evict pods, and scale."""
+        waits_for_user = fields.at(self.value, "spec", "updateStrategy", "type") == "OnDelete"
         deletions = 0
         if activity == EVICTION:
             deletions = self._shrink_allowed(replicas) + 1
-        elif activity == DELETION or (
-            activity == ROLLOUT and fields.at(self.value, "spec", "updateStrategy", "type") == "OnDelete"
-        ):
+        elif activity == DELETION or self.ref.kind == "Job" or (activity == ROLLOUT and waits_for_user):
             deletions = 1
         scalings = 0
         if activity == SCALING:
@@ -236,7 +235,7 @@ class Owner:
         shrunk = {name: spec[name] for name in ("podManagementPolicy", "concurrencyPolicy") if name in spec}
         limits = {name: self._shrink_part(limit, replicas) for name, limit in self._resolve_limits().items()}
         for name in ("strategy", "updateStrategy"):
-            if name in spec:
+            if name in spec and activity == ROLLOUT:
                 shrunk[name] = {"type": spec[name]["type"]} | ({"rollingUpdate": limits} if limits else {})
         claims = [escape_name(fields.name(claim)) for claim in spec.get("volumeClaimTemplates", ())]
         if claims and (has_all_claims or (activity == SCALING and self._deletes_claims)):
@@ -266,7 +265,7 @@ class Owner:
         pod: Json = {}
         if template["spec"].get("terminationGracePeriodSeconds") == 0:
             pod["terminationGracePeriodSeconds"] = 0
-        for taint in LOST_NODE:
+        for taint in () if self.ref.kind == "DaemonSet" else LOST_NODE:  # The pods of a DaemonSet always tolerate these.
             tolerations = fields.find_tolerations(template, taint)
             if tolerations and all("tolerationSeconds" not in toleration for toleration in tolerations):
                 pod.setdefault("tolerations", []).append(taint | {"operator": "Exists"})

@@ -1,7 +1,8 @@
 """Finds the hazards of a user's workloads by a short search, for the commands that only mention them.
 
 The search is that of `kubeproof explore failover`, at a small size, and it stops after a number of states. So each hazard that
-it finds can happen, but it proves no absence, and has no verdict.
+it finds can happen, but it proves no absence, and has no verdict. Most workloads shrink to one of a few models. Their results
+are saved, so that those commands need no search; `python -m tools.surveys` writes them, and tests repeat the searches.
 """
 
 from __future__ import annotations
@@ -10,7 +11,8 @@ import json
 import shlex
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
-from functools import lru_cache
+from functools import cache, lru_cache
+from pathlib import Path
 from typing import Any, NamedTuple
 
 import msgspec
@@ -22,20 +24,21 @@ from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.systems.kubernetes.model.failover import model
 from kubeproof.conformance.systems.kubernetes.model.failover.faults import PAUSE, read_faults
 from kubeproof.conformance.systems.kubernetes.model.failover.given import Activity
-from kubeproof.conformance.systems.kubernetes.shrinking.owners import Owner, omit_names
+from kubeproof.conformance.systems.kubernetes.shrinking.owners import UserWorkload, omit_names
 from kubeproof.impl.release import MIXED, Release
 
 STATES_MAX = 1_200
-SHARES = 20
-"""With more different searches than this, each gets fewer states."""
+SHARED_STATES = 24_000
+"""With many unusual workloads, each search gets fewer states."""
 STATES_MIN = 500
+SAVED = Path(__file__).with_name("surveyed.ndjson")
 
 
-class Sighting(NamedTuple):
+class ReachedHazard(NamedTuple):
     """A hazard that a search has reached."""
 
     hazard: str
-    owner: Owner
+    owner: UserWorkload
     activity: Activity
     replicas: int
     fault: str
@@ -54,35 +57,55 @@ class _Stopped(Exception):
 
 
 def survey_hazards(
-    owners: Sequence[Owner],
-    faults: Sequence[str],
-    settings: Mapping[str, Any],
-    release: Release,
-    limits: Limits,
-    states_max: int = STATES_MAX,
-) -> Iterator[Sighting]:
-    """Yield the hazards of workloads with each of some faults. `settings` are the control plane's. A limit ends it early."""
-    searches = []
-    for owner in owners:
-        for activity in owner.list_activities():
-            replicas = owner.count_least_replicas(activity)
-            given, nodes = owner.shrink(activity, replicas, None)
-            if given.pods_per_node == 1 or given.node_labels:  # It takes two pods to compete for a node.
-                replicas = min(owner.replicas, 2)
-                given, nodes = owner.shrink(activity, replicas, None)
-            size = {"replicas": replicas, "nodes": nodes, **owner.count_budgets(activity, replicas)}
-            arguments = json.dumps({**settings, **size, "given": omit_names(msgspec.to_builtins(given))}, sort_keys=True)
-            searches += [(Sighting("", owner, activity, replicas, fault), arguments) for fault in faults]
-    distinct = len({(sighting.fault, arguments) for sighting, arguments in searches})
-    most = max(STATES_MIN, min(states_max, SHARES * states_max // max(1, distinct)))
+    owners: Sequence[UserWorkload], faults: Sequence[str], release: Release, limits: Limits, *, has_standbys: bool = True
+) -> Iterator[ReachedHazard]:
+    """Yield the hazards of workloads with each of some faults, none of which may take etcd's quorum. A limit ends it early."""
+    searches = [
+        (ReachedHazard("", owner, activity, arguments["replicas"], fault), encode_arguments(arguments, has_standbys=has_standbys))
+        for owner in owners
+        for activity, arguments in list_models(owner)
+        for fault in faults
+    ]
+    saved = read_saved()
+    unknown = {(text, found.fault) for found, text in searches if found.fault not in saved.get(text, {}).get(release, {})}
+    most = max(STATES_MIN, min(STATES_MAX, SHARED_STATES // max(1, len(unknown))))
     with suppress(LimitReached):
-        for sighting, arguments in searches:
-            limits.check()
-            yield from (sighting._replace(hazard=hazard) for hazard in _search(arguments, sighting.fault, release, most))
+        for found, text in searches:
+            if (text, found.fault) in unknown:
+                limits.check()
+                hazards = search_briefly(text, found.fault, release, most)
+            else:
+                hazards = saved[text][release][found.fault]
+            yield from (found._replace(hazard=hazard) for hazard in hazards)
+
+
+def list_models(owner: UserWorkload) -> Iterator[tuple[Activity, dict[str, Any]]]:
+    """Yield what happens to a workload, each with the arguments of its smallest model that has all hazards."""
+    for activity in owner.list_activities():
+        replicas = owner.count_least_replicas(activity)
+        given, nodes = owner.shrink(activity, replicas, None)
+        if given.pods_per_node == 1 or given.node_labels:  # It takes two pods to compete for a node.
+            replicas = min(owner.replicas, 2)
+            given, nodes = owner.shrink(activity, replicas, None)
+        nameless = omit_names(msgspec.to_builtins(msgspec.structs.replace(given, unchecked={})))
+        yield activity, {"replicas": replicas, "nodes": nodes, **owner.count_budgets(activity, replicas), "given": nameless}
+
+
+def encode_arguments(arguments: Mapping[str, Any], *, has_standbys: bool = True) -> str:
+    """Return the arguments of a model as a key."""
+    return json.dumps({**arguments, "masters": 3 if has_standbys else 1}, sort_keys=True)
+
+
+@cache
+def read_saved() -> dict[str, dict[str, dict[str, Sequence[str]]]]:
+    """Return the hazards of the usual workloads, by the arguments of the model, the release and the fault."""
+    entries = map(json.loads, SAVED.read_text("utf-8").splitlines())
+    return {json.dumps(entry["model"], sort_keys=True): entry["hazards"] for entry in entries}
 
 
 @lru_cache(1 << 10)
-def _search(arguments: str, fault: str, release: Release, most: int) -> tuple[str, ...]:
+def search_briefly(arguments: str, fault: str, release: Release, most: int) -> Sequence[str]:
+    """Return the hazards of a model that a search reaches within about so many states."""
     searched = model(**json.loads(arguments), fault=fault, release=release)
     wanted = {hazard.id for hazard in searched.observable}
     if PAUSE not in read_faults(fault):

@@ -199,3 +199,14 @@ def test_a_workload_like_a_built_in_one_has_the_same_states(fault):
     )
     built_in = kubeproof.explore("failover", workload="statefulset", deletions=0, fault=fault, release="1.36")
     assert (own.distinct, own.hazards) == (built_in.distinct, built_in.hazards)
+
+
+def test_only_the_runs_of_the_reported_size_remain_and_nothing_else_is_deleted():
+    path = write_objects(Path("app.yaml"), make_workload("StatefulSet", "db", 2))
+    Path("kubeproof-mine").mkdir()
+    Path("kubeproof-mine/failover.ndjson").write_text("mine")
+    result = json.loads(commands.run(["explore", "failover", path, "--set", "fault=partition", "--out", ".", "--json"]).stdout)
+    [search] = result["searches"]
+    assert search["replicas"] == 2
+    remaining = {file.resolve() for file in Path().rglob("*") if file.is_file()}
+    assert remaining == {Path(file).resolve() for file in (path, "kubeproof-mine/failover.ndjson", *search["hazards"].values())}
