@@ -123,7 +123,7 @@ class Dependence:
     def find_unexcused(self, position: int) -> Miss | None:
         """Return the nearest write of the reference with the differences that no unknown can change, or None."""
         call = self._calls[position]
-        if call.method == "PUT" and call.began < self._store.calls[0].ended + START_S and call.release:
+        if (call.method == "PUT" or call.base) and call.began < self._store.calls[0].ended + START_S and call.release:
             return None  # It may end a sync that has read anything, before the recording.
         likeliest = self._list_likeliest(position)
         if likeliest[-1].is_equal or likeliest[-1].has_lack or not any(outcome.misses for outcome in likeliest):

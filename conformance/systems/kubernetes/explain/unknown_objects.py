@@ -152,6 +152,11 @@ def has_named_ports(service: Object | None) -> bool:
     return any(isinstance(port.get("targetPort"), str) for port in items(service, "spec", "ports"))
 
 
+def reads_owners(budget: Object | None) -> bool:
+    """Whether a disruption budget counts the replicas of the owners of its pods, instead of the pods."""
+    return at(budget, "spec", "maxUnavailable") is not None or isinstance(at(budget, "spec", "minAvailable"), str)
+
+
 def infer_claim(key: Key, owner: Object) -> Object:
     """Return a claim that follows the retention policy of its StatefulSet, so that a sync need not correct it."""
     if at(owner, "spec", "persistentVolumeClaimRetentionPolicy", "whenDeleted") == "Delete":
@@ -232,9 +237,15 @@ def place_twins(pod: Object, nodes: Iterable[Key]) -> Iterator[Object]:
         yield twin | {"metadata": metadata, "spec": twin["spec"] | {"nodeName": node.name}}
 
 
-def make_retired(replica_set: Object) -> Object:
-    """Return an empty ReplicaSet with another template and a later revision. No status counts it."""
-    return vary_fields(next(make_twins(REPLICA_SETS, [replica_set], is_raised=False)), SCALE, is_raised=False)
+def make_updated(pod: Object, daemon_set: Object) -> Object:
+    """Return a pod as if it were from the current template of its DaemonSet."""
+    generation = {GENERATION_LABEL: at(daemon_set, "metadata", "annotations", GENERATION)}
+    return pod | {"metadata": pod["metadata"] | {"labels": labels_of(pod) | generation}}
+
+
+def make_retired(replica_set: Object, *, is_raised: bool) -> Object:
+    """Return a ReplicaSet with another template and a later revision, which is empty or leaves no surge. No status counts it."""
+    return vary_fields(next(make_twins(REPLICA_SETS, [replica_set], is_raised=False)), SCALE, is_raised=is_raised)
 
 
 def make_newest(deployment: Object) -> Object:

@@ -29,7 +29,9 @@ from kubeproof.conformance.systems.kubernetes.explain.unknown_objects import (
     make_revision,
     make_twins,
     make_unfit_node,
+    make_updated,
     place_twins,
+    reads_owners,
     vary_pod,
     vary_stand_in,
 )
@@ -42,6 +44,7 @@ from kubeproof.conformance.systems.kubernetes.explain.unknown_versions import (
     vary_fields,
 )
 from kubeproof.conformance.systems.kubernetes.explain.versions import NO_MATCH, NO_REACTION, NO_START, Version, make_stand_in
+from kubeproof.impl.client.owners import controller_of
 from kubeproof.impl.client.requests import (
     CONTROLLER_REVISIONS,
     DAEMON_SETS,
@@ -195,11 +198,8 @@ class World(Cache):
         lack = self._open.get((resource, index, value))
         if not lack:
             return members
-        if resource == REPLICA_SETS and self._new_replica_sets and self._choose_value(Unknown.OTHER_MEMBERS) is not None:
-            return [*members, *map(make_retired, self._new_replica_sets)]
-        if resource == REPLICA_SETS and self._lacks_newest(members) and self._choose_value(Unknown.OTHER_MEMBERS) is not None:
-            assert self._synced
-            return [*members, make_newest(self._synced)]
+        if resource == REPLICA_SETS and (uncounted := self._make_uncounted(members)):
+            return members + uncounted
         number = self._choose_value(Unknown.COUNTED_MEMBERS if resource in COUNTED else Unknown.OTHER_MEMBERS)
         cached = {*map(key_of, members)}
         inferred = [
@@ -215,6 +215,8 @@ class World(Cache):
             known = [make_revision(self._owner, "unknown")]
         if not known and resource == PODS and self._synced:
             known = [pod for pod in infer_pods(self._synced) if value in index(pod)]
+        if resource == PODS and reads_owners(self._synced) and not any(map(controller_of, known)):
+            known = []  # An unseen pod may have an owner of any size.
         if not known:
             # The twin of an owner needs no dependents of its own.
             if not str(value).startswith(TWIN):
@@ -228,14 +230,20 @@ class World(Cache):
             inferred = [make_unfit_node(key_of(other).name) for other in inferred if resource == NODES]
         elif resource == PODS and self._owner and self._owner["kind"] == "DaemonSet":
             inferred += place_twins(known[0], self.store.list_keys(NODES))
+            known.append(make_updated(known[0], self._owner))
         return [*members, *inferred, *make_twins(resource, known, is_raised=not number)]
 
-    def _lacks_newest(self, members: Sequence[Object]) -> bool:
-        """Whether the known ReplicaSets of the synced Deployment are all old ones."""
+    def _make_uncounted(self, members: Sequence[Object]) -> list[Object]:
+        """Return the ReplicaSets of a variation that no status would reveal: old ones beside a new one, or else the newest."""
         deployment = self._synced
         if deployment is None or deployment.get("kind") != "Deployment":
-            return False
-        return all(template_of(member) != template_of(deployment) for member in members)
+            return []
+        if not self._new_replica_sets and template_of(deployment) in map(template_of, members):
+            return []
+        number = self._choose_value(Unknown.OTHER_MEMBERS)
+        if number is None:
+            return []
+        return [make_retired(new, is_raised=not number) for new in self._new_replica_sets] or [make_newest(deployment)]
 
     def _may_be_unseen(self, resource: Resource, key: Key, index: Index, value: Hashable) -> bool:
         """Whether an object may be in a selection although the recording does not say so. A guess may have a later owner."""
