@@ -40,6 +40,7 @@ from kubeproof.conformance.systems.kubernetes.logs.rules.controllers import COMP
 from kubeproof.conformance.systems.kubernetes.logs.snapshots.detection import COMMAND
 from kubeproof.conformance.systems.kubernetes.logs.snapshots.recorded import Recorded
 from kubeproof.conformance.systems.kubernetes.logs.verdicts import cite_invalid
+from kubeproof.conformance.systems.kubernetes.objects.edges import Edges
 from kubeproof.conformance.systems.kubernetes.objects.writes import SCHEDULER
 from kubeproof.impl.client.requests import Resource
 from kubeproof.impl.client.view import Key
@@ -97,7 +98,7 @@ def add_explanations(
     proven = [write for write in listed if write.doubt is None]
     remarks = [*result.remarks]
     if proven:
-        result.account.findings += [_build_violation(write, files) for write in proven[:KEPT]]
+        result.account.findings += [_build_violation(write, files, settings.edges) for write in proven[:KEPT]]
     elif listed and listed[0].status != Status.UNDECIDED:
         doubt = _cite_doubt(listed[0], files)
         remarks.insert(0, doubt)
@@ -262,9 +263,9 @@ def _list_write(deviation: Deviation, files: Sources) -> UnexplainedWrite:
     )
 
 
-def _build_violation(write: UnexplainedWrite, files: Sources) -> TraceFinding:
+def _build_violation(write: UnexplainedWrite, files: Sources, edges: Edges) -> TraceFinding:
     step = None if files.are_several else write.line
-    evidence = Evidence(write.file, write.line, "the reference sends this write from no recent cache")
+    evidence = Evidence(write.file, write.line, edges.qualify("the reference sends this write from no recent cache", write.time))
     return TraceFinding(
         EXPLAINED.id, write.what, write.status, (write.request or write.reference,), step, [evidence], advice=ADVICE
     )

@@ -16,6 +16,7 @@ UNLOGGED_S = 5.0
 EMPTYING_S = 60.0
 """The deletion of a collection takes effect from its start, and may last until the default --request-timeout."""
 AT_END = "it may react to a write that was still in flight when the logs ended; add their next lines"
+AT_EXCERPT_END = "these logs have only accepted writes, so they count as an excerpt; if they were cut here, add their next lines"
 
 
 class Edges(NamedTuple):
@@ -24,6 +25,8 @@ class Edges(NamedTuple):
     start: float = -inf
     end: float = inf
     terminating: Collection[str] = ()
+    excerpt_end: float = inf
+    """The end of logs that are taken not to be cut there."""
 
     def may_lack_reactions(self, plural: str, began: float, ended: float) -> bool:
         """Whether a write was in flight at the start, so that later writes may have been logged before it.
@@ -35,3 +38,7 @@ class Edges(NamedTuple):
     def may_lack_cause(self, time: float, namespace: str) -> bool:
         """Whether a request that was sent at a time may follow from a write that was logged after the end."""
         return time > self.end - (EMPTYING_S if namespace in self.terminating else UNLOGGED_S)
+
+    def qualify(self, evidence: str, time: float) -> str:
+        """Return what proves that a write at a time is wrong, with the assumption that this needs at the end of an excerpt."""
+        return f"{evidence}; {AT_EXCERPT_END}" if time > self.excerpt_end - UNLOGGED_S else evidence

@@ -52,7 +52,7 @@ class Audited:
     has_controllers: bool = False
     """Whether they have a write of the controller manager or the scheduler."""
     has_routine: bool = False
-    """Whether they have any of a cluster's constant traffic: a read, a rejected request, or a write of a Lease or an Event."""
+    """Whether they have any of a cluster's constant traffic: reads, rejections, tokens, reviews, Leases or Events."""
     has_trimmed_requests: bool = False
     """Whether a sent object lacks its spec. Patches may then lack theirs, too, which they do not show."""
     live_nodes: set[str] = field(default_factory=set)

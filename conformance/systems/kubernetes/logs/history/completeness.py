@@ -32,10 +32,12 @@ def find_edges(audited: Audited, clocks: Clocks) -> Edges:
 
     Logs without any routine traffic are an excerpt, whose author has ended it after all that belongs to its last write.
     """
-    if audited.is_test or audited.is_simulated:
-        return Edges()
     start, end = clocks.find_common_time()
-    return Edges(start, end if audited.has_routine else inf)
+    if audited.is_test or audited.is_simulated or not end:
+        return Edges()
+    if audited.has_routine:
+        return Edges(start, end)
+    return Edges(start, excerpt_end=end)
 
 
 @dataclass(slots=True)

@@ -150,11 +150,12 @@ class AuditReader:
         if reference is None or status is None or verb not in VERBS or reference.resource == EVENTS:
             self.note_routine()
             return ()
-        if verb in ("get", "list") or status.code >= 300 or reference.resource == "leases":
+        if verb in ("get", "list") or status.code >= 300 or reference.resource == "leases" or reference.subresource == "token":
             self._audited.has_routine = True
         if not reference.api_group and event.uri.startswith("/apis/"):  # An absent group need not be the core one.
             reference = msgspec.structs.replace(reference, api_group=event.uri.split("/")[2])
         if event.stage != "ResponseComplete" or reference.api_group in NOT_STORED:
+            self.note_routine()
             return ()
         if event.request_received_timestamp is None or event.stage_timestamp is None:
             raise facts.Malformed(place, "expected requestReceivedTimestamp and stageTimestamp")

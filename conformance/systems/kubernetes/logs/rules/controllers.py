@@ -234,6 +234,7 @@ class Controllers(of_logs.Rule):
             justifies = f"no state of the {suspect.lag_s:.0f} s before justifies this write; --cache-lag sets that time"
             if rule is only_own_pods_are_bound:
                 justifies = "if kube-scheduler has a profile of that name, say so with --scheduler-profile"
+            justifies = self.edges.qualify(justifies, suspect.time)
             self.violated(rule.id, suspect, suspect.sentence, *suspect.about, (suspect.place, justifies))
 
     def _may_lack_cause(self, suspect: Suspect) -> bool:

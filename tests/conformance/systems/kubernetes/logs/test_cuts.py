@@ -24,6 +24,7 @@ ROUTINE = {
     "a read": ("get", "/api/v1/namespaces/kube-system/configmaps/settings", 200),
     "an Event": ("create", "/api/v1/namespaces/kube-system/events/started", 201),
     "a watch": ("watch", "/api/v1/namespaces/kube-system/pods/any", 200),
+    "a review": ("create", "/apis/authorization.k8s.io/v1/namespaces/kube-system/localsubjectaccessreviews/any", 201),
     "a rejection": ("create", "/api/v1/namespaces/kube-system/configmaps/settings", 403),
 }
 """Requests that every cluster has all the time, and that the stored recordings omit."""
@@ -129,7 +130,9 @@ def test_a_wrong_write_at_the_end_is_named_and_later_lines_prove_it(routine):
 def test_an_excerpt_may_end_with_its_wrong_write():
     events = keep_accepted_writes(record())
     line = plant_image(events)
-    assert check_log(events[:line], is_eks=False, snapshot=None).verdict == "violated"
+    [violation] = check_log(events[:line], is_eks=False, snapshot=None).details.violations
+    assert "count as an excerpt" in violation.evidence[0].what
+    assert "excerpt" not in check_log(events, is_eks=False, snapshot=None).details.violations[0].evidence[0].what
 
 
 @needs_recordings
