@@ -18,13 +18,12 @@ A snapshot is an append whose last entry is also its commit index, after which t
 for all entries before its last one, so a new member needs none of them. PreVote only prevents campaigns, and the commit index
 of a heartbeat is an append of entries that the member has; `raft.py` has all three as actions of their own.
 
-The specification allows more than etcd: any member may campaign,
-not only voters; any higher term may be entered; the previous entry of a message is not compared; a new leader may propose a
-change when it has applied all changes in its log, while etcd waits until it has applied its whole log. Learners are members that
-no half of a configuration counts. A write stores all of a member's volatile state at that moment, commit index included, as a
-Ready with entries does in etcd: immediately, or later, when the member may be in another term already. Acknowledgements, votes
-and vote requests depend only on the state that is stored when they are sent. Writes in progress may be skipped, but none
-completes that is older than the stored state; etcd completes all, in order.
+The specification allows more than etcd: any member may campaign, not only voters; any higher term may be entered; the previous
+entry of a message is not compared; a new leader may propose a change when it has applied all changes in its log, while etcd waits
+until it has applied its whole log. Learners are members that no half of a configuration counts. A write stores all of a member's
+volatile state at that moment, commit index included, as a Ready with entries does in etcd: immediately, or later, when the member
+may be in another term already. Acknowledgements, votes and vote requests depend only on the state that is stored when they are
+sent. Writes in progress may be skipped, but none completes that is older than the stored state; etcd completes all, in order.
 """
 
 from __future__ import annotations

@@ -131,24 +131,26 @@ def summarize_proofs(results: Sequence[Result], explain: bool) -> list[str]:
         lines += [f"Theorem. {theorem}", *(graph if explain else detail(graph))]
     elif results and all(results):
         lines.append("Proven of the specification, for systems of any size.")
-    proofs = [result.details for result in results if isinstance(result.details, ProofDetails)]
-    lines += map(make_printable, _summarize_assumptions(proofs, explain))
+    lines += map(make_printable, _summarize_assumptions(results, explain))
     if any(result.verdict is Verdict.VIOLATED for result in results):
         lines.append("next: strengthen the guard of one of these steps, or correct the property, and prove it again")
     return lines
 
 
-def _summarize_assumptions(proofs: Sequence[ProofDetails], explain: bool) -> Iterator[str]:
+def _summarize_assumptions(results: Sequence[Result], explain: bool) -> Iterator[str]:
     """Yield the hypotheses, the unproven links, and the guards that read ghosts. Those that ship do so on purpose."""
     from kubeproof.models.catalogue import LINKS, NAMES
 
+    proofs = [
+        (result.subject.partition(" ")[0], result.details) for result in results if isinstance(result.details, ProofDetails)
+    ]
     # A link that proves guards a second time has hypotheses on which no property rests.
-    properties = [proof for proof in proofs if proof.spec not in LINKS]
-    hypotheses = [hypothesis for proof in properties for hypothesis in proof.hypotheses or ()]
+    claims = [proof for name, proof in proofs if name not in LINKS] or [proof for _, proof in proofs]
+    hypotheses = [hypothesis for proof in claims for hypothesis in proof.hypotheses or ()]
     for title, is_link in (("assumed hypotheses", False), ("unproven links", True)):
         if names := dict.fromkeys(hypothesis.name for hypothesis in hypotheses if hypothesis.unproven_link == is_link):
             yield f"{title}: {', '.join(names)}"
-    guards = {proof.spec: proof.ghost_guards for proof in proofs if proof.ghost_guards and (explain or proof.spec not in NAMES)}
+    guards = {proof.spec: proof.ghost_guards for name, proof in proofs if proof.ghost_guards and (explain or name not in NAMES)}
     for spec, ghost_guards in guards.items():
         yield f"{spec} has guards that read ghosts, which no implementation stores: {', '.join(ghost_guards)}"
 

@@ -180,9 +180,7 @@ class Link:
         The actions `omits` never happen. They are upper ones, or inputs of the lower layer.
         """
         self.omitted = omits
-        for action in omits:
-            if action in self.lower.actions.values() and self._find_inputs(action) is None:
-                raise LanguageError(f"{self.name} omits {action.name}, which is no input of {self.lower.name}")
+        self._reject_excluded_runs()
         self._reject_partly_proven_guards()
         self._inherit_axioms_and_initial_states()
         witnessed = [self._renaming.prefix + name for name in for_cases]
@@ -244,6 +242,21 @@ class Link:
                     f"{step.upper.name}.{label}" for label in step.upper.guards if label not in (*step.proves, *step.leaves)
                 ]
         return [guard for guard in dict.fromkeys(found) if guard in self.upper.assumed]
+
+    def _reject_excluded_runs(self) -> None:
+        """Reject the ways to exclude lower runs that are no conditions of a step. A link that names no inputs is not checked."""
+        if self.inputs is None:
+            return
+        for action in self.omitted:
+            if action in self.lower.actions.values() and action not in self.inputs:
+                raise LanguageError(f"{self.name} omits {action.name}, which is no input of {self.lower.name}")
+        lower = set(self._renaming.symbols.values())
+        for name, formula in self.product.initially.items():
+            if any(symbol in lower and not symbol.rigid for symbol in symbols_of(formula)):
+                raise LanguageError(f"{self.name}: init {name} could exclude initial states of {self.lower.name}")
+        for name, axiom in self.product.axioms.items():
+            if not lower.isdisjoint(symbols_of(axiom.formula)):
+                raise LanguageError(f"{self.name}: axiom {name} could exclude runs of {self.lower.name}")
 
     def _reject_partly_proven_guards(self) -> None:
         """Reject a guard that one joint step proves and another assumes, since it would be listed as proven."""

@@ -195,6 +195,8 @@ def build_register_link(*mistakes: str) -> Link:
     link = Link(lower, upper, "", universes=({},), inputs={store: ("t",)}, prophecy=Number)
     register = link.below
     copy = link.product.function("copy", to=Ticket)
+    if "start" in mistakes:
+        link.product.init("valid", valid(register.content()))
 
     @link.step
     def record(do: Joint, t: Ticket, n: Number) -> None:
@@ -252,7 +254,12 @@ def test_a_link_restricts_only_inputs(mistakes, refuted):
 
 @pytest.mark.parametrize(
     ("mistake", "message"),
-    [("axiom", "without axioms"), ("circular", "may depend only on register"), ("omits", "report, which is no input")],
+    [
+        ("axiom", "without axioms"),
+        ("circular", "may depend only on register"),
+        ("omits", "report, which is no input"),
+        ("start", "could exclude initial states"),
+    ],
 )
 def test_other_ways_to_exclude_lower_runs_are_rejected(mistake, message):
     with pytest.raises(LanguageError, match=message):
