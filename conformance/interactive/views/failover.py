@@ -23,7 +23,7 @@ from kubeproof.conformance.interactive.views.parts import (
     StoredObject,
 )
 from kubeproof.conformance.systems.kubernetes.model.failover import faults
-from kubeproof.conformance.systems.kubernetes.model.failover.items import OUTAGES, Item, Items
+from kubeproof.conformance.systems.kubernetes.model.failover.items import BUDGETS, OUTAGES, Item, Items
 from kubeproof.conformance.systems.kubernetes.model.failover.labels import describe_requests
 from kubeproof.conformance.systems.kubernetes.model.failover.names import Names
 from kubeproof.conformance.systems.kubernetes.model.failover.narration import COLLECTIONS, name_role
@@ -44,7 +44,7 @@ from kubeproof.impl.controllers.pods import is_deleted, is_ready
 
 Named = TypeVar("Named", bound=Part)
 _SPEC = ("replicas", "parallelism", "completions", "minAvailable", "maxUnavailable", "concurrencyPolicy")
-_STATUS = ("succeeded", "failed", "currentHealthy", "disruptionsAllowed")
+_STATUS = ("succeeded", "failed")
 """The fields that the summary of an object has, if they are set."""
 
 
@@ -210,6 +210,8 @@ def _list_facts(item: Item) -> Iterator[str]:
     if item.collection == "replicasets" and item.owner:
         yield f"available {status.get('availableReplicas', 0)}"
     yield from (f"{name} {status[name]}" for name in _STATUS if name in status)
+    if item.collection == BUDGETS:  # A state omits counts of 0, which are what refuses an eviction.
+        yield from (f"{name} {status.get(name, 0)}" for name in ("currentHealthy", "disruptionsAllowed"))
     for outcome, uids in status.get("uncountedTerminatedPods", {}).items():
         yield f"uncounted {outcome} {len(uids)}"
     yield from (condition["type"] for condition in status.get("conditions", ()) if condition["status"] == "True")

@@ -108,6 +108,14 @@ def test_variants_share_a_headline(start):
     ]
 
 
+def test_what_decides_is_shown():
+    evicted = kubeproof.step("failover", workload="disruption-budget").take("a user evicts pod web-1")
+    (budget,) = [stored for stored in evicted.view.objects if stored.kind == "PodDisruptionBudget"]
+    assert "disruptionsAllowed 0" in budget.summary
+    deleted = kubeproof.step("failover", workload="foreground-deletion").take("a user deletes ReplicaSet")
+    assert deleted.steps[0].headline == "a user deletes ReplicaSet web with --cascade=foreground"
+
+
 def test_a_condition_reads_the_objects(start):
     assert start.find(condition='size(objects("pods")) == 2', budgets={"deletions": 0}).steps == 3
     found = start.find(condition='size(objects("pods")) == 2', budgets={"deletions": 0, "faults": 0})

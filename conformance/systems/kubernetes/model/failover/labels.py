@@ -24,7 +24,7 @@ from kubeproof.conformance.systems.kubernetes.model.failover.narration import (
 from kubeproof.conformance.systems.kubernetes.model.failover.server import rebuild_request
 from kubeproof.conformance.systems.kubernetes.model.failover.state import BACKUP, FORMER, NETWORK, REPLICA, Delay, State
 from kubeproof.conformance.systems.kubernetes.model.failover.steps import Move
-from kubeproof.conformance.systems.kubernetes.model.failover.syncs import NO_RESPONSE, SCHEDULER, Task
+from kubeproof.conformance.systems.kubernetes.model.failover.syncs import NO_RESPONSE, SCHEDULER, USER, Task
 from kubeproof.conformance.systems.kubernetes.objects.sentences import Clause, compose_sentence, describe_write_request
 
 WRITES_LENGTH = 80
@@ -85,10 +85,18 @@ def _word_step(names: Names, state: State, move: Move) -> Label:
     if move.name == steps.CATCH_UP and move.holder not in (BACKUP, REPLICA):
         assert move.ended is not None
         return Label(process, f"{subject} catches up on {COLLECTIONS[move.ended.collection]}")
+    if move.task.kind == USER and (policy := _find_propagation_policy(move.effect)):
+        deletion = writes.partition(" (")[0]
+        return Label(process, f"{subject} {deletion} with --cascade={policy.lower()}")
     if move.name == steps.SYNC or move.effect.exchanges:
         return Label(process, f"{subject} {writes}")
     narrated = narrate_move(names, state, move)
     return Label(narrated.actor, narrated.sentence.partition(";")[0])
+
+
+def _find_propagation_policy(effect: Effect) -> str | None:
+    bodies = [exchange.request.value["body"] or {} for exchange in effect.exchanges]
+    return next((body["propagationPolicy"] for body in bodies if "propagationPolicy" in body), None)
 
 
 def _word_fault(names: Names, move: Move) -> Label:
