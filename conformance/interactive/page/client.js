@@ -16,6 +16,10 @@ function formatPlace({ hazard = null, set = [], path = null, at = null }) {
   return query.toString().replaceAll("%3D", "=").replaceAll("%2C", ",");
 }
 
+function countSteps(path) {
+  return path ? path.split(".").length : 0;
+}
+
 // Returns the address of the present place with some fields changed.
 function linkTo(changes) {
   return `#${formatPlace({ ...readPlace(), at: null, ...changes })}`;

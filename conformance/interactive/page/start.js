@@ -30,7 +30,7 @@ function drawHazard(hazard) {
     { href: `#${formatPlace({ hazard: hazard.id, path: hazard.address })}` },
     element("b", {}, hazard.title),
     element("span", {}, formatCode(hazard.sentence)),
-    element("small", {}, element("code", {}, hazard.id), " ", formatCount(hazard.address.split(".").length, "step")),
+    element("small", {}, element("code", {}, hazard.id), " ", formatCount(countSteps(hazard.address), "step")),
   );
   return element("li", {}, link);
 }

@@ -26,28 +26,45 @@ function showSteps(response) {
 
 // Going back keeps the later steps in the address, until another step branches off.
 function linkToStep(count) {
-  return linkTo({ at: count < shown.steps.length ? count : null });
+  return linkTo({ at: count < countSteps(readPlace().path) ? count : null });
 }
 
+// This reads the address, and not what is shown, since keys can come faster than responses.
 function moveBy(distance) {
-  const now = Number(readPlace().at ?? shown.steps.length);
-  const target = Math.max(0, Math.min(shown.steps.length, now + distance));
+  const length = countSteps(readPlace().path);
+  const now = Number(readPlace().at ?? length);
+  const target = Math.max(0, Math.min(length, now + distance));
   if (target !== now) location.hash = linkToStep(target);
 }
 
 function showPath() {
   const now = shown.screen.path.length;
-  const steps = [{ headline: "the initial state", reached: [] }, ...shown.steps];
-  fill("path", steps.map((step, number) => {
-    const isNew = ({ id }) => step.reached.includes(id) && !steps[number - 1]?.reached.includes(id);
-    const reached = shown.screen.goals.filter(isHarmful).filter(isNew).map((goal) => drawTag(goal.id, chooseTone(goal)));
-    const actor = step.actor && !step.headline.includes(step.actor.replace("kubelet-", "kubelet on ")) && element("small", {}, step.actor, " ");
-    const attributes = { href: linkToStep(number), title: step.sentence, "aria-current": number === now && "step" };
-    const link = element("a", attributes, actor, formatNames(step.headline), " ", step.is_fault && drawTag("fault", "bad"), reached);
-    return element("li", { class: number > now && "is-ahead" }, link);
-  }));
-  const current = byId("path").children[now];
-  byId("path").scrollTop = current.offsetTop - byId("path").clientHeight / 2;
+  const list = byId("path");
+  const steps = [{ address: "", headline: "the initial state", reached: [] }, ...shown.steps];
+  // The items that the path shares with the previous one stay, since laying out hundreds of them takes longer than a step.
+  const scenario = formatPlace({ ...readPlace(), path: null, at: null });
+  const keys = steps.map((step) => `${scenario}&path=${step.address}`);
+  while (list.lastChild && list.lastChild.dataset.key !== keys[list.children.length - 1]) list.lastChild.remove();
+  const end = linkTo({});
+  steps.forEach((step, number) => {
+    const item = list.children[number] ?? list.appendChild(element("li", { "data-key": keys[number] }, drawPastStep(step, steps[number - 1])));
+    item.classList.toggle("is-ahead", number > now);
+    item.firstChild.href = number < shown.steps.length ? `${end}&at=${number}` : end;
+    item.firstChild.ariaCurrent = number === now ? "step" : null;
+  });
+  list.scrollTop = list.children[now].offsetTop - list.clientHeight / 2;
+  showArrows(now);
+}
+
+function drawPastStep(step, before) {
+  const isNew = ({ id }) => step.reached.includes(id) && !before.reached.includes(id);
+  const reached = shown.screen.goals.filter(isHarmful).filter(isNew).map((goal) => drawTag(goal.id, chooseTone(goal)));
+  const isActorNamed = !step.actor || step.headline.includes(step.actor.replace("kubelet-", "kubelet on "));
+  const actor = !isActorNamed && element("small", {}, step.actor, " ");
+  return element("a", { title: step.sentence }, actor, formatNames(step.headline), " ", step.is_fault && drawTag("fault", "bad"), reached);
+}
+
+function showArrows(now) {
   const targets = { first: 0, back: now - 1, forward: now + 1, last: shown.steps.length };
   for (const [id, target] of Object.entries(targets)) {
     const isPossible = target !== now && target >= 0 && target <= shown.steps.length;
@@ -96,11 +113,12 @@ function drawVariants({ headline, choices }, isFiltered) {
   const plain = choices.find((choice) => !choice.variant);
   const variants = choices.filter((choice) => choice !== plain);
   if (!variants.length) return element("div", { class: "step" }, drawChoice(plain, headline));
-  const list = element("div", { class: "variants" }, variants.map((choice) => drawChoice(choice, choice.variant)));
+  const list = element("div", { class: "variants" });
   const label = `${formatCount(variants.length, "variant")} of: ${headline}`;
   const button = element("button", { "aria-label": label, title: label }, !plain && element("span", {}, formatNames(headline)), element("small", {}, `+${variants.length}`));
   const unfold = (isOpen) => {
     list.hidden = !isOpen;
+    list.replaceChildren(...(isOpen ? variants : []).map((choice) => drawChoice(choice, choice.variant)));
     button.setAttribute("aria-expanded", isOpen);
   };
   button.onclick = () => unfold(list.hidden);
@@ -118,7 +136,7 @@ function drawChoice(choice, text) {
 }
 
 function listFocusable() {
-  return [...byId("choices").querySelectorAll("button, .choice:not([hidden] > *)")];
+  return [...byId("choices").querySelectorAll("button, .choice")];
 }
 
 function moveFocus(direction) {

@@ -156,7 +156,7 @@ function drawPod(pod) {
 function drawRaft(view) {
   const indexes = view.members.flatMap((member) => member.log.map((entry) => entry.index));
   const first = Math.min(...indexes);
-  const note = "a box is an entry of the log with its term; it is filled once the member knows it to be committed";
+  const note = "each box is a log entry with its term, filled once it is committed";
   return [
     drawTier("Members", note, view.members.map((member) => drawRaftMember(member, first))),
     drawMessages(view.messages),
@@ -165,9 +165,9 @@ function drawRaft(view) {
 }
 
 function drawRaftMember(member, first) {
-  const facts = { term: member.term, "voted for": member.vote || "none", leader: member.leader || "unknown", commit: member.commit, applied: member.applied };
-  if (member.applied === null) delete facts.applied;
-  const list = element("dl", {}, Object.entries(facts).map(([name, value]) => element("div", {}, element("dt", {}, name), element("dd", {}, value))));
+  const values = { term: member.term, "voted for": member.vote || "none", leader: member.leader || null, commit: member.commit, applied: member.applied };
+  const facts = Object.entries(values).filter(([, value]) => value !== null);
+  const list = element("dl", {}, facts.map(([name, value]) => element("div", {}, element("dt", {}, name), element("dd", {}, value))));
   const name = element("div", { class: `process is-${member.role}` }, element("b", {}, member.name), " ", element("span", {}, member.role));
   const notes = member.notes.map((note) => element("small", {}, note));
   return drawPart("div", "card member", member, name, list, drawLog(member, first), notes);
