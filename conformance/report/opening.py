@@ -161,6 +161,8 @@ def _choose_next_step(result: Result) -> str:
     details = result.details
     explained = f"`kubeproof help {result.property}` explains the property"
     match details:
+        case CheckDetails(spec=str(), format="specification"):
+            return "correct the implementation, its log or the specification; `hidden` names the actions that are not logged"
         case CheckDetails(format="kubernetes"):  # Its built-in properties have advice.
             return "find out what has made the cited change"
         case CheckDetails(violations=[ManifestViolation(), *_]):

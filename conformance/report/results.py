@@ -97,7 +97,8 @@ def _format_main_violation(result: Result) -> Iterator[str]:
     rejection = result.details if isinstance(result.details, RejectionDetails) else RejectionDetails()
     if outcome := state_outcome(result):
         yield outcome
-    if rejection.guard:
+    is_against_specification = isinstance(rejection, CheckDetails) and rejection.spec
+    if rejection.guard and not is_against_specification:  # With --spec, the message names the guard.
         yield _format_guard(rejection.guard)
     if result.verdict is Verdict.HOLDS and isinstance(result.details, ReplayDetails):
         yield from detail([item.what for item in get_evidence(result)], "step", result.details.steps or None)
@@ -105,6 +106,8 @@ def _format_main_violation(result: Result) -> Iterator[str]:
     line = get_line(result)
     for item in sort_evidence_by_time(get_evidence(result), result):
         # The message already describes the violating line, except by the paper's rules, where that has a sentence of its own.
+        if is_against_specification and item is get_evidence(result)[0]:
+            continue
         if line is None or item.line != line or rejection.rules == "raft":
             yield f"{_format_place(item, result)}{make_printable(item.what)}"
         elif rejection.event is not UNSET:  # The message names this event, but not its line.
