@@ -24,6 +24,8 @@ async function showPlace() {
 
 function showMain(id) {
   for (const main of document.querySelectorAll("main")) main.hidden = main.id !== id;
+  // A hidden field would keep the focus, and so the keys, until the browser next paints.
+  if (document.activeElement.closest("main[hidden]")) document.activeElement.blur();
   byId("save").hidden = id !== "stepping";
   byId("error").hidden = true;
 }
@@ -52,7 +54,7 @@ function handleKey(event) {
       End: () => moveBy(Infinity),
       ArrowDown: () => moveFocus(1),
       ArrowUp: () => moveFocus(-1),
-      "/": () => byId("filter").select(),
+      "/": () => byId("filter").focus(),
       r: runOn,
       f: () => byId("goal").focus(),
       s: () => byId("save").click(),
