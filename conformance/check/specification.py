@@ -16,7 +16,7 @@ from kubeproof.conformance.proofs.custom_file import import_specification, is_fi
 from kubeproof.conformance.run.folders import is_folder
 from kubeproof.conformance.run.format import CheckedTrace
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.names import explain_unknown_value
+from kubeproof.conformance.run.names import suggest_similar
 from kubeproof.conformance.run.ndjson import (
     SeveralFiles,
     align_to_lines,
@@ -49,7 +49,8 @@ def open_specification(name: str) -> Iterator[Specification]:
     elif name in catalogue.NAMES:
         yield catalogue.load(name)
     else:
-        raise InvalidInput("--spec", None, f"expected FILE.py[:NAME] or a name: {explain_unknown_value(name, catalogue.NAMES)}")
+        hint = suggest_similar(name, catalogue.NAMES)
+        raise InvalidInput("--spec", None, f"expected FILE.py[:NAME] or a specification that ships, got {name!r}{hint}")
 
 
 def check_against(name: str, paths: Sequence[str], format_: str | None, limits: Limits) -> Result:

@@ -208,7 +208,7 @@ def _merge_details(cluster: ClusterFiles, plan: SearchPlan, done: Sequence[Searc
     """Return the details of the first violation or else of the first search, with the sums and the hazards of all."""
     merged = ExplorationDetails(
         control_plane=plan.control_plane.summary,
-        searches=[_describe(searched, cluster) for searched in done],
+        searches=[*map(_describe, done)],
         reductions=[*plan.reductions, *_list_reductions(done)],
         assumed=cluster.assumptions,
         not_modelled=plan.not_modelled,
@@ -228,22 +228,16 @@ def _merge_details(cluster: ClusterFiles, plan: SearchPlan, done: Sequence[Searc
     return main.details | sums | merged
 
 
-def _describe(searched: SearchResult, cluster: ClusterFiles) -> WorkloadSearch:
+def _describe(searched: SearchResult) -> WorkloadSearch:
     owner = searched.search.owner
     size = searched.scenario.size
-    real_replicas = None
-    real_nodes = None
-    if owner and not cluster.has_invented_nodes:
-        real_nodes = len(owner.placement.nodes)
-    if owner and (real_nodes or owner.ref.kind != "DaemonSet"):
-        real_replicas = owner.replicas
     return WorkloadSearch(
         workload=searched.search.workload,
         activity=searched.search.activity,
         replicas=size["replicas"],
-        real_replicas=real_replicas,
+        real_replicas=owner.replicas if owner else None,
         nodes=size["nodes"],
-        real_nodes=real_nodes,
+        real_nodes=len(owner.placement.nodes) if owner else None,
         settings=searched.details.settings or "",
         verdict=searched.result.verdict,
         property=searched.result.property,

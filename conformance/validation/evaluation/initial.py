@@ -27,10 +27,12 @@ from kubeproof.models.logic.formulas import (
     Formula,
     Function,
     Holds,
+    LessOrEqual,
     Not,
     Or,
     Quantified,
     Real,
+    Sort,
     Symbol,
     Variable,
     disjunction,
@@ -193,14 +195,31 @@ class Start:
         if isinstance(atom, Holds) and not atom.symbol.rigid and all(map(_is_rigid, atom.arguments)):
             self._definitions[atom.symbol].append(_Definition(clause, atom.arguments, truth=atom is conclusion))
             return True
-        if isinstance(conclusion, Equal):
-            for target, term in ((conclusion.left, conclusion.right), (conclusion.right, conclusion.left)):
-                if isinstance(target, Apply) and not target.symbol.rigid and all(map(_is_rigid, (*target.arguments, term))):
-                    self._definitions[target.symbol].append(_Definition(clause, target.arguments, term=term))
-                    if not _is_single_valued(target, term):
-                        self._conditions.append(clause.make_condition())
-                    return True
+        if not isinstance(conclusion, Equal | LessOrEqual):
+            return False
+        for target, term in ((conclusion.left, conclusion.right), (conclusion.right, conclusion.left)):
+            if not isinstance(target, Apply) or target.symbol.rigid or not all(map(_is_rigid, (*target.arguments, term))):
+                continue
+            if isinstance(conclusion, Equal):
+                self._definitions[target.symbol].append(_Definition(clause, target.arguments, term=term))
+                if not _is_single_valued(target, term):
+                    self._conditions.append(clause.make_condition())
+                return True
+            if (
+                isinstance(term, Variable)
+                and term.sort is not Real
+                and term not in free_variables(clause.premise) | free_variables(target)
+            ):
+                end = self._name_element(term.sort, 0 if target is conclusion.left else -1)
+                self._definitions[target.symbol].append(_Definition(clause, target.arguments, term=end))
+                return True
         return False
+
+    def _name_element(self, sort: Sort, position: int) -> Element:
+        """Return a term for the least or the greatest element, which "at most every element" or "at least" defines."""
+        symbol = Function("", (), sort, rigid=True, ghost=False, says="")
+        self.state.tables[symbol] = MapTable(symbol, {(): self.state.universes[sort][position]}, lambda _: OPEN)
+        return Apply(symbol, ())
 
     def _make_table(self, symbol: Symbol) -> Table:
         definitions = self._definitions.get(symbol, [])

@@ -116,6 +116,11 @@ class Trace:
         """The number of events."""
         return sum(map(len, self.logs))
 
+    @property
+    def is_determined(self) -> bool:
+        """Whether at most one sequence of steps can explain it."""
+        return len(self.logs) == 1 and not self.hidden and all(observation.is_determined for observation in self.logs[0])
+
 
 def resolve_trace(spec: Specification, logs: Iterable[Log], *, takes_any_action: bool = False) -> Trace:
     """Read logs, of which one at least has a line. Raises InvalidInput for what does not fit the specification.

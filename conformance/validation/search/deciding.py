@@ -47,7 +47,7 @@ class Decider:
         """Return a run that explains the trace and has the properties, or else the runs that show best why there is none."""
         trace = self._trace
         first = self._search(trace, self._properties, Strategy(_get_work(trace), depth=2))
-        if first.run or (first.is_exhaustive and first.violation_after in (None, first.events)):
+        if first.run or (first.is_exhaustive and (not first.has_met_violation or trace.is_determined)):
             return first
         # Most reductions are sound only without properties, and most specifications have their properties in every run.
         plain = self._alternate(())
@@ -71,13 +71,13 @@ class Decider:
         search(pinned, self._properties, Strategy(_get_work(pinned)), self._limits, outcome)
         if outcome.run:
             return Outcome(run)
-        if outcome.is_exhaustive and outcome.violation_after is None:
+        if outcome.is_exhaustive and not outcome.has_met_violation:
             raise ReadersDisagree(f"{self._trace.spec.name}: the evaluator rejects a run after {outcome.events} steps")
         runs = [
             Run(run.initial | found.initial, moves[outcome.events - 1] if outcome.events else None) for found in outcome.furthest
         ]
         events = sum(move.observation is not None for move in moves[: max(outcome.events, 0)])
-        return Outcome(None, False, events, runs[:1], blocked=moves[max(outcome.events, 0)])
+        return Outcome(events=events, furthest=runs[:1], blocked=moves[max(outcome.events, 0)])
 
     def _alternate(self, properties: Sequence[Property]) -> Outcome:
         trace = self._trace

@@ -64,8 +64,8 @@ class Outcome:
     events: int = -1
     """How many events the furthest runs explain; -1 without an initial state."""
     furthest: list[Run] = field(default_factory=list)
-    violation_after: int | None = None
-    """The most events of a run that was given up only for a property."""
+    has_met_violation: bool = False
+    """Whether a run was given up only for a property."""
     projection: Trace | None = None
     """The weaker trace that the furthest runs explain, if that was rejected in place of the whole."""
     blocked: Move | None = None
@@ -160,7 +160,7 @@ class _Search:
 
     def _enter(self, root: _Node) -> Iterator[_Node]:
         if self._matcher.monitor.check_state():
-            self._note_violation(0)
+            self._outcome.has_met_violation = True
             self._note_progress(root.positions, None)
         else:
             yield _Node(root.positions, None)
@@ -267,19 +267,16 @@ class _Search:
         state = self._state
         mark = len(state.trail)
         for action, arguments in self._select(self._matcher.list_steps(observation), observation, positions):
-            if self._take(action, arguments, observation, positions):
+            if self._take(action, arguments, observation):
                 yield _Node(following, Move(last, observation, action, arguments), number)
             state.undo(mark)
 
-    def _take(self, action: Action | None, arguments: Place, observation: Observation | None, positions: Positions) -> bool:
+    def _take(self, action: Action | None, arguments: Place, observation: Observation | None) -> bool:
         self._spend()
         fit = self._matcher.take(action, arguments, observation)
         if fit is Fit.VIOLATES:
-            self._note_violation(sum(positions))
+            self._outcome.has_met_violation = True
         return fit is Fit.FITS
-
-    def _note_violation(self, events: int) -> None:
-        self._outcome.violation_after = max(events, self._outcome.violation_after or 0)
 
     def _select(self, steps: Iterable[Candidate], observation: Observation | None, positions: Positions) -> Iterable[Candidate]:
         if observation and observation.is_determined:
@@ -323,7 +320,7 @@ class _Search:
             transitions = self._matcher.transitions
             steps = ((action, found) for action in self._trace.hidden for found in transitions[action].list_arguments((), ()))
         for action, arguments in self._select(steps, None, positions):
-            if self._take(action, arguments, None, positions) and len(state.trail) > mark:
+            if self._take(action, arguments, None) and len(state.trail) > mark:
                 yield Move(last, None, action, arguments)
             state.undo(mark)
 

@@ -113,7 +113,7 @@ class StubbornSets:
 
     def _match(self, accesses: Sequence[Access], select: Callable[[Footprint], list[Access]]) -> list[Call]:
         """Return the hidden calls whose selected accesses overlap these."""
-        calls = {}
+        calls: dict[Call, None] = {}
         for action in self._hidden:
             for general, access in product(select(self._footprints.actions[action]), accesses):
                 if general.symbol is access.symbol and general.truth == access.truth:

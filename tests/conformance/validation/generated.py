@@ -55,7 +55,8 @@ class Generator:
         spec.init("up", forall(Node, ups[0] if self.is_simple else choose(ups)))
         seen = [lambda n, t: ~self.seen(n, t), lambda n, t: iff(self.seen(n, t), t == self.first)]
         spec.init("seen", forall(Node, Term, choose(seen)))
-        spec.init("term", forall(Node, lambda n: self.term(n) == self.first))
+        terms = [lambda n, _: self.term(n) == self.first, lambda n, t: self.term(n) <= t, lambda n, t: t <= self.term(n)]
+        spec.init("term", forall(Node, Term, choose(terms)))
 
     def _add_action(self, name):
         random = self.random

@@ -61,6 +61,9 @@ def compare(seed):
         decision = decide(check_logs(spec, logs, Limits()).account)
         if "constrains nothing" not in decision.explain():
             assert decision.verdict == ("holds" if expected == trace.length else "violated")
+        if decision.violations and is_run:
+            assert decision.violations[0].property in spec.properties
+        assert "no initial state" not in decision.explain()
         yield expected == trace.length
 
 
