@@ -113,7 +113,7 @@ class _LineWriter:
 
     def _write(self, line: Header | Event) -> None:
         if self._file is not None:
-            self._file.write(f"{format_line(line)}\n".encode())
+            self._file.write(bytearray(f"{format_line(line)}\n", "utf-8"))
 
 
 class _ItfWriter:
@@ -133,7 +133,7 @@ class _ItfWriter:
 
     def finish(self) -> None:
         if self._file is not None:
-            self._file.write(format_itf(self._spec, self._header, self._steps, self._states).encode())
+            self._file.write(bytearray(format_itf(self._spec, self._header, self._steps, self._states), "utf-8"))
 
     def _read_state(self) -> Named:
         return {symbol.name: self._interpreter.read(symbol.name) for symbol in self._spec.symbols if not symbol.rigid}
