@@ -26,7 +26,7 @@ def start_workers_early(monkeypatch):
     "settings",
     [
         {"workload": "replicaset", "fault": "pause", "deletions": 1},
-        pytest.param({"workload": "statefulset-claims", "fault": "pause,node", "faults": 2}, marks=pytest.mark.slow),
+        pytest.param({"workload": "statefulset-claims", "fault": "pause,restore"}, marks=pytest.mark.slow),
     ],
 )
 def test_states_edges_and_paths_are_the_same(settings):

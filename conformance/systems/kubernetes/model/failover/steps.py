@@ -207,12 +207,14 @@ class Steps:
     def find_cover_key(self, state: State) -> Hashable:
         """Return all that matters in a state, except for the budgets of which more only allows more moves.
 
-        That of delays is not among these, since a recovery may use it. Lost machines matter only to the next fault.
+        That of delays is not among these, since a recovery may use it. Nor is that of faults if a restore is possible, since
+        states omit more after the last one. Lost machines matter only to the next fault.
         """
         past = state.past
         if past.lost_machines and not state.left.faults:
             past = _forget_machines(past)
-        return state.items, state.delays, past, state.marks, state.left.delays, self._choose_outcomes(state)
+        faults = state.left.faults if BACKUP in self.settings.keepers else 0
+        return state.items, state.delays, past, state.marks, state.left.delays, faults
 
     def _list_atomic_syncs(self, state: State) -> list[Move]:
         """Return the fresh syncs of a state in which no delay can begin. Most moves are such, so this skips `complete_move`."""

@@ -69,9 +69,11 @@ def test_only_the_kind_after_which_a_client_accepts_a_stale_list_gives_it_one():
 @pytest.mark.parametrize(
     "settings",
     [
-        {"workload": "replicaset", "fault": "pause,machine", "faults": 2, "nodes": 1, "deletions": 1},
+        {"workload": "replicaset", "fault": "pause,machine", "masters": 5, "faults": 2, "nodes": 1, "deletions": 1},
         pytest.param({"workload": "replicaset", "fault": "etcd-leader,node", "faults": 2}, marks=pytest.mark.slow),
-        pytest.param({"workload": "job", "fault": "partition,restore", "faults": 2, "deletions": 1}, marks=pytest.mark.slow),
+        pytest.param(
+            {"workload": "job", "fault": "partition,restore", "faults": 2, "nodes": 1, "deletions": 1}, marks=pytest.mark.slow
+        ),
         pytest.param({"workload": "statefulset-claims", "fault": "pause", "deletions": 1}, marks=pytest.mark.slow),
         pytest.param({"workload": "disruption-budget", "fault": "node", "delays": 0}, marks=pytest.mark.slow),
     ],
