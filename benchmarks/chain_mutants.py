@@ -76,7 +76,7 @@ class Mutant(NamedTuple):
 
 def vary(expression: Any, terms: list[Any]) -> Iterator[Any]:
     """Yield the expressions that differ in one operator, or have one of the terms in place of another."""
-    parts = children(expression)
+    parts: tuple[Any, ...] = children(expression)
     match expression:
         case Variable() | Apply():
             yield from (term for term in terms if term.sort is expression.sort and text(term) != text(expression))
