@@ -134,7 +134,8 @@ class Gate(ThreadingHTTPServer):
                 self.events += 1
             assert informer.write is not None
             with suppress(OSError):  # The component has closed the watch, and is going to open another one.
-                informer.write(json.dumps(event).encode() + b"\n")
+                # The DaemonSet controller compares the data of a ControllerRevision byte by byte (update.go, Match).
+                informer.write(json.dumps(event, separators=(",", ":")).encode() + b"\n")
         return True
 
     def handle_error(self, request: Any, client_address: Any) -> None:
