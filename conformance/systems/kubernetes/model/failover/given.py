@@ -15,9 +15,13 @@ NAME = "web"
 """The name of the built-in workloads."""
 PODS_PER_NODE_MAX = 10
 """No search is large enough to fill a node that has capacity for so many pods."""
-ROLLOUT, RUN, DELETION, EVICTION, SCALING = "rollout", "run", "deletion", "eviction", "scaling"
 Activity = Literal["rollout", "run", "deletion", "eviction", "scaling"]
 """What happens to a workload during the search. An idle controller writes nothing, so a fault alone would show nothing."""
+ROLLOUT: Activity = "rollout"
+RUN: Activity = "run"
+DELETION: Activity = "deletion"
+EVICTION: Activity = "eviction"
+SCALING: Activity = "scaling"
 
 
 class Budget(Struct, forbid_unknown_fields=True, frozen=True):
@@ -33,7 +37,7 @@ class Given(Struct, forbid_unknown_fields=True, omit_defaults=True, frozen=True)
 
     kind: Literal["", "Deployment", "StatefulSet", "DaemonSet", "ReplicaSet", "Job", "CronJob"] = ""
     name: str = NAME
-    activity: Activity = "rollout"
+    activity: Activity = ROLLOUT
     spec: dict[str, Any] = {}
     """Fields of its spec, such as the strategy."""
     job: dict[str, Any] = {}

@@ -146,7 +146,8 @@ class Steps:
 
     def __init__(self, settings: Settings, bugs: Bugs) -> None:
         self.settings = settings
-        has_scalings = SCALINGS in settings.allowed
+        # As after a scaling, a ReplicaSet without replicas still matters to the strategy Recreate, which waits for its status.
+        has_scalings = SCALINGS in settings.allowed or settings.workload.recreates
         self.syncs = share(Syncs, bugs, has_scalings=has_scalings)
         outcomes = partial(share, Outcomes, has_symmetry=settings.has_symmetry)
         self._after_faults = outcomes(self.syncs.find_removals if settings.has_shortcuts else None, keeps_counted=False)

@@ -58,6 +58,7 @@ class Workload:
         self.given = given
         self.name = given.name
         self.has_budget = given.budget is not None
+        self.recreates = fields.at(given.spec, "strategy", "type") == "Recreate"
 
     @property
     def path(self) -> str:
@@ -302,7 +303,7 @@ def build_workload(given: Given) -> Workload:
         workload = _CLASSES[given.kind](given)
     workload.is_running = not isinstance(workload, Job)
     # A budget, a strategy or a policy may wait for terminating pods, and nodes with labels are not equally good.
-    waits = "Recreate" in given.spec.get("strategy", {}).values() or given.job.get("podReplacementPolicy") == "Failed"
+    waits = workload.recreates or given.job.get("podReplacementPolicy") == "Failed"
     workload.allows_shortcuts = not (waits or given.activity == EVICTION or given.node_labels or given.kind == "DaemonSet")
     return workload
 
