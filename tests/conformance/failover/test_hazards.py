@@ -7,8 +7,12 @@ import pytest
 
 from kubeproof.conformance.failover.result import check_failover
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.systems.kubernetes.shrinking.survey import read_saved, search_briefly
+from kubeproof.impl.release import SUPPORTED, Behaviour, Release
 from tests import commands
 from tests.conformance.failover.search.files import make_workload, write_objects
+from tests.sampling import sample
+from tools import surveys
 
 pytestmark = pytest.mark.long
 
@@ -53,3 +57,63 @@ def test_manifests_names_the_hazards_under_either_name_of_the_event(tmp_path):
     result = json.loads(commands.run(["manifests", path, "--event", "crash", "--json"]).stdout)
     assert (result["event"], result["verdict"]) == ("failover", "holds")
     assert any("deleted_replacement (StatefulSet db)" in note for note in result["notes"])
+
+
+def test_the_usual_workloads_are_saved():
+    assert surveys.list_usual_models() == [*read_saved()]
+
+
+SAVED = [
+    f"{number} {release} {fault}"
+    for number, releases in enumerate(read_saved().values())
+    for release, faults in releases.items()
+    for fault in faults
+]
+
+
+@pytest.mark.parametrize("cell", sample(SAVED, ["0 1.36 partition", "2 1.34 crash"]))
+def test_saved_hazards_are_those_of_the_search(cell):
+    number, release, fault = cell.split()
+    model, hazards = [*read_saved().items()][int(number)]
+    assert [*search_briefly(model, fault, Release(release), surveys.choose_states_max(model))] == hazards[release][fault]
+
+
+LATE_WRITES = {"partition", "apiserver", "etcd-leader"}
+ALL = {"crash", *LATE_WRITES, "node"}
+
+
+@pytest.mark.parametrize("release", SUPPORTED)
+def test_the_usual_workloads_have_the_hazards_of_the_built_in_ones(release):
+    """These are in the table of the manual. A node is overcommitted only if it is full, and an anti-affinity broken instead."""
+    found = {}
+    for model, hazards in read_saved().items():
+        given = json.loads(model)["given"]
+        for fault, ids in hazards[release].items():
+            for id_ in ids:
+                found.setdefault((given["kind"], id_), set()).add(fault)
+    awaits_writes = release.has(Behaviour.OWN_WRITES_AWAITED)
+    expected = {
+        ("Deployment", "more_pods"): LATE_WRITES,
+        ("Deployment", "broken_anti_affinity"): LATE_WRITES | ({"crash"} if release is Release.V1_34 else set()),
+        ("Deployment", "exceeded_budget"): {"node"},
+        ("StatefulSet", "deleted_replacement"): LATE_WRITES | {"node"},
+        ("Job", "more_pods"): LATE_WRITES,
+        ("Job", "repeated_work"): LATE_WRITES if awaits_writes else ALL,
+        ("CronJob", "more_pods"): LATE_WRITES,
+        ("CronJob", "unexpected_job"): None if release.has(Behaviour.EXISTING_JOBS_ADOPTED) else ALL,
+        ("CronJob", "concurrent_jobs"): LATE_WRITES | {"crash"},
+        ("CronJob", "repeated_work"): LATE_WRITES if awaits_writes else LATE_WRITES | {"node"},
+    }
+    assert {key: found.get(key) for key in expected} == expected
+
+
+@pytest.mark.slow
+def test_a_stateful_set_that_deletes_claims_has_the_hazards_of_the_built_in_one(tmp_path):
+    claim = {
+        "metadata": {"name": "data"},
+        "spec": {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1"}}},
+    }
+    policy = {"whenScaled": "Delete"}
+    db = make_workload("StatefulSet", "db", 1, volumeClaimTemplates=[claim], persistentVolumeClaimRetentionPolicy=policy)
+    rows = list_hazards(write_cluster(tmp_path, "crash, node", db))
+    assert all("missing_pod" in {hazard.id for hazard in hazards} for hazards in rows.values())

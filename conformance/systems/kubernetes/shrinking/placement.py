@@ -84,8 +84,8 @@ def find_placement(pod: Json, template: Json, cluster: Surroundings, *, is_daemo
     slots = 0
     for node in cluster.select("Node"):
         free = cluster.free[fields.name(node)]
-        held = own.get(fields.name(node), {})
-        count = min((free[name] + held.get(name, 0)) // amount for name, amount in needs.items())
+        held = own[fields.name(node)]
+        count = min((free[name] + held[name]) // amount for name, amount in needs.items())
         if count > 0 and _may_run(pod, node, is_daemon=is_daemon):
             nodes.append(node)
             slots += min(count, PODS_PER_NODE_MAX)
