@@ -21,7 +21,7 @@ def format_searches(details: ExplorationDetails) -> list[str]:
         others = [search for search in searches if search.replay and search.replay != details.replay]
         lines += [keep_whole(f"replay for {search.workload}: {search.replay}") for search in others]
         if any(search.replicas < (search.real_replicas or 0) for search in searches):
-            lines.append("`1 of 3` is a smaller size than yours, which keeps what may surge or be unavailable (--set replicas=N)")
+            lines.append("with fewer replicas than yours, pods may surge or be unavailable only if yours may (--set replicas=N)")
     lines += keep_first([f"simplified: {text}" for text in details.reductions or ()], NOTES_MAX, "more simplification")
     lines += keep_first([f"not modelled: {text}" for text in details.not_modelled or ()], NOTES_MAX, "more omission")
     return lines + detail([f"assumed: {text}" for text in details.assumed or ()], "assumption")

@@ -72,7 +72,7 @@ def _size_plane(plane: Plane) -> PlaneModel:
     if etcd == STACKED and masters - masters // 2 != fatal:
         masters = 2 * fatal
         lost = format_count(fatal, "lost node")
-        modelled.reductions.append(f"the control plane has {masters} nodes, so that etcd loses its quorum with {lost}")
+        modelled.reductions.append(f"{masters} control-plane nodes stand for yours, as etcd loses its quorum with {lost}")
     if candidates == 1 < masters:
         modelled.reductions.append("each leader has a standby, although one of yours has none and would only restart")
     modelled.settings |= {"masters": masters, "etcd": etcd}

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 from collections.abc import Collection, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 
 from kubeproof.conformance.failover.description import Description
@@ -29,8 +29,10 @@ from kubeproof.conformance.systems.kubernetes.inputs.custom import LeftOut
 from kubeproof.conformance.systems.kubernetes.inputs.nodes import Nodes
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 from kubeproof.conformance.systems.kubernetes.manifests.accepted import Acceptance
+from kubeproof.conformance.systems.kubernetes.manifests.incidents.accounts import list_open_risks
 from kubeproof.conformance.systems.kubernetes.manifests.left_out import find_unaccepted
 from kubeproof.conformance.systems.kubernetes.manifests.reading import Inputs, NoWorkload, OnlyLeftOut
+from kubeproof.conformance.systems.kubernetes.manifests.risks import Effect
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, make_ref
 from kubeproof.impl.release import Release
 
@@ -123,6 +125,10 @@ def _add_workloads(
             raise InvalidInput(_name_source(facts, paths), None, error.args[2]) from None
         return
     cluster.objects = replace_nodes(inputs, given, plane) if plane and uses_machines else inputs.objects
+    for risk in list_open_risks(replace(inputs, accepted=(*inputs.accepted, *accepted)), "", ()):
+        if risk.effect is Effect.FACT:
+            text = f"the search assumes that all objects are accepted and their pods start, but see `kubeproof manifests`: {risk}"
+            cluster.gaps = [*cluster.gaps, ("workloads", text)]
     cluster.written = inputs.origins
     cluster.left_out = find_unaccepted(_list_left_out(inputs), [*inputs.accepted, *accepted], "failover")
     stand_ins = {stand_in.ref for stand_in in inputs.stand_ins}

@@ -7,8 +7,9 @@ states. So the sizes depend on the input, and not on the speed of the machine.
 from __future__ import annotations
 
 import time
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 from typing import NamedTuple
 
@@ -49,6 +50,8 @@ class SearchResult(NamedTuple):
     scenario: Scenario
     result: Result
     same_as: str = ""
+    stopped_at: int = 0
+    """The replicas of a larger size that has exceeded its share of the states."""
 
     @property
     def details(self) -> ExplorationDetails:
@@ -59,6 +62,10 @@ class SearchResult(NamedTuple):
     def hazards(self) -> list[ExploredHazard]:
         """The hazards that it has reached."""
         return [hazard for hazard in self.details.observable or () if hazard.steps is not None]
+
+
+RunSize = Callable[[Search, Scenario, int | None], SearchResult]
+"""Runs a search at one of its sizes, up to a number of states."""
 
 
 def read_plan(
@@ -111,18 +118,8 @@ def explore_files(
         cluster, plan = read_plan(name, scenario, stated, invariants, limits)
     except LimitReached as limit:
         return report_gap(subject, "exploration", Gap(GapKind.LIMIT, f"{limit} while the files were read"))
-    is_unbounded = "replicas" in stated or limits.has_time_limit
-    share = SHARED_STATES // max(1, len({search.key for search in plan.searches}))
-    done: list[SearchResult] = []
-    by_key: dict[str, SearchResult] = {}
-    for search in plan.searches:
-        equal = by_key.get(search.key)
-        # A violation is searched again, so that its steps have the right names.
-        if equal and not equal.result.property:
-            done.append(equal._replace(search=search, same_as=equal.search.workload))
-        else:
-            done.append(_grow(name, search, forbidden, share, limits, how, is_unbounded=is_unbounded))
-            by_key[search.key] = done[-1]
+    most = None if "replicas" in stated or limits.has_time_limit else STATES_MAX
+    done = _run_searches(plan.searches, partial(_run_size, name, forbidden, limits, how), most)
     account = _merge_accounts(plan, done)
     looked_for = {hazard.id for searched in done for hazard in searched.details.observable or ()}
     for hazard in forbidden:
@@ -134,30 +131,43 @@ def explore_files(
     return replace(result, seconds=time.perf_counter() - started, details=result.details | expectation)
 
 
-def _grow(
-    name: str, search: Search, forbidden: Sequence[str], share: int, limits: Limits, how: How, *, is_unbounded: bool
-) -> SearchResult:
-    """Run a search at growing sizes. Return the first that is violated, or else the largest that is complete."""
-    last = None
-    for scenario in search.scenarios:
-        known = {hazard.id for hazard in scenario.model().observable}
-        scenario = msgspec.structs.replace(
-            scenario, expected=Verdict.HOLDS, property=None, forbid=[hazard for hazard in forbidden if hazard in known]
-        )
-        most: int | None = share
-        if last is None:
-            most = None if is_unbounded else STATES_MAX
-        searched = SearchResult(search, scenario, explore_scenario(name, scenario, limits, _limit_states(how, most)))
-        if last and searched.result.verdict is Verdict.UNKNOWN:
-            _remove_runs(searched)
+def _run_searches(searches: Sequence[Search], run: RunSize, most: int | None) -> list[SearchResult]:
+    """Run each distinct search once. All get their smallest size first, so that a time limit leaves none without a result."""
+    distinct = {search.key: search for search in reversed(searches)}
+    smallest = [run(search, search.scenarios[0], most) for search in searches if distinct[search.key] is search]
+    by_key = {first.search.key: _grow(first, run, SHARED_STATES // len(smallest)) for first in smallest}
+    done = []
+    for search in searches:
+        equal = by_key[search.key]
+        if equal.search is search:
+            done.append(equal)
+        elif equal.result.property:  # It is searched again, so that its steps have the right names.
+            (scenario,) = [scenario for scenario in search.scenarios if scenario.size == equal.scenario.size]
+            done.append(run(search, scenario, None))
+        else:
+            done.append(equal._replace(search=search, same_as=equal.search.workload))
+    return done
+
+
+def _grow(last: SearchResult, run: RunSize, share: int) -> SearchResult:
+    """Repeat a search at larger sizes. Return the first that does not hold, or else the largest within its share."""
+    for scenario in last.search.scenarios[1:]:
+        if last.result.verdict is not Verdict.HOLDS or (last.details.distinct or 0) * GROWTH > share:
             break
-        if last:
-            _remove_runs(last)
-        last = searched
-        if searched.result.verdict is not Verdict.HOLDS or (searched.details.distinct or 0) * GROWTH > share:
-            break
-    assert last is not None
+        larger = run(last.search, scenario, share)
+        if larger.result.verdict is Verdict.UNKNOWN and (larger.details.distinct or 0) > share:
+            return _keep_hazards(last, larger)._replace(stopped_at=scenario.size["replicas"])
+        last = _keep_hazards(larger, last)
     return last
+
+
+def _run_size(
+    name: str, forbidden: Sequence[str], limits: Limits, how: How, search: Search, scenario: Scenario, most: int | None
+) -> SearchResult:
+    known = {hazard.id for hazard in scenario.model().observable}
+    forbid = [hazard for hazard in forbidden if hazard in known]
+    scenario = msgspec.structs.replace(scenario, expected=Verdict.HOLDS, property=None, forbid=forbid)
+    return SearchResult(search, scenario, explore_scenario(name, scenario, limits, _limit_states(how, most)))
 
 
 def _limit_states(how: How, most: int | None) -> How:
@@ -170,12 +180,17 @@ def _limit_states(how: How, most: int | None) -> How:
     return replace(how, progress=check, forbids=())
 
 
-def _remove_runs(searched: SearchResult) -> None:
-    """Delete the Runs of a size that is not reported. Each is in a folder of its own."""
-    for hazard in searched.hazards:
-        run = Path(str(hazard.run))
-        run.unlink()
-        run.parent.rmdir()
+def _keep_hazards(reported: SearchResult, other: SearchResult) -> SearchResult:
+    """Return a result with the further hazards of another size. The other Runs of that size are deleted, with their folders."""
+    own = reported.details.observable or []
+    merged = _merge_hazards([*own, *other.hazards]) if own else []
+    for hazard in other.hazards:
+        if hazard not in merged:
+            run = Path(str(hazard.run))
+            run.unlink()
+            run.parent.rmdir()
+    details = reported.details | ExplorationDetails(observable=merged or UNSET)
+    return reported._replace(result=replace(reported.result, details=details))
 
 
 def _explain_nothing(plan: SearchPlan) -> str:
@@ -249,6 +264,9 @@ def _describe(searched: SearchResult) -> WorkloadSearch:
 
 
 def _list_reductions(done: Sequence[SearchResult]) -> Iterable[str]:
+    for searched in done:
+        if searched.stopped_at and not searched.same_as:
+            yield f"the {_name_search(searched.search)} with {searched.stopped_at} replicas was too large, and only adds hazards"
     owners = {searched.search.workload: searched for searched in done if searched.search.owner}
     if len(owners) > 1:
         yield "one workload changes at a time, and takes no capacity from the others"

@@ -137,3 +137,8 @@ def test_an_invariant_that_no_search_can_check_is_a_gap(plan, expression, reason
     [gap] = plan(WEB, make_workload("StatefulSet", "db", 1), always=[f"mine={expression}"]).account.gaps
     assert reason in gap.reason
     assert gap.properties == ("mine",)
+
+
+def test_an_object_that_no_cluster_accepts_is_a_gap(plan):
+    [gap] = list_gaps(plan(make_workload("CronJob", "sync") | {"apiVersion": "batch/v1beta1"}))
+    assert "no longer serves it as batch/v1beta1" in gap

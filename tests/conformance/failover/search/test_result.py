@@ -7,6 +7,7 @@ import pytest
 
 import kubeproof
 from kubeproof.conformance.failover.search import result as of_result
+from kubeproof.conformance.run.limits import Limits
 from tests import commands
 from tests.conformance.failover.search.files import ZONE, keep_apart, make_budget, make_workload, write_objects
 from tests.sampling import sample
@@ -101,6 +102,17 @@ def test_a_larger_size_that_exceeds_its_share_gives_way_to_the_smaller(monkeypat
     monkeypatch.setattr(of_result, "SHARED_STATES", 10)
     found = explore(make_workload("StatefulSet", "db", 3), fault="crash")
     assert (found.verdict, found.searches[0].replicas) == ("holds", 1)
+    assert "with 2 replicas was too large" in found.text
+
+
+def test_a_time_limit_in_a_larger_size_is_no_pass(monkeypatch):
+    def explore_scenario(name, scenario, limits, how):
+        return original(name, scenario, limits if scenario.size["replicas"] == 1 else Limits(0), how)
+
+    original = of_result.explore_scenario
+    monkeypatch.setattr(of_result, "explore_scenario", explore_scenario)
+    found = explore(make_workload("StatefulSet", "db", 3), fault="partition")
+    assert (found.verdict, found.hazards) == ("unknown", ["deleted_replacement"])
 
 
 def test_a_name_that_looks_like_a_node_of_the_model_is_changed():
