@@ -7,8 +7,9 @@ trace does not give are enumerated if a relation or an axiom depends on them. Al
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
+from dataclasses import replace
 from functools import cached_property, partial
 from typing import Any, NamedTuple
 
@@ -141,7 +142,7 @@ class Start:
         """Yield the values of a constant that no axiom excludes at once, or else one, which shows the axiom."""
         assert isinstance(symbol, Function)
         tests = [self.compiler.compile_value(axiom.formula) for axiom in list_axioms(self.trace.spec)]
-        elements = self.state.universes[symbol.result]
+        elements = [*self.trace.list_candidates(symbol.result)]
         has_any = False
         for element in elements:
             self.state.decide(symbol, (), element)
@@ -156,13 +157,13 @@ class Start:
     def list_values(self, symbol: Symbol, place: Place) -> Iterator[Any]:
         """Yield the values that an open cell may have besides the decided ones. For a real, these are only examples."""
         if not isinstance(symbol, Function):
-            candidates: Sequence[Any] = (False, True)
+            candidates: Iterable[Any] = (False, True)
         elif symbol.result is Real:
             candidates = SOME_NUMBERS
             if self._is_constrained(symbol):
                 candidates = [*dict.fromkeys([self._constraints.find_number(symbol, place, self.state.decisions), *candidates])]
         else:
-            candidates = self.state.universes[symbol.result]
+            candidates = self.trace.list_candidates(symbol.result)
         return (value for value in candidates if self.allows(symbol, place, value))
 
     def allows(self, symbol: Symbol, place: Place, value: Any) -> bool:
@@ -287,6 +288,18 @@ def list_starts(trace: Trace, order: Callable[[Iterator[Any]], Any] = iter) -> I
             yield start
 
     return extend({})
+
+
+def select_open_values(trace: Trace, values: Mapping[Cell, Any]) -> dict[Cell, Any]:
+    """Return the values of an initial state without those that `init` defines by the rigid ones."""
+    rigid = {cell: value for cell, value in values.items() if cell[0].rigid}
+    start = next(start for start in list_starts(replace(trace, initial=trace.initial.extend(rigid))) if not start.broken)
+    defined = set()
+    for symbol, place in values.keys() - rigid.keys():
+        with suppress(Undecided):
+            if start.state.tables[symbol].peek(place) is not OPEN:
+                defined.add((symbol, place))
+    return {cell: value for cell, value in values.items() if cell not in defined}
 
 
 def _can_enumerate(undecided: Undecided) -> bool:

@@ -63,6 +63,12 @@ class Run(NamedTuple):
             move = move.previous
         return moves[::-1]
 
+    def list_rests(self, trace: Trace) -> list[list[Observation]]:
+        """Return the events that it does not explain, for each log that has any."""
+        taken = {id(move.observation) for move in self.list_moves()}
+        rests = [[observation for observation in log if id(observation) not in taken] for log in trace.logs]
+        return [rest for rest in rests if rest]
+
 
 class Matcher:
     """Changes the state of a start by steps. Its methods may raise Undecided, after which the caller undoes their changes."""

@@ -9,7 +9,7 @@ from __future__ import annotations
 from bisect import bisect_left, bisect_right
 from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
-from itertools import chain
+from itertools import chain, permutations
 from operator import itemgetter
 from typing import Any, NamedTuple, Protocol
 
@@ -238,6 +238,7 @@ class _Plan:
         else:
             elements = self.writer.refer_to(self.writer.state.universes[variable.sort])
             low, high = self._find_bounds(variable)
+            high = self._find_successor_bound(variable) or high
             if (low or high) and self._is_large(variable):
                 elements = self._write_range(elements, low, high, None, self._write_excluded(variable))
         del self.unbound[variable]
@@ -266,11 +267,27 @@ class _Plan:
                 high = _Bound(bisect_left if is_strict else bisect_right, self.writer.write(greater))
         return low, high
 
+    def _find_successor_bound(self, variable: Variable) -> _Bound | None:
+        """Recognise "for all x: x <= last or variable <= x", by which a language without arithmetic says "the next"."""
+        for part in self.parts:
+            if isinstance(part, Quantified) and part.universal and len(part.variables) == 1 and isinstance(part.body, Or):
+                [other] = part.variables
+                for one, two in permutations(part.body.parts) if len(part.body.parts) == 2 else ():
+                    if isinstance(one, LessOrEqual) and isinstance(two, LessOrEqual):
+                        has_form = one.left is other and two.left is variable and two.right is other
+                        if has_form and self._is_ready(one.right) and other not in free_variables(one.right):
+                            return _Bound(_bisect_after_next, self.writer.write(one.right))
+        return None
+
     def _write_range(self, items: str, low: _Bound | None, high: _Bound | None, key: object, excluded: str = "") -> str:
         refer_to = self.writer.refer_to
         start = f"{refer_to(low.bisect)}({items}, {low.value}, key={refer_to(key)})" if low else "0"
         stop = f"{refer_to(high.bisect)}({items}, {high.value}, key={refer_to(key)})" if high else f"len({items})"
         return f"{refer_to(_list_range)}({items}, {start}, {stop}, {excluded})"
+
+
+def _bisect_after_next(items: Sequence[Any], value: Any, key: None) -> int:
+    return min(len(items), bisect_right(items, value, key=key) + 1)
 
 
 def _list_range(items: Sequence[Any], start: int, stop: int, excluded: Sequence[Place] = (), key: Any = None) -> Iterator[Any]:

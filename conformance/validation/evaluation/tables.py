@@ -126,7 +126,7 @@ class MapTable(dict[Place, Any]):
         return self._default(place) if value is OPEN else value
 
     def put(self, place: Place, value: Any) -> None:
-        """Set a value, or open it again."""
+        """Set a value. OPEN returns to the default."""
         if value is OPEN:
             del self[place]
         else:
@@ -158,17 +158,22 @@ class State:
         self.decisions = MapTable(None, {}, lambda _: OPEN)
         """The initial value of each cell that was open. A later step may have overwritten it in its own table."""
         self.trail: list[Change] = []
+        self._replaced_defaults: list[int] = []
+        """Positions in the trail. Undoing one must not store the old value, which may rest on a decision that is undone next."""
         self._fingerprints = [0]
         """For each length of the trail, as far as one was asked for."""
         self._keys: dict[Write, int] = defaultdict(partial(Random(0).getrandbits, FINGERPRINT_BITS))
 
     def write(self, writes: Iterable[Write]) -> None:
         """Set values, and record those that change."""
+        trail = self.trail
         for table, place, value in writes:
             old = table.peek(place)
             if old != value:
+                if isinstance(table, MapTable) and place not in table:
+                    self._replaced_defaults.append(len(trail))
                 table.put(place, value)
-                self.trail.append((table, place, old, value))
+                trail.append((table, place, old, value))
 
     def decide(self, symbol: Symbol, place: Place, value: Any) -> None:
         """Give an open cell its initial value."""
@@ -179,6 +184,9 @@ class State:
         trail = self.trail
         while len(trail) > mark:
             table, place, old, _ = trail.pop()
+            if self._replaced_defaults and self._replaced_defaults[-1] == len(trail):
+                self._replaced_defaults.pop()
+                old = OPEN
             table.put(place, old)
         del self._fingerprints[mark + 1 :]
 

@@ -5,8 +5,9 @@ from __future__ import annotations
 import json
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from fractions import Fraction
+from itertools import chain, filterfalse
 from typing import Any, NamedTuple, TypeGuard, TypeVar
 
 from kubeproof.conformance.run.names import explain_unknown_value
@@ -110,6 +111,13 @@ class Trace:
     gap: int | None = None
     actions: Sequence[Action] = ()
     """The actions that a run may take."""
+    spare: Universes = field(default_factory=dict)
+    """The elements that only `sorts` names."""
+
+    def list_candidates(self, sort: Sort) -> Iterable[Any]:
+        """Return the elements for an open value. Spare ones come first, as a constant such as `absent` is mostly one of them."""
+        spare = self.spare.get(sort, ())
+        return chain(spare, filterfalse({*spare}.__contains__, self.universes[sort]))
 
     @property
     def length(self) -> int:
@@ -137,10 +145,13 @@ def resolve_trace(spec: Specification, logs: Iterable[Log], *, takes_any_action:
         raise InvalidInput(resolver.origin.file, None, "expected a line with `action` or `state`, but the trace has no event")
     universes = resolver.list_universes(actions)
     for symbol in spec.symbols:
-        if is_constant(symbol) and symbol.name in resolver.elements.get(symbol.result, ()):
+        if is_constant(symbol) and symbol.name in resolver.list_elements(symbol.result):
             resolver.initial.add(symbol, (), symbol.name)
     hidden = [*resolver.hidden] if resolver.gap != 0 else []
-    return Trace(spec, resolver.origin, universes, resolver.initial, [*filter(None, resolved)], hidden, resolver.gap, actions)
+    spare = {sort: sorted(declared - resolver.elements[sort]) for sort, declared in resolver.declared.items() if not sort.ordered}
+    return Trace(
+        spec, resolver.origin, universes, resolver.initial, [*filter(None, resolved)], hidden, resolver.gap, actions, spare
+    )
 
 
 def resolve_facts(spec: Specification, state: Named, universes: Universes) -> Facts:
@@ -166,6 +177,8 @@ class _Resolver:
         self.spec = spec
         self.origin = Header("", None)
         self.elements: dict[Sort, set[Any]] = {sort: set() for sort in spec.sorts if sort is not Real}
+        self.declared: dict[Sort, set[Any]] = {sort: set() for sort in self.elements}
+        """Those under `sorts`. They are in `elements` only if something else names them."""
         self.initial = InitialValues()
         self.hidden: dict[Action, None] = {}
         self.gap: int | None = None
@@ -186,6 +199,9 @@ class _Resolver:
                 label = f"{record.label}: " if record.label else ""
                 raise InvalidInput(record.file, record.line, f"{label}{error}") from None
 
+    def list_elements(self, sort: Sort) -> set[Any]:
+        return set() if sort is Real else self.elements[sort] | self.declared[sort]
+
     def list_universes(self, actions: Sequence[Action]) -> Universes:
         """Return the elements of each sort. A sort that neither the trace nor the actions need gets one, as logic demands."""
         needed = {parameter.sort for action in actions for parameter in action.parameters}
@@ -193,7 +209,8 @@ class _Resolver:
             quantifiers = [part for part in walk(action.guard()) if isinstance(part, Quantified)]
             needed.update(variable.sort for quantifier in quantifiers for variable in quantifier.variables)
         universes = {}
-        for sort, elements in self.elements.items():
+        for sort in self.elements:
+            elements = self.list_elements(sort)
             if not elements and sort in needed:
                 example = json.dumps({"sorts": {name_of(sort): [0, 1] if sort.ordered else ["a", "b"]}})
                 raise InvalidInput(
@@ -208,8 +225,9 @@ class _Resolver:
             sort = _look_up("sorts", name, sorts)
             if not isinstance(elements, list | tuple | range):
                 raise ValueError(f"sorts.{name}: expected a list, got {_show(elements)}")
-            for element in elements:
-                self._read_element(f"sorts.{name}", sort, element)
+            named = {*self.elements[sort]}
+            self.declared[sort].update(self._read_element(f"sorts.{name}", sort, element) for element in elements)
+            self.elements[sort] = named
         for name in header.hidden:
             self.hidden[_look_up("hidden", name, self.spec.actions)] = None
         if header.gap is not None:

@@ -113,9 +113,7 @@ def _list_stops(trace: Trace, run: Run, properties: Sequence[Property], blocked:
     if run.last is None and (violated := replay.start.insist(replay.matcher.monitor.check_state)):
         yield _Stop(run, trace.origin, explain_property(replay.start, violated[0])._replace(call="the initial state"))
         return
-    taken = {id(move.observation) for move in replay.moves}
-    rests = [[observation for observation in log if id(observation) not in taken] for log in trace.logs]
-    rests = [rest for rest in rests if rest]
+    rests = run.list_rests(trace)
     if blocked is not None:
         if obstacle := find_obstacle(replay.matcher, blocked.pin(trace)):
             if blocked.observation is None:

@@ -5,23 +5,26 @@ Budgets count work instead of time, so a trace gets the same result on every mac
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Hashable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import replace
-from functools import cached_property
+from functools import partial
 from itertools import count
 from math import inf
 
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.validation.evaluation.initial import select_open_values
 from kubeproof.conformance.validation.evaluation.matching import Run
 from kubeproof.conformance.validation.evaluation.trace import Trace
 from kubeproof.conformance.validation.search.depth_first import Outcome, Strategy, search
-from kubeproof.conformance.validation.search.projection import project
+from kubeproof.conformance.validation.search.projection import list_choices, project_to_log, project_to_symbols
+from kubeproof.conformance.validation.search.reductions import add_sources, list_relevant_symbols
 from kubeproof.conformance.validation.search.solving import Solver
 from kubeproof.models.logic.counterexamples import ReadersDisagree
+from kubeproof.models.logic.rewriting import symbols_of
 from kubeproof.models.logic.specification import Property
 
-WORK_PER_EVENT = 20
+WORK_PER_EVENT = 8
 WORK_MIN = 3000
 SOLVER_S = 0.25
 """The first budget of Z3: the work (rlimit) of so many seconds on a usual machine. Each round doubles all budgets."""
@@ -37,6 +40,8 @@ class Decider:
         self._properties = properties
         self._limits = limits
         self._attempts: list[Outcome] = []
+        self._accepted: set[Hashable] = set()
+        """The keys of the projections that have a run."""
 
     @property
     def best(self) -> Outcome:
@@ -101,29 +106,41 @@ class Decider:
             with suppress(TimeoutError):
                 solver.attempt(SOLVER_S * 2**round_, outcome)
             if outcome.run:
-                return outcome
+                return Outcome(outcome.run._replace(initial=select_open_values(trace, outcome.run.initial)))
             if outcome.is_exhaustive:
                 return replace(outcome, furthest=self.best.furthest) if self.best.events == outcome.events else outcome
         return self.best
 
     def _reject_projection(self, round_: int) -> Outcome | None:
-        for projection in [*self._projections]:
-            outcome = Outcome(projection=projection)
-            search(projection, (), Strategy(_get_work(projection) * 2**round_, reorders=True), self._limits, outcome)
-            if outcome.is_exhaustive:
-                return outcome
-            if outcome.run:
-                self._projections = [other for other in self._projections if other is not projection]
+        for key, make in self._list_projections():
+            if key not in self._accepted:
+                projection = make()
+                outcome = Outcome(projection=projection)
+                strategy = Strategy(_get_work(projection) * 2**round_, reorders=True)
+                search(projection, (), strategy, self._limits, outcome)
+                if outcome.is_exhaustive:
+                    return outcome
+                if outcome.run:
+                    self._accepted.add(key)
         return None
 
-    @cached_property
-    def _projections(self) -> list[Trace]:
-        """The weaker traces that no run is known to explain."""
-        trace = self._trace
-        if len(trace.logs) == 1 and not trace.hidden:
-            return []
-        projections = [project(trace, number) for number in range(len(trace.logs))]
-        return [replace(trace, gap=None), *projections] if trace.hidden and trace.gap else projections
+    def _list_projections(self) -> Iterator[tuple[Hashable, Callable[[], Trace]]]:
+        """Yield weaker traces with a key for each: without the gap, of single logs, and of what stops the best run."""
+        trace = replace(self._trace, gap=None)
+        if trace.hidden and self._trace.gap:
+            yield None, lambda: trace
+        if len(trace.logs) > 1 or trace.hidden:
+            for number in range(len(trace.logs)):
+                yield number, partial(project_to_log, trace, number)
+        groups = []
+        for run in self.best.furthest[:1]:
+            for observation, *_ in run.list_rests(trace):
+                guards = observation.action.guards.values() if observation.action else ()
+                groups += [*map(symbols_of, guards), *zip(observation.facts.list_symbols())]
+        relevant = list_relevant_symbols(trace).intersection(list_choices(trace))
+        for kept in dict.fromkeys(frozenset(add_sources(trace, group)) for group in groups):
+            if not relevant <= kept:
+                yield kept, partial(project_to_symbols, trace, kept)
 
     def _search(self, trace: Trace, properties: Sequence[Property], strategy: Strategy) -> Outcome:
         outcome = Outcome()

@@ -14,7 +14,7 @@ from math import inf
 from random import Random
 from typing import NamedTuple, TypeVar
 
-from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.validation.evaluation.initial import Start, list_starts
 from kubeproof.conformance.validation.evaluation.matching import Candidate, Fit, Matcher, Move, Run
 from kubeproof.conformance.validation.evaluation.tables import Place, Undecided, Write
@@ -133,7 +133,7 @@ class _Search:
         self._start = start
         self._state = state = start.state
         self._matcher = Matcher(start, self._properties, self._tracked)
-        self._symmetry = Symmetry(start)
+        self._symmetry = Symmetry(start, self._spend)
         self._stubborn = StubbornSets(self._matcher, self._footprints) if self._footprints else None
         self._visited: dict[Positions, dict[int, float]] = {}
         """The fingerprints at each position, with the fewest hidden steps that have led to them."""
@@ -223,12 +223,17 @@ class _Search:
         while position < len(log) and (observation := log[position]).is_determined:
             _, action, _, arguments, _, _ = observation
             mark = len(trail)
-            self._spend()
             try:
+                self._spend()
                 is_enabled = action is None or transitions[action].is_enabled(*arguments)
                 fits = is_enabled and self._matcher.take(action, arguments, observation) is Fit.FITS
             except Undecided:
                 fits = False
+            except LimitReached:
+                if position > self._outcome.events:
+                    self._outcome.events = position
+                    self._outcome.furthest = []
+                raise
             if not fits:
                 self._state.undo(mark)
                 break
@@ -266,10 +271,17 @@ class _Search:
         following = (*positions[:number], positions[number] + 1, *positions[number + 1 :])
         state = self._state
         mark = len(state.trail)
+        idle = None
         for action, arguments in self._select(self._matcher.list_steps(observation), observation, positions):
             if self._take(action, arguments, observation):
-                yield _Node(following, Move(last, observation, action, arguments), number)
+                successor = _Node(following, Move(last, observation, action, arguments), number)
+                if action is None or len(state.trail) > mark:
+                    yield successor
+                else:
+                    idle = idle or successor
             state.undo(mark)
+        if idle:  # Steps that change nothing all lead to one state, and are the least likely.
+            yield idle
 
     def _take(self, action: Action | None, arguments: Place, observation: Observation | None) -> bool:
         self._spend()

@@ -1,7 +1,7 @@
-"""Weakens a trace to one log without hidden steps, by forgetting all that other logs and hidden steps can change.
+"""Weakens a trace by forgetting some symbols, with the guards and logged values that are about them.
 
 Every run that explains the trace also explains its projection. So if the projection is rejected, the trace is, without a search
-through all orders and all hidden steps. If it is accepted, nothing follows.
+through all the choices that concern only forgotten symbols. If it is accepted, nothing follows.
 """
 
 from __future__ import annotations
@@ -11,13 +11,14 @@ from dataclasses import replace
 
 from kubeproof.conformance.validation.evaluation.normal_form import normalize
 from kubeproof.conformance.validation.evaluation.trace import Facts, Observation, Trace
+from kubeproof.conformance.validation.search.reductions import add_sources
 from kubeproof.models.logic.actions import Action
 from kubeproof.models.logic.formulas import TRUE, And, Formula, Or, Quantified, Symbol
 from kubeproof.models.logic.rewriting import children, symbols_of, with_children
 
 
-def project(trace: Trace, number: int) -> Trace:
-    """Return the projection to the log with this number."""
+def project_to_log(trace: Trace, number: int) -> Trace:
+    """Return one log without hidden steps. All that other logs and hidden steps can change is forgotten."""
     log = trace.logs[number]
     others = [observation for other in trace.logs if other is not log for observation in other]
     own = _list_actions(trace, log)
@@ -25,10 +26,29 @@ def project(trace: Trace, number: int) -> Trace:
     updates = [(symbol, update) for action in own for symbol, update in action.updates.items()]
     while more := {symbol for symbol, update in updates if not forgotten.isdisjoint(symbols_of(update.body))} - forgotten:
         forgotten |= more
-    actions = {action: _weaken_action(action, forgotten) for action in own}
-    spec = replace(trace.spec, actions={action.name: action for action in actions.values()})
-    events = [_weaken_event(observation, actions, forgotten) for observation in log]
-    return replace(trace, spec=spec, logs=[events], hidden=(), gap=None, actions=[*actions.values()])
+    return _forget(replace(trace, logs=[log], hidden=(), gap=None, actions=own), forgotten)
+
+
+def project_to_symbols(trace: Trace, symbols: Iterable[Symbol]) -> Trace:
+    """Return the trace with only these symbols, those from which they are computed, and the rigid ones that it gives."""
+    return _forget(trace, {*list_choices(trace)} - add_sources(trace, symbols))
+
+
+def list_choices(trace: Trace) -> list[Symbol]:
+    """Return the symbols in which runs may differ: the mutable ones, and the rigid ones of which the trace says nothing."""
+    initial = trace.initial
+    return [symbol for symbol in trace.spec.symbols if not (symbol.rigid and (initial.values[symbol] or initial.closed[symbol]))]
+
+
+def _forget(trace: Trace, forgotten: set[Symbol]) -> Trace:
+    actions = {action: _weaken_action(action, forgotten) for action in trace.actions}
+    return replace(
+        trace,
+        spec=replace(trace.spec, actions={action.name: action for action in actions.values()}),
+        logs=[[_weaken_event(observation, actions, forgotten) for observation in log] for log in trace.logs],
+        hidden=[actions[action] for action in trace.hidden if actions[action].updates],
+        actions=[*actions.values()],
+    )
 
 
 def _list_actions(trace: Trace, observations: Iterable[Observation]) -> list[Action]:

@@ -6,6 +6,7 @@ An event that can overtake all others is taken first, and a state is given up as
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from functools import cached_property
 from operator import lt
 
@@ -22,7 +23,12 @@ def list_relevant_symbols(trace: Trace) -> set[Symbol]:
     """Return the symbols that decide whether a run explains the trace: its cone of influence."""
     observations = [observation for log in trace.logs for observation in log]
     logged = {symbol for observation in observations for symbol in (*observation.facts.list_symbols(), *observation.framed)}
-    relevant = logged.union(*[symbols_of(action.guard()) for action in trace.actions])
+    return add_sources(trace, logged.union(*[symbols_of(action.guard()) for action in trace.actions]))
+
+
+def add_sources(trace: Trace, symbols: Iterable[Symbol]) -> set[Symbol]:
+    """Return the symbols, and all those from which a step computes them."""
+    relevant = {*symbols}
     unvisited = [*relevant]
     while unvisited:
         symbol = unvisited.pop()

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Hashable, Iterable, Iterator
+from collections.abc import Callable, Hashable, Iterable, Iterator
 from functools import cached_property
 from typing import Any
 
@@ -19,13 +19,16 @@ Member = tuple[Sort, Any]
 
 CELLS_MAX = 2000
 """In a larger state, comparing elements would cost more than it saves."""
+CELLS_PER_STEP = 8
+"""Reading so many cells counts as one step of the search's work."""
 
 
 class Symmetry:
-    """The symmetry reduction for the state of one start."""
+    """The symmetry reduction for the state of one start. It reports its work to `spend`."""
 
-    def __init__(self, start: Start) -> None:
+    def __init__(self, start: Start, spend: Callable[[int], None]) -> None:
         self._start = start
+        self._spend = spend
 
     def omit_equivalent(self, steps: Iterable[Candidate], positions: Positions) -> Iterator[Candidate]:
         """Yield one step of each class. The state must be the same whenever the next one is taken."""
@@ -58,6 +61,7 @@ class Symmetry:
         }
         if len(roles) < 2:
             return {}
+        self._spend(1 + (sum(sizes) + len(roles)) // CELLS_PER_STEP)
         for kind, symbol, place, value in self._list_cells():
             members = _list_members(symbol, place, value)
             for member in members:

@@ -48,15 +48,16 @@ class Generator:
     def _add_start(self):
         spec = self.spec
         choose = self.random.choice
-        spec.axiom("first", choose([forall(Term, lambda t: self.first <= t), exists(Term, lambda t: self.first <= t)]), "")
+        if choose([True, False, False]):
+            spec.axiom("first", forall(Term, lambda t: self.first <= t), "")
         spec.axiom("one", forall(Node, lambda n, m: (self.chosen(n) & self.chosen(m)) >> (n == m)), "")
         spec.init("flag", choose([~self.flag(), ~self.flag(), self.flag() | ~self.flag()]))
         ups = [lambda n: ~self.up(n), lambda n: iff(self.up(n), self.chosen(n)), lambda n: self.up(n) >> self.flag()]
         spec.init("up", forall(Node, ups[0] if self.is_simple else choose(ups)))
-        seen = [lambda n, t: ~self.seen(n, t), lambda n, t: iff(self.seen(n, t), t == self.first)]
+        seen = [lambda n, t: ~self.seen(n, t), lambda n, t: ~self.seen(n, t), lambda n, t: iff(self.seen(n, t), t == self.first)]
         spec.init("seen", forall(Node, Term, choose(seen)))
         terms = [lambda n, _: self.term(n) == self.first, lambda n, t: self.term(n) <= t, lambda n, t: t <= self.term(n)]
-        spec.init("term", forall(Node, Term, choose(terms)))
+        spec.init("term", forall(Node, Term, choose([terms[0], *terms])))
 
     def _add_action(self, name):
         random = self.random

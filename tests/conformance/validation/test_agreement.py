@@ -13,7 +13,7 @@ from kubeproof.conformance.validation.evaluation import planner
 from kubeproof.conformance.validation.evaluation.trace import resolve_trace
 from kubeproof.conformance.validation.search.deciding import Decider
 from kubeproof.conformance.validation.search.depth_first import Outcome, Strategy, search
-from kubeproof.conformance.validation.search.projection import project
+from kubeproof.conformance.validation.search.projection import project_to_log, project_to_symbols
 from kubeproof.conformance.validation.search.solving import Solver
 from tests.conformance.validation.generated import Generator, count_explained, list_initial_states, make_logs
 
@@ -57,7 +57,8 @@ def compare(seed):
         assert bool(run_search(trace, (), reorders=trace.gap is None).run) == is_run
         assert bool(run_search(trace, (), reorders=trace.gap is None, stays=True, seed=seed, depth=200).run) == is_run
         if is_run:
-            assert all(run_search(project(trace, number), ()).run for number in range(len(trace.logs)))
+            assert all(run_search(project_to_log(trace, number), ()).run for number in range(len(trace.logs)))
+            assert run_search(project_to_symbols(trace, random.sample(spec.symbols, 3)), ()).run
         decision = decide(check_logs(spec, logs, Limits()).account)
         if "constrains nothing" not in decision.explain():
             assert decision.verdict == ("holds" if expected == trace.length else "violated")

@@ -164,6 +164,24 @@ def test_an_open_constant_has_one_value_throughout():
     assert check(specs.timer, [wait(0.3), step("ring"), wait(0.1), step("ring")])[1].startswith("line 4: ring")
 
 
+def test_a_default_follows_each_value_that_is_tried_for_its_constant():
+    store = trace_validation.declare_store()
+    lines = [{"sorts": {"value": ["a", "b"], "key": ["other"]}}]
+    for name in ("first", "second"):
+        lines += [{"action": "start", "args": {"t": name}}, {"action": "put", "args": {"t": name, "k": name, "v": "c"}}]
+    lines += [{"action": "commit", "args": {"t": "first"}}, {"step": False, "state": {"current": {"other": "b"}}}]
+    lines += [{"step": False, "state": {"snapshot": {"second": {"first": "b"}}}}]
+    assert check(store, lines)[0].verdict == "holds"
+    assert check(store, [{"initial": {"nothing": "a"}}, *lines])[0].verdict == "violated"
+
+
+def test_earlier_choices_that_cannot_help_are_not_all_tried():
+    lines = [{"sorts": {"value": ["nothing", "a", "b"], "key": MANY}}, {"action": "start", "args": {"t": "t"}}]
+    lines += [{"action": "put", "args": {"t": "t", "k": key}} for key in MANY]
+    _, message, _ = check(trace_validation.declare_store(), [*lines, {"action": "start", "args": {"t": "t"}}])
+    assert message.startswith("line 27: start(t=t): guard is_new is false")
+
+
 def test_a_rigid_value_cannot_change():
     lines = [step("wait", state={"timeout": 1}), step("wait", state={"timeout": 2})]
     assert re.match("line 2: .*timeout is logged as 2, but the specification has 1", check(specs.timer, lines)[1])
