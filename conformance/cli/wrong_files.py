@@ -109,6 +109,10 @@ def list_hints(context: click.Context, surplus: Sequence[str] = ()) -> Iterator[
             continue
         if reader in kind.readers_with_others and len(inputs) > 1:
             continue
+        if ("explore", "failover") in inputs and (
+            kind is APPLICATION or "failover" in (*kind.readers, *kind.readers_with_others)
+        ):
+            continue
         yield f"{path} looks like {kind.noun}: {_fill_in(kind.advice, path)}"
 
 

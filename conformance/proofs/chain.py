@@ -59,8 +59,11 @@ def list_link_tasks(link: Link) -> tuple[Task, ...]:
 def list_open_guards(spec: Specification) -> list[str]:
     """Return the assumed guards ("specification.action.guard") of all layers that have neither a link nor a hypothesis.
 
-    A link that takes an action must prove its assumed guards even if another link does, since it claims to stand alone.
+    A link that takes an action must prove its assumed guards even if another link does, since it claims to stand alone. The
+    guards of a custom specification are listed among its hypotheses instead.
     """
+    if not is_shipped(spec):
+        return []
     links = list_links(spec)
     found = []
     for layer in [*(side for link in links for side in (link.lower, link.upper)), spec]:
@@ -71,6 +74,19 @@ def list_open_guards(spec: Specification) -> list[str]:
             if layer.find_hypothesis(guard) is None and (guard not in proven or guard in unproven):
                 found.append(f"{layer.name}.{guard}")
     return list(dict.fromkeys(found))
+
+
+def is_shipped(spec: Specification) -> bool:
+    """Whether this is a specification or a link of the catalogue, and not a custom one of the same name."""
+    return spec.name in (*catalogue.NAMES, *catalogue.LINKS) and catalogue.load(spec.name) is spec
+
+
+def _list_unlinked(spec: Specification) -> list[Hypothesis]:
+    """Return an unproven link for each open guard of a custom specification, which has no links, even if it extends ours."""
+    if is_shipped(spec):
+        return []
+    guards = (guard for guard in spec.assumed if spec.find_hypothesis(guard) is None)
+    return [Hypothesis(guard, f"a layer below provides the guard {guard}", provable=True) for guard in guards]
 
 
 def is_second_proof(link: Link) -> bool:
@@ -87,7 +103,7 @@ def list_hypotheses(spec: Specification, target: Property | Theorem | None = Non
     for link in [own] if own else _list_first_proofs(spec):
         found += (*list_hypotheses(link.lower), *link.product.hypotheses)
         found += link.list_used_hypotheses()
-    found += spec.hypotheses
+    found += (*spec.hypotheses, *_list_unlinked(spec))
     if target is not None:
         found += target.assumes
     if isinstance(target, Theorem):
@@ -98,7 +114,7 @@ def list_hypotheses(spec: Specification, target: Property | Theorem | None = Non
 
 def draw_graph(spec: Specification) -> list[str]:
     """Return a tree of all that a specification rests on, or no lines if that is nothing."""
-    branches = _list_branches(spec, list_direct_links(spec), spec.list_own_hypotheses())
+    branches = _list_branches(spec, list_direct_links(spec), [*spec.list_own_hypotheses(), *_list_unlinked(spec)])
     if spec.name == catalogue.THEOREM and list_links(spec):
         link = catalogue.load_link(catalogue.THEOREM_REFINES)
         branches.insert(0, [f"refines {link.upper.name}: {link.product.sentence}"])

@@ -12,7 +12,7 @@ from kubeproof.models import reads as lower
 from kubeproof.models.end_to_end import Member, Request
 from kubeproof.models.logic import Formula, Script, exists
 from kubeproof.models.logic.links import Call, Joint, Link
-from kubeproof.models.raft import Index, Term
+from kubeproof.models.raft import Index, Node, Term
 from kubeproof.models.reads import Read
 
 SIZES = {"quorum": 2, "term": 2, "number": 1}
@@ -21,7 +21,7 @@ link = Link(
     lower.reads,
     upper.end_to_end,
     "A read waits for all entries that were applied before it.",
-    sorts={lower.Node: Member},
+    sorts={Node: Member},
     shared={lower.index_0.symbol: upper.index_0.symbol},
     universes=({**upper.end_to_end.universes[0], **SIZES},),
     inputs={lower.ask: ("r",), lower.read_by_lease: (), lower.serve_read: ("n", "r", "j")},

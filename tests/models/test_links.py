@@ -303,6 +303,24 @@ def test_a_link_may_not_assume_what_another_proves(monkeypatch):
     assert chain.list_open_guards(catalogue.load(catalogue.THEOREM)) == ["end_to_end.deliver.same_entry"]
 
 
+@pytest.mark.long
+def test_a_guard_without_a_link_leaves_a_shipped_property_unknown():
+    spec = catalogue.load("conditional_binding")
+    spec.assume_guards("bind.not_bound")
+    try:
+        (result,) = prove([spec.name], "capacity_is_kept", ProofOptions(), Limits())
+    finally:
+        spec.assumed.clear()
+    assert result.verdict is Verdict.UNKNOWN
+    assert "assumed without a link or a hypothesis: conditional_binding.bind.not_bound" in result.message
+
+
+def test_an_extension_of_a_shipped_specification_names_the_links_that_it_lacks():
+    extended = replace(catalogue.load("election"))
+    assert chain.list_open_guards(extended) == []
+    assert [hypothesis.name for hypothesis in chain.list_hypotheses(extended) if hypothesis.is_unproven_link] == extended.assumed
+
+
 GHOST_IN_GUARD = """
 from kubeproof.spec import Element, Hypothesis, Specification, forall
 
@@ -331,7 +349,7 @@ def one_writer(n: Node, m: Node):
     ("assumed", "hypotheses", "code", "line"),
     [
         ("", "()", 0, "lock has guards that read ghosts, which no implementation stores: acquire.quiet reads writes"),
-        ("'acquire.quiet'", "()", 2, "assumed without a link or a hypothesis: lock.acquire.quiet"),
+        ("'acquire.quiet'", "()", 0, "unproven links: acquire.quiet"),
         ("'acquire.quiet'", "[Hypothesis('oracle', 'it knows', guards=('lock.acquire.quiet',))]", 0, "hypotheses: oracle"),
     ],
     ids=["ghost", "open", "hypothesis"],
@@ -418,6 +436,7 @@ def test_a_result_lists_its_hypotheses_and_the_report_draws_them(tmp_path: Path)
     done = run(["prove", "conditional_binding", "lease", "--jobs", "1", "--report", str(tmp_path / "proof.html")])
     assert "unproven links: atomic_writes, " in done.stdout
     assert "assumed hypotheses: " in done.stdout
+    assert "<p>Unproven links: atomic_writes</p>" in (tmp_path / "proof.html").read_text()
     assert "+-- unproven link atomic_writes: " in (tmp_path / "proof.html").read_text()
 
 

@@ -57,6 +57,7 @@ class ClusterFiles:
     """The objects that are in the files, and not merely assumed."""
     left_out: Sequence[LeftOut] = ()
     """The owners of pods whose controllers are not modelled, unless the user accepts that."""
+    has_invented_nodes: bool = False
     assumptions: list[str] = field(default_factory=list)
 
 
@@ -134,6 +135,7 @@ def _add_workloads(
     stand_ins = {stand_in.ref for stand_in in inputs.stand_ins}
     cluster.objects = [value for value in cluster.objects if make_ref(value) not in stand_ins]
     if inputs.has_invented_nodes and not uses_machines:
+        cluster.has_invented_nodes = True
         cluster.assumptions.append(inputs.assumptions[0])
     elif uses_machines and not given.node_size:
         cluster.assumptions.append("each node has capacity for all pods")

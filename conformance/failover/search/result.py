@@ -223,7 +223,7 @@ def _merge_details(cluster: ClusterFiles, plan: SearchPlan, done: Sequence[Searc
     """Return the details of the first violation or else of the first search, with the sums and the hazards of all."""
     merged = ExplorationDetails(
         control_plane=plan.control_plane.summary,
-        searches=[*map(_describe, done)],
+        searches=[_describe(searched, cluster) for searched in done],
         reductions=[*plan.reductions, *_list_reductions(done)],
         assumed=cluster.assumptions,
         not_modelled=plan.not_modelled,
@@ -243,16 +243,22 @@ def _merge_details(cluster: ClusterFiles, plan: SearchPlan, done: Sequence[Searc
     return main.details | sums | merged
 
 
-def _describe(searched: SearchResult) -> WorkloadSearch:
+def _describe(searched: SearchResult, cluster: ClusterFiles) -> WorkloadSearch:
     owner = searched.search.owner
     size = searched.scenario.size
+    real_replicas = None
+    real_nodes = None
+    if owner and not cluster.has_invented_nodes:
+        real_nodes = len(owner.placement.nodes)
+    if owner and (real_nodes or owner.ref.kind != "DaemonSet"):
+        real_replicas = owner.replicas
     return WorkloadSearch(
         workload=searched.search.workload,
         activity=searched.search.activity,
         replicas=size["replicas"],
-        real_replicas=owner.replicas if owner else None,
+        real_replicas=real_replicas,
         nodes=size["nodes"],
-        real_nodes=len(owner.placement.nodes) if owner else None,
+        real_nodes=real_nodes,
         settings=searched.details.settings or "",
         verdict=searched.result.verdict,
         property=searched.result.property,

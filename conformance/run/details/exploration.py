@@ -76,11 +76,11 @@ class WorkloadSearch(Struct):
     replicas: int
     """The number of its pods in the search."""
     real_replicas: int | None
-    """That number in the files; null for a built-in workload."""
+    """That number in the files; null for a built-in workload, and for a DaemonSet without known nodes."""
     nodes: int
     """The number of nodes in the search."""
     real_nodes: int | None
-    """The number of nodes on which its pods can run; null for a built-in workload."""
+    """The number of nodes on which its pods can run; null if the files have none, or no workload."""
     settings: str
     """The sizes and options of the search."""
     verdict: Verdict

@@ -81,10 +81,10 @@ def apply_patch(old: Object, patch: Any) -> Object:
     return new
 
 
-def undo_call(new: Object, call: Call) -> Object:
+def undo_call(new: Object, call: Call, *, was_deleted: bool = False) -> Object:
     """Return the likeliest state of an object before a write. Most of what the write has overwritten keeps its new value."""
     metadata = dict(new["metadata"])
-    if is_deletion(call) and "deletionTimestamp" in metadata:
+    if is_deletion(call) and not was_deleted and "deletionTimestamp" in metadata:
         marked = seconds(metadata["deletionTimestamp"]) - metadata.get("deletionGracePeriodSeconds", 0)
         if marked >= int(call.began):
             del metadata["deletionTimestamp"]

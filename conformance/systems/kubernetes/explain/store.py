@@ -16,7 +16,7 @@ from operator import attrgetter
 from typing import NamedTuple
 
 from kubeproof.conformance.systems.kubernetes.explain.calls import Call, Settings, read_revision
-from kubeproof.conformance.systems.kubernetes.explain.effects import undo_call
+from kubeproof.conformance.systems.kubernetes.explain.effects import is_deletion, undo_call
 from kubeproof.conformance.systems.kubernetes.explain.versions import (
     ANY_REVISION,
     NO_REACTION,
@@ -382,7 +382,8 @@ def _guess_start(versions: list[Version]) -> None:
         known = known | {"metadata": known["metadata"] | {"resourceVersion": ANY_REVISION}}
         for index in reversed(range(count)):
             if versions[index + 1].lack != NO_START:  # Its call has only mentioned such a version, and has not made it.
-                known = undo_call(known, versions[index + 1].call)
+                earlier = [version.call for version in versions[1 : index + 1] if version.lack != NO_START]
+                known = undo_call(known, versions[index + 1].call, was_deleted=any(map(is_deletion, earlier)))
             versions[index].value = known
     start.high = versions[1].low - 0.5
     start.began = min(start.began, versions[1].began)

@@ -43,7 +43,8 @@ def _list_written(call: Call) -> Iterable[Field]:
     if call.method == "GET":
         return ()
     if is_deletion(call):
-        return () if call.resource in (PODS, NODES) else (ANYTHING,)
+        # A shorter grace period replaces the deletionTimestamp, so the pod may have been terminating (BeforeDelete).
+        return () if call.resource in (PODS, NODES) and at(call.body, "gracePeriodSeconds") is None else (ANYTHING,)
     if (call.method, call.resource, call.subresource) == ("PATCH", PODS, "status") and call.sender and call.body:
         # Controllers mark a pod before they delete it, and the scheduler says why it waits. No count depends on either.
         return (STATUS,) if at(call.body, "status", "phase") else ()

@@ -15,8 +15,12 @@ from kubeproof.conformance.report.opening import describe_work
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.explain import worlds
+from kubeproof.conformance.systems.kubernetes.explain.calls import Call, Settings
+from kubeproof.conformance.systems.kubernetes.explain.store import Store
 from kubeproof.conformance.systems.kubernetes.explain.unknown_versions import STATUS, vary_fields
-from kubeproof.impl.client.requests import DAEMON_SETS, DEPLOYMENTS, JOBS, REPLICA_SETS, SERVICES, STATEFUL_SETS
+from kubeproof.impl.client.requests import DAEMON_SETS, DEPLOYMENTS, JOBS, PODS, REPLICA_SETS, SERVICES, STATEFUL_SETS
+from kubeproof.impl.client.times import timestamp
+from kubeproof.impl.client.view import Key
 from kubeproof.impl.controllers.job_indexes import parse_indexes
 from tests.conformance.systems.kubernetes.logs.test_explanations import ID, list_statuses, record, select
 from tests.recorded import TESTDATA, needs_recordings
@@ -181,3 +185,14 @@ def test_real_logs_with_gaps(name, verdict):
 def test_the_unknown_indexes_of_a_job_are_all_or_none(indexes, is_raised, count):
     job = vary_fields({"status": {"failedIndexes": indexes}}, [STATUS], is_raised=is_raised)
     assert len(parse_indexes(job["status"]["failedIndexes"], 9)) == count
+
+
+def test_an_unseen_pod_is_terminating_from_its_eviction_to_its_forced_deletion():
+    key = Key("shop", "web")
+    metadata = {"namespace": "shop", "name": "web", "uid": "a", "resourceVersion": "9", "creationTimestamp": timestamp(1)}
+    metadata |= {"deletionTimestamp": timestamp(200), "deletionGracePeriodSeconds": 0}
+    pod = {"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": {"nodeName": "a"}, "status": {"phase": "Running"}}
+    eviction = Call(1, "", "POST", PODS, key, "eviction", {}, 201, None, 100, 101)
+    removal = Call(2, "", "DELETE", PODS, key, "", {"gracePeriodSeconds": 0}, 200, pod, 200, 201)
+    store = Store([eviction, removal], Settings())
+    assert ["deletionTimestamp" in store.find_value(PODS, key, time)["metadata"] for time in (50, 150)] == [False, True]

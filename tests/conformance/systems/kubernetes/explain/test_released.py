@@ -75,6 +75,7 @@ def test_a_rotated_log_of_a_stateful_set_holds(name):
         pytest.param("unseen-node", id="a rejected daemon shows its node"),
         pytest.param("unseen-replica-set", id="an empty ReplicaSet has the template of its Deployment"),
         pytest.param("unseen-update", id="the pods of a StatefulSet are as updated as its status says"),
+        pytest.param("unseen-mark", id="a pod was terminating before its forced deletion"),
         pytest.param("unseen-daemon", id="a daemon is up to date"),
         pytest.param("unseen-owner", id="the pods of a budget have an owner"),
         pytest.param("unseen-surge", id="an old ReplicaSet leaves no surge"),
