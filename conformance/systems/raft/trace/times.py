@@ -37,17 +37,17 @@ class Times:
         self._times.append(time if type(time) is float and time < 1e11 else parse_timestamp(time))
         self._lines.append(line)
 
+    @property
+    def are_ordered(self) -> bool:
+        return not any(following < time for time, following in pairwise(self._times))
+
+    def count_until(self, line: int) -> int:
+        """Return the number of events up to a line."""
+        return bisect_right(self._lines, line)
+
     def review(self, violation: WrongEvent) -> None:
         """Raise CannotBeJudged if the events before a violation are out of order or incomplete."""
-        violation.proviso = self.require_unbroken(violation.line) or violation.proviso
-
-    def review_gaps(self, violation: WrongEvent) -> None:
-        """Raise CannotBeJudged if the logger has dropped events."""
-        violation.proviso = self.require_unsampled() or violation.proviso
-
-    def require_unbroken(self, line: int) -> str:
-        """Raise CannotBeJudged if the events up to a line are out of order or incomplete. Return what remains an assumption."""
-        count = bisect_right(self._lines, line)
+        count = self.count_until(violation.line)
         # What comes too early may be the event itself: the next one shows it.
         for at, (time, following) in enumerate(pairwise(self._times[: count + 1]), 1):
             if following < time:
@@ -55,7 +55,11 @@ class Times:
                     f"expected events in the order of time, but line {self._lines[at]} is older than the event before it; "
                     "kubeproof check --merge orders them"
                 )
-        return self.require_unsampled(count)
+        self.review_gaps(violation, count)
+
+    def review_gaps(self, violation: WrongEvent, count: int | None = None) -> None:
+        """Raise CannotBeJudged if the logger has dropped some of the first `count` events, all if not given."""
+        violation.proviso = self.require_unsampled(count) or violation.proviso
 
     def require_unsampled(self, count: int | None = None) -> str:
         """Raise CannotBeJudged if the logger has dropped some of the first `count` events, all if not given.

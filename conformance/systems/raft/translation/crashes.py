@@ -8,24 +8,24 @@ from __future__ import annotations
 
 from itertools import pairwise
 
-from kubeproof.conformance.systems.raft.translation.lines import WHOLE_WRITES, WRITES_FIRST, Line, Uncovered
-from kubeproof.conformance.systems.raft.translation.members import Entries, Member, MemberState
+from kubeproof.conformance.systems.raft.translation.lines import WHOLE_WRITES, WRITES_FIRST, TraceLine, Uncovered
+from kubeproof.conformance.systems.raft.translation.members import Entries, NodeState, TracedNode
 from kubeproof.conformance.systems.raft.translation.origins import Origin
 
 
-def find_survivor(member: Member, loaded: Line, origin: Origin) -> int:
+def find_survivor(member: TracedNode, loaded: TraceLine, origin: Origin) -> int:
     """Return the number of the state that a node has loaded. Raises Uncovered.
 
     If it has lost what it has promised, that is its last state. The specification then rejects what the node shows.
     """
-    process = member.process
+    incarnation = member.incarnation
     states = member.list_states()
     last = origin.clamp(loaded.last)
-    with_vote = [n for n in range(process.promised, len(states)) if _has_term_and_vote(states[n], loaded, origin)]
+    with_vote = [n for n in range(incarnation.promised, len(states)) if _has_term_and_vote(states[n], loaded, origin)]
     exact = [n for n in with_vote if states[n].log.last == last or origin.may_hide_entries(states[n].log.last)]
     if len({states[number].log for number in exact}) > 1:
         raise Uncovered(loaded, f"node {member.id} restarts with one of several logs of {loaded.last} entries", WHOLE_WRITES)
-    if exact and exact[-1] < process.exposed:
+    if exact and exact[-1] < incarnation.exposed:
         what = f"node {member.id} restarts without a write, although a message that it sent after that has arrived"
         raise Uncovered(loaded, what, WRITES_FIRST)
     if exact and states[exact[-1]].commit < loaded.commit <= member.state.commit:
@@ -38,7 +38,7 @@ def find_survivor(member: Member, loaded: Line, origin: Origin) -> int:
     return len(states) - 1
 
 
-def _has_term_and_vote(state: MemberState, loaded: Line, origin: Origin) -> bool:
+def _has_term_and_vote(state: NodeState, loaded: TraceLine, origin: Origin) -> bool:
     if loaded.term <= origin.open_term:
         return state.term <= max(loaded.term, origin.term)
     return (state.term, state.vote) == (loaded.term, loaded.vote)

@@ -6,7 +6,7 @@ from typing import NamedTuple
 
 from kubeproof.conformance.systems.raft.trace import raft_events as events
 
-FIXED_VOTERS = "the specification has fixed voters"
+FIXED_MEMBERS = "the specification has fixed members"
 WRITES_FIRST = "in the specification a node writes before it sends"
 WHOLE_WRITES = "in the specification a write is atomic"
 OWN_SNAPSHOTS = "in the specification only a leader sends a snapshot"
@@ -22,7 +22,7 @@ class Voters(NamedTuple):
         return " and ".join(f"({' '.join(sorted(half))})" for half in self if half) or "none"
 
 
-class Line(NamedTuple):
+class TraceLine(NamedTuple):
     """An event of a node, with its place in the user's files and the state that it shows."""
 
     file: str
@@ -39,7 +39,7 @@ class Line(NamedTuple):
 class Uncovered(Exception):
     """Raised for an event that may be right, but that no step of the specification describes."""
 
-    def __init__(self, line: Line, what: str, limitation: str) -> None:
+    def __init__(self, line: TraceLine, what: str, limitation: str) -> None:
         super().__init__(what)
         self.line = line
         self.what = what

@@ -43,7 +43,7 @@ class Entries(NamedTuple):
         return Entries((*earlier, (last, term)))
 
 
-class MemberState(NamedTuple):
+class NodeState(NamedTuple):
     """A node's state after the steps so far. `justification` is the term and index of the choice behind its commit index."""
 
     term: int
@@ -56,12 +56,12 @@ class MemberState(NamedTuple):
 class Superseded(NamedTuple):
     """A state that a crash may bring back, and the position of the step that has changed its term, vote or log."""
 
-    state: MemberState
+    state: NodeState
     position: int
 
 
 @dataclass(slots=True)
-class Process:
+class Incarnation:
     """One start of a node. Its states are numbered from 0, and `survivor` is the one that a crash has left on the disk."""
 
     history: list[Superseded] = field(default_factory=list)
@@ -82,12 +82,12 @@ class Process:
 
 
 @dataclass(slots=True)
-class Member:
+class TracedNode:
     """A node. `received` is the message to which it is about to react."""
 
     id: str
-    state: MemberState
-    process: Process = field(default_factory=Process)
+    state: NodeState
+    incarnation: Incarnation = field(default_factory=Incarnation)
     is_starting: bool = False
     received: Message | None = None
     commit_at_receipt: int = 0
@@ -97,10 +97,10 @@ class Member:
     announced_changes: int = 0
     """The same for changes of members, which may be dropped."""
     leads: int | None = None
-    """The term in which this process was elected."""
+    """The term in which this incarnation was elected."""
     observed: dict[str, object] = field(default_factory=dict)
     """The parts of its state that the specification was last asked to confirm."""
 
-    def list_states(self) -> list[MemberState]:
-        """Return the states of its process, by their numbers."""
-        return [*(superseded.state for superseded in self.process.history), self.state]
+    def list_states(self) -> list[NodeState]:
+        """Return the states of its incarnation, by their numbers."""
+        return [*(superseded.state for superseded in self.incarnation.history), self.state]

@@ -12,7 +12,7 @@ from itertools import accumulate
 from typing import NamedTuple
 
 from kubeproof.conformance.systems.raft.trace import raft_events as events
-from kubeproof.conformance.systems.raft.translation.lines import Line
+from kubeproof.conformance.systems.raft.translation.lines import TraceLine
 
 OF_START = (events.Start, events.ApplyConfChange, events.BecomeFollower)
 """The events by which a node loads its state, or gets its first one."""
@@ -49,13 +49,13 @@ class Origin(NamedTuple):
         return index, term
 
     def may_hide_entries(self, last: int) -> bool:
-        """Return whether a log that the specification ends here may go on with entries of a leader before the origin."""
+        """Return whether a log that the specification ends here may continue with entries of a leader before the origin."""
         return bool(self.leader) and last == self.index
 
 
-def find_first_start(lines: Sequence[Line]) -> Origin | None:
+def find_first_start(lines: Sequence[TraceLine]) -> Origin | None:
     """Return the origin at the trace's start, if all nodes start there with the same committed entries, or with none."""
-    first_states: dict[str, Line | None] = {}
+    first_states: dict[str, TraceLine | None] = {}
     started = set()
     for line in lines:
         node = line.event.actor
@@ -82,12 +82,12 @@ def find_first_start(lines: Sequence[Line]) -> Origin | None:
 class Origins:
     """The origins in the middle of a trace."""
 
-    def __init__(self, lines: Sequence[Line]) -> None:
+    def __init__(self, lines: Sequence[TraceLine]) -> None:
         self._lines = lines
         self._commits: dict[tuple[str, int], int] = {}
         """The highest commit index of each leader in its term."""
         self._led_terms = set()
-        self._first_lines: dict[str, Line] = {}
+        self._first_lines: dict[str, TraceLine] = {}
         """Where each node first shows its term. It may have had earlier events."""
         for line in lines:
             event = line.event
@@ -113,7 +113,7 @@ class Origins:
                 return Origin(position, line.term, line.last, open_term, line.event.actor)
         return None
 
-    def _has_all_later_entries(self, leader: Line) -> bool:
+    def _has_all_later_entries(self, leader: TraceLine) -> bool:
         """Return whether the trace shows how each node gets its entries after the leader's last one.
 
         A node may have got them from a later leader that has no events, or before its own file starts.

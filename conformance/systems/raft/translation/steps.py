@@ -15,38 +15,38 @@ from kubeproof.conformance.systems.raft.trace import raft_events as events
 from kubeproof.conformance.systems.raft.trace.raft_events import Message
 from kubeproof.conformance.systems.raft.translation.crashes import find_survivor
 from kubeproof.conformance.systems.raft.translation.lines import (
-    FIXED_VOTERS,
+    FIXED_MEMBERS,
     OWN_SNAPSHOTS,
     WRITES_FIRST,
-    Line,
+    TraceLine,
     Uncovered,
     Voters,
 )
-from kubeproof.conformance.systems.raft.translation.members import Entries, Member, MemberState, Superseded
-from kubeproof.conformance.systems.raft.translation.network import KINDS, PAYLOAD, Network, Sent
+from kubeproof.conformance.systems.raft.translation.members import Entries, NodeState, Superseded, TracedNode
 from kubeproof.conformance.systems.raft.translation.origins import Origin
+from kubeproof.conformance.systems.raft.translation.traffic import KINDS, PAYLOAD, Sent, Traffic
 from kubeproof.conformance.validation.events import NOTHING, Event, Header, Named
 
 
 class Stretch:
     """Takes the lines from an origin on, and collects their steps."""
 
-    def __init__(self, origin: Origin, first: Line) -> None:
+    def __init__(self, origin: Origin, first: TraceLine) -> None:
         self.origin = origin
         self.assumptions = 0
         self.recount: Uncovered | None = None
-        """The first quorum of other voters than before. The stretch goes on as long as all quorums intersect."""
+        """The first quorum of other voters than before. The stretch continues as long as all quorums intersect."""
         self._first = first
         self._line = first
         self._events: list[Event | None] = []
-        self._members: dict[str, Member] = {}
+        self._members: dict[str, TracedNode] = {}
         self._voters: Voters | None = None
         self._quorums: dict[str, list[str]] = {}
-        self._network = Network(origin)
+        self._traffic = Traffic(origin)
         if origin.leader:
             self._assume_election()
 
-    def take(self, line: Line) -> None:
+    def take(self, line: TraceLine) -> None:
         """Translate the next line. Raises Uncovered."""
         self._line = line
         event = line.event
@@ -72,7 +72,7 @@ class Stretch:
         header = Header(self._first.file, self._first.number, sorts, constants | {"member": memberships})
         return [header, *filter(None, self._events)]
 
-    def _take_running(self, member: Member, event: events.Event) -> None:
+    def _take_running(self, member: TracedNode, event: events.Event) -> None:
         self._follow_term(member, event)
         if isinstance(event, events.BecomeLeader) and self._line.term > self.origin.open_term:
             self._become_leader(member, self._line.term)
@@ -88,21 +88,21 @@ class Stretch:
 
     # ---- output
 
-    def _emit(self, member: Member, action: str, args: Named, label: str, contents: Named = NOTHING) -> None:
+    def _emit(self, member: TracedNode, action: str, args: Named, label: str, contents: Named = NOTHING) -> None:
         """Add a step of a node. `contents` are those of a message that it names."""
-        member.process.positions.append(len(self._events))
+        member.incarnation.positions.append(len(self._events))
         label = f"node {member.id} {label}"
         self._events.append(Event(self._line.file, self._line.number, action, {"n": member.id, **args}, contents, label=label))
 
     def _observe(self, state: Named, label: str) -> None:
         self._events.append(Event(self._line.file, self._line.number, state=state, label=label, step=False))
 
-    def _observe_own(self, member: Member, state: Named, label: str) -> None:
+    def _observe_own(self, member: TracedNode, state: Named, label: str) -> None:
         """Observe something about a node that a crash can undo."""
-        member.process.positions.append(len(self._events))
+        member.incarnation.positions.append(len(self._events))
         self._observe(state, f"node {member.id} {label}")
 
-    def _observe_state(self, member: Member) -> None:
+    def _observe_state(self, member: TracedNode) -> None:
         """Observe the parts of a node's state that differ from the last observation, or that its steps have changed since."""
         line = self._line
         node = member.id
@@ -127,25 +127,25 @@ class Stretch:
             shown = f"term {line.term}, vote {line.vote or 'none'}, last index {line.last} and commit index {line.commit}"
             self._observe_own(member, values, f"has {shown}")
 
-    def _change(self, member: Member, state: MemberState) -> None:
+    def _change(self, member: TracedNode, state: NodeState) -> None:
         """Note that the next step changes the term, the vote or the log of a node."""
-        member.process.history.append(Superseded(member.state, len(self._events)))
+        member.incarnation.history.append(Superseded(member.state, len(self._events)))
         member.state = state
 
     # ---- the origin
 
-    def _get_member(self, node: str) -> Member:
+    def _get_member(self, node: str) -> TracedNode:
         """Return a node. One that is new in the stretch enters the term of the origin."""
         if node not in self._members:
             origin = self.origin
             log = Entries(((origin.index, origin.term_0),))
-            member = Member(node, MemberState(origin.term, "", log, origin.index, (origin.term_0, origin.index)))
+            member = TracedNode(node, NodeState(origin.term, "", log, origin.index, (origin.term_0, origin.index)))
             self._members[node] = member
             if origin.leader not in ("", node):
                 self._assume(member, "update_term", {"t": origin.term_0, "t2": origin.term})
         return self._members[node]
 
-    def _assume(self, member: Member, action: str, args: Named) -> None:
+    def _assume(self, member: TracedNode, action: str, args: Named) -> None:
         self.assumptions += 1
         self._emit(member, action, args, "has done so before the trace")
 
@@ -167,7 +167,7 @@ class Stretch:
 
     # ---- elections
 
-    def _follow_term(self, member: Member, event: events.Event) -> None:
+    def _follow_term(self, member: TracedNode, event: events.Event) -> None:
         state = member.state
         term = max(self._line.term, self.origin.term)
         terms = {"t": state.term, "t2": term}
@@ -183,7 +183,7 @@ class Stretch:
             self._change(member, state._replace(term=term, vote=""))
             self._emit(member, "update_term", terms, f"becomes follower in term {term}")
 
-    def _grant_vote(self, member: Member, response: Message) -> None:
+    def _grant_vote(self, member: TracedNode, response: Message) -> None:
         state = member.state
         request = member.received
         last = {"j": state.log.last, "v": state.log.last_term}
@@ -194,21 +194,21 @@ class Stretch:
         self._change(member, state._replace(vote=response.to))
         self._emit(member, "grant_vote", args, f"grants its vote to node {response.to} in term {response.term}")
 
-    def _become_leader(self, member: Member, term: int) -> None:
+    def _become_leader(self, member: TracedNode, term: int) -> None:
         quorum = self._choose_quorum("MsgVoteResp", member, term, 0)
         member.leads = term
         self._emit(member, "become_leader", {"t": term, "q": quorum}, f"becomes leader of term {term}")
 
-    def _choose_quorum(self, response: str, member: Member, term: int, index: int) -> str:
+    def _choose_quorum(self, response: str, member: TracedNode, term: int, index: int) -> str:
         """Return the majority of a node's voters whose responses support it best."""
         voters = self._line.voters
         self._voters = self._voters or voters
-        rank = partial(self._network.rank_support, (response, member.id, term), index)
+        rank = partial(self._traffic.rank_support, (response, member.id, term), index)
         nodes = {node for half in voters for node in sorted(half, key=rank)[: len(half) // 2 + 1]}
         quorum = f"({' '.join(sorted(nodes))})"
         if voters != self._voters or not nodes:
             what = f"node {member.id} counts the voters {voters} instead of {self._voters}"
-            self.recount = self.recount or Uncovered(self._line, what, FIXED_VOTERS)
+            self.recount = self.recount or Uncovered(self._line, what, FIXED_MEMBERS)
         if self.recount and (not nodes or any(map(nodes.isdisjoint, self._quorums.values()))):
             raise self.recount
         self._quorums[quorum] = sorted(nodes)
@@ -216,7 +216,7 @@ class Stretch:
 
     # ---- what a leader does
 
-    def _follow_leader(self, member: Member, event: events.Event) -> None:
+    def _follow_leader(self, member: TracedNode, event: events.Event) -> None:
         """Translate what a leader has appended and committed."""
         line = self._line
         if isinstance(event, events.Replicate):
@@ -233,7 +233,7 @@ class Stretch:
         if line.commit > member.state.commit:
             self._advance_commit(member, line.commit)
 
-    def _propose(self, member: Member) -> None:
+    def _propose(self, member: TracedNode) -> None:
         state = member.state
         term = self._line.term
         index = state.log.last + 1
@@ -241,37 +241,37 @@ class Stretch:
         self._change(member, state._replace(log=state.log.append(term)))
         self._emit(member, "propose", args, f"appends entry {index}")
 
-    def _advance_commit(self, member: Member, index: int) -> None:
+    def _advance_commit(self, member: TracedNode, index: int) -> None:
         term = self._line.term
         quorum = self._choose_quorum("MsgAppResp", member, term, index)
         args = {"t": term, "i": index, "u": member.state.log.get_term(index) or term, "q": quorum}
         member.state = member.state._replace(commit=index, justification=(term, index))
         self._emit(member, "advance_commit", args, f"commits entry {index}")
 
-    def _send_request(self, member: Member, message: Message) -> None:
+    def _send_request(self, member: TracedNode, message: Message) -> None:
         """Translate the sending of an append, a heartbeat or a snapshot."""
         term = message.term
-        if self._network.describe(message) is None:  # This heartbeat tells nothing, but only a leader may send it.
+        if self._traffic.describe(message) is None:  # This heartbeat tells nothing, but only a leader may send it.
             in_office = {member.id: {term: True}}
             self._observe_own(member, {"leader": in_office, "current": in_office}, f"sends a heartbeat in term {term}")
             return
-        element = self._network.add_element(member, message)
+        element = self._traffic.add_element(member, message)
         if element is None:
             return
         kind = KINDS[message.type]
         args: dict[str, object] = {"t": term, "m": element}
         if message.type == "MsgApp":
-            args["u"] = member.state.log.take_prefix(self._network.find_last_index(message)).last_term
-        contents = self._network.list_contents(member.state, message)
+            args["u"] = member.state.log.take_prefix(self._traffic.find_last_index(message)).last_term
+        contents = self._traffic.list_contents(member.state, message)
         values = {f"{kind}_{name}": {element: value} for name, value in contents.items()}
         self._emit(member, f"send_{kind}", args, f"sends a {message.type}", values)
 
     # ---- what a follower does
 
-    def _follow_message(self, member: Member, event: events.Event) -> None:
+    def _follow_message(self, member: TracedNode, event: events.Event) -> None:
         """Translate the effect of the received message, which a higher commit index or an acknowledgement has revealed."""
         message = member.received
-        sent = self._network.get_sent(message) if message else None
+        sent = self._traffic.get_sent(message) if message else None
         if message is None or sent is None:
             return
         member.received = None
@@ -280,11 +280,11 @@ class Stretch:
             if commit > member.state.commit:
                 self._learn_commit(member, "receive_heartbeat", sent)
         elif message.type == "MsgSnap" and commit > member.state.commit:
-            self._restore(member, self._network.find_last_index(message), sent)
+            self._restore(member, self._traffic.find_last_index(message), sent)
         elif isinstance(event, events.Send) and _is_acknowledgement(event):
             self._acknowledge(member, message, event.message, sent)
 
-    def _acknowledge(self, member: Member, message: Message, response: Message, sent: Sent) -> None:
+    def _acknowledge(self, member: TracedNode, message: Message, response: Message, sent: Sent) -> None:
         if message.term < response.term:  # This only tells a stale leader the new term.
             return
         if message.type == "MsgSnap" or message.index < member.commit_at_receipt:
@@ -293,7 +293,7 @@ class Stretch:
             args = {"m": sent.element, "i": self.origin.clamp(response.index), "by": by, "at": at}
             self._emit(member, action, args, f"acknowledges entry {response.index} as committed")
             return
-        log = sent.state.log.take_prefix(self._network.find_last_index(message))
+        log = sent.state.log.take_prefix(self._traffic.find_last_index(message))
         carried = range(self.origin.clamp(message.index) + 1, log.last + 1)
         conflict = next((index for index in carried if member.state.log.get_term(index) != log.get_term(index)), None)
         if conflict is None:
@@ -304,12 +304,12 @@ class Stretch:
         if self._line.commit > member.state.commit:
             self._learn_commit(member, "learn_commit", sent)
 
-    def _learn_commit(self, member: Member, action: str, sent: Sent) -> None:
+    def _learn_commit(self, member: TracedNode, action: str, sent: Sent) -> None:
         commit = self._line.commit
         member.state = member.state._replace(commit=commit, justification=sent.state.justification)
         self._emit(member, action, {"m": sent.element, "i": commit}, f"commits entry {commit}")
 
-    def _restore(self, member: Member, index: int, sent: Sent) -> None:
+    def _restore(self, member: TracedNode, index: int, sent: Sent) -> None:
         log = sent.state.log.take_prefix(index)
         action = "receive_known_snapshot"
         if member.state.log.get_term(index) != log.last_term:
@@ -320,12 +320,12 @@ class Stretch:
 
     # ---- messages
 
-    def _send(self, member: Member, message: Message) -> None:
+    def _send(self, member: TracedNode, message: Message) -> None:
         if message.term >= self.origin.term and not message.reject:
             self._translate_sending(member, message)
-        self._network.send(member.process, message)
+        self._traffic.send(member.incarnation, message)
 
-    def _translate_sending(self, member: Member, message: Message) -> None:
+    def _translate_sending(self, member: TracedNode, message: Message) -> None:
         if message.type in KINDS:
             self._send_request(member, message)
         elif message.type == "MsgAppResp" and message.to == member.id:
@@ -333,17 +333,17 @@ class Stretch:
             self._emit(member, "acknowledge_own", args, f"acknowledges entry {message.index} to itself")
         elif message.type == "MsgVoteResp" and message.to != member.id and message.term > self.origin.open_term:
             self._grant_vote(member, message)
-        elif fact := self._network.express_sent(message):
+        elif fact := self._traffic.express_sent(message):
             self._observe_own(member, fact, f"sends a {message.type} to node {message.to}")
 
-    def _receive(self, member: Member, message: Message) -> None:
+    def _receive(self, member: TracedNode, message: Message) -> None:
         member.received = message
         member.commit_at_receipt = self._line.commit
-        if self._network.is_undone_request(message):
+        if self._traffic.is_undone_request(message):
             what = f"a {message.type} arrives that node {message.from_} has sent before a write which a crash has lost"
             raise Uncovered(self._line, what, WRITES_FIRST)
-        self._network.receive(message)
-        if self._network.is_replaced_snapshot(message):
+        self._traffic.receive(message)
+        if self._traffic.is_replaced_snapshot(message):
             leader = self._get_member(message.from_)
             if not leader.leads == leader.state.term == message.term:
                 raise Uncovered(
@@ -351,23 +351,23 @@ class Stretch:
                 )
             self.assumptions += 1
             self._send_request(leader, message)
-        if fact := self._network.express_sent(message):
+        if fact := self._traffic.express_sent(message):
             self._observe(fact, f"node {member.id} receives a {message.type} from node {message.from_}")
 
     # ---- restarts
 
-    def _restart(self, member: Member, event: events.Event) -> None:
+    def _restart(self, member: TracedNode, event: events.Event) -> None:
         """Translate a start. The steps after the state that the node has loaded are omitted."""
         line = self._line
-        process = member.process
-        process.survivor = find_survivor(member, line, self.origin)
-        for position in process.list_undone():
+        incarnation = member.incarnation
+        incarnation.survivor = find_survivor(member, line, self.origin)
+        for position in incarnation.list_undone():
             self._events[position] = None
             self.assumptions += 1
         commit = self.origin.clamp(line.commit)
-        restarted = Member(member.id, member.list_states()[process.survivor]._replace(commit=commit))
+        restarted = TracedNode(member.id, member.list_states()[incarnation.survivor]._replace(commit=commit))
         self._members[member.id] = restarted
-        if process.positions:
+        if incarnation.positions:
             self._emit(restarted, "restart", {"i": commit}, f"restarts with commit index {line.commit}")
         if line.term <= self.origin.open_term:
             self._follow_term(restarted, event)

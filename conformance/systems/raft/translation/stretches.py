@@ -1,6 +1,6 @@
 """Cuts a trace into the stretches that the specification `raft` covers, and names what lies between them.
 
-The specification has fixed voters, and a node that stores its state before any message leaves. Where a trace departs from that,
+The specification has fixed members, and a node that stores its state before any message leaves. Where a trace departs from that,
 the result gets a gap, and the next stretch starts at the next origin.
 """
 
@@ -11,20 +11,20 @@ from collections.abc import Sequence
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.raft.trace import raft_events as events
-from kubeproof.conformance.systems.raft.translation.lines import FIXED_VOTERS, Line, Uncovered
-from kubeproof.conformance.systems.raft.translation.network import Network
+from kubeproof.conformance.systems.raft.translation.lines import FIXED_MEMBERS, TraceLine, Uncovered
 from kubeproof.conformance.systems.raft.translation.origins import Origin, Origins, find_first_start
 from kubeproof.conformance.systems.raft.translation.steps import Stretch
+from kubeproof.conformance.systems.raft.translation.traffic import Traffic
 from kubeproof.conformance.validation.translation import Translation
 
 LINES_BETWEEN_LIMITS = 4096
 NO_ORIGIN = "the trace starts in the middle, and has no leader that commits its log: record a longer time"
 
 
-def translate(lines: Sequence[Line], limits: Limits) -> Translation:
+def translate(lines: Sequence[TraceLine], limits: Limits) -> Translation:
     """Translate the events of all nodes, in which each message is sent before it is received."""
     translation = Translation(len(lines))
-    departures = _find_change_of_voters(lines)
+    departures = _find_change_of_members(lines)
     origins = Origins(lines)
     origin = find_first_start(lines) or origins.find_next(_find_common_start(lines))
     if absent := _find_absent_node(lines, origin):
@@ -59,13 +59,13 @@ def translate(lines: Sequence[Line], limits: Limits) -> Translation:
     return translation
 
 
-def _find_absent_node(lines: Sequence[Line], origin: Origin | None) -> Gap | None:
+def _find_absent_node(lines: Sequence[TraceLine], origin: Origin | None) -> Gap | None:
     """Return a gap if a message comes from a node that has no events, unless it may be from before the origin."""
     nodes = {line.event.actor for line in lines}
     for line in lines:
         if not isinstance(line.event, events.Receive) or (message := line.event.message).from_ in nodes:
             continue
-        if origin is None or Network(origin).express_sent(message):
+        if origin is None or Traffic(origin).express_sent(message):
             reason = (
                 f"line {line.number}: node {message.from_} has sent a message, but has no events: give all files, with --merge"
             )
@@ -73,7 +73,7 @@ def _find_absent_node(lines: Sequence[Line], origin: Origin | None) -> Gap | Non
     return None
 
 
-def _find_common_start(lines: Sequence[Line]) -> int:
+def _find_common_start(lines: Sequence[TraceLine]) -> int:
     """Return the position from which no file lacks its node's events. Only a node that starts empty has no earlier ones."""
     starts: dict[str, int] = {}
     for position, line in enumerate(lines):
@@ -82,8 +82,8 @@ def _find_common_start(lines: Sequence[Line]) -> int:
     return max(starts.values(), default=0)
 
 
-def _find_change_of_voters(lines: Sequence[Line]) -> list[Uncovered]:
-    """Return the first event at which a node leaves the voters of the first candidate or leader, if there is one.
+def _find_change_of_members(lines: Sequence[TraceLine]) -> list[Uncovered]:
+    """Return the first event that proposes a change, or at which a node leaves the voters of the first candidate or leader.
 
     After a start or a snapshot, a node passes through other voters until it has applied its stored changes again.
     """
@@ -94,12 +94,14 @@ def _find_change_of_voters(lines: Sequence[Line]) -> list[Uncovered]:
     caught_up = set()
     for line in lines:
         node = line.event.actor
+        if isinstance(line.event, events.ChangeConf):
+            return [Uncovered(line, f"node {node} proposes a change of members", FIXED_MEMBERS)]
         if line.voters == first.voters:
             caught_up.add(node)
         elif not line.voters.incoming:
             caught_up.discard(node)
         elif node in caught_up:
-            return [Uncovered(line, f"the voters of node {node} change from {first.voters} to {line.voters}", FIXED_VOTERS)]
+            return [Uncovered(line, f"the voters of node {node} change from {first.voters} to {line.voters}", FIXED_MEMBERS)]
     return []
 
 

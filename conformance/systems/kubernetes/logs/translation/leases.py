@@ -65,7 +65,7 @@ class LeaseWrite:
         return max(1000 * (self.spec.lease_duration_seconds or 0), SHORTEST_LEASE_MS)
 
 
-class Sequence(NamedTuple):
+class WriteSequence(NamedTuple):
     """Consecutive writes of a Lease. Without bodies, the logs show only who has written it, and in place of which version."""
 
     lease: str
@@ -79,7 +79,7 @@ class _Renewal(NamedTuple):
     request: Request
     write: LeaseWrite
     following: LeaseWrite
-    sequence: Sequence
+    sequence: WriteSequence
 
 
 class Interference(NamedTuple):
@@ -97,9 +97,9 @@ class Leases(Rule):
 
     def __init__(self, shared: Shared) -> None:
         super().__init__(shared)
-        self.sequences: list[Sequence] = []
+        self.sequences: list[WriteSequence] = []
         self.interferences: list[Interference] = []
-        self._latest: dict[str, Sequence] = {}
+        self._latest: dict[str, WriteSequence] = {}
         self._aliases: dict[int, int] = {}
         """For a version that has changed only metadata, the one with the same record."""
         self._without_bodies: dict[str, dict[tuple[int, float], Request]] = defaultdict(dict)
@@ -155,10 +155,10 @@ class Leases(Rule):
                 self._latest[lease] = sequence
                 self._extend(sequence, write)
                 return
-        self._latest[lease] = Sequence(lease, [write])
+        self._latest[lease] = WriteSequence(lease, [write])
         self.sequences.append(self._latest[lease])
 
-    def _extend(self, sequence: Sequence, write: LeaseWrite) -> None:
+    def _extend(self, sequence: WriteSequence, write: LeaseWrite) -> None:
         previous = sequence.writes[-1]
         expected = write.request.expected if write.request else 0
         write.over = self._aliases.get(expected, expected) if expected not in (0, write.at) else previous.at
@@ -174,7 +174,7 @@ class Leases(Rule):
     def _name(self, request: Request | None) -> str:
         return str(self.processes.actors[request.actor if request else facts.NO_ACTOR])
 
-    def _identify_releaser(self, sequence: Sequence, release: LeaseWrite) -> str:
+    def _identify_releaser(self, sequence: WriteSequence, release: LeaseWrite) -> str:
         """Return the identity of the process that has sent a release. It is the holder's unless the logs prove another."""
         request = release.request
         holders = [write.holder for write in reversed(sequence.writes) if write.holder]
@@ -244,7 +244,7 @@ class Leases(Rule):
             return request.at > write.at
         return write.request is not None and self.clocks.precedes(write.request, request, is_trusting=True)
 
-    def _order_updates(self, lease: str, updates: list[Request]) -> Sequence:
+    def _order_updates(self, lease: str, updates: list[Request]) -> WriteSequence:
         """Return updates without bodies as writes. Each counts as the one that has made the next version that is replaced."""
         versions = sorted({update.expected for update in updates})
         successors = dict(pairwise([*versions, versions[-1] + 1]))
@@ -253,7 +253,7 @@ class Leases(Rule):
             sender = self.processes.actors[update.actor].process
             at = successors[update.expected]
             writes.append(LeaseWrite(at, update.expected, update.place, LeaseSpec(sender), update, Moment(update), sender))
-        return Sequence(lease, writes, has_bodies=False)
+        return WriteSequence(lease, writes, has_bodies=False)
 
 
 def _get_end(renewal: _Renewal) -> float:

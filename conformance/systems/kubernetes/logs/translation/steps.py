@@ -15,7 +15,12 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import NamedTuple
 
-from kubeproof.conformance.systems.kubernetes.logs.translation.leases import SHORTEST_LEASE_MS, Activity, LeaseWrite, Sequence
+from kubeproof.conformance.systems.kubernetes.logs.translation.leases import (
+    SHORTEST_LEASE_MS,
+    Activity,
+    LeaseWrite,
+    WriteSequence,
+)
 from kubeproof.conformance.validation.events import NOTHING, Event, Header, Named
 
 
@@ -40,7 +45,7 @@ class _Tenure:
 class Election:
     """The log of a sequence of writes. `assumptions` counts its steps that no line shows, apart from reads and responses."""
 
-    def __init__(self, sequence: Sequence, locate: Callable[[int], tuple[str, int]]) -> None:
+    def __init__(self, sequence: WriteSequence, locate: Callable[[int], tuple[str, int]]) -> None:
         self.pauses: list[Pause] = []
         self.assumptions = 0
         self._lease = sequence.lease

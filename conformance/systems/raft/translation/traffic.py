@@ -10,7 +10,7 @@ from typing import NamedTuple
 
 from kubeproof.conformance.systems.raft.trace.raft_events import Message
 from kubeproof.conformance.systems.raft.trace.sent_messages import fingerprint
-from kubeproof.conformance.systems.raft.translation.members import Member, MemberState, Process
+from kubeproof.conformance.systems.raft.translation.members import Incarnation, NodeState, TracedNode
 from kubeproof.conformance.systems.raft.translation.origins import Origin
 from kubeproof.conformance.validation.events import NOTHING, Named
 
@@ -27,15 +27,15 @@ Poll = tuple[str, str, int]
 
 
 class Departure(NamedTuple):
-    """The process that has first sent a message, and the number of its state then."""
+    """The incarnation that has first sent a message, and the number of its state then."""
 
-    process: Process
+    incarnation: Incarnation
     state: int
     message: Message
 
     @property
     def is_undone(self) -> bool:
-        return self.process.survivor is not None and self.process.survivor < self.state
+        return self.incarnation.survivor is not None and self.incarnation.survivor < self.state
 
 
 class Sent(NamedTuple):
@@ -43,10 +43,10 @@ class Sent(NamedTuple):
 
     element: str
     sender: str
-    state: MemberState
+    state: NodeState
 
 
-class Network:
+class Traffic:
     """The messages that were sent and received since an origin."""
 
     def __init__(self, origin: Origin) -> None:
@@ -59,12 +59,12 @@ class Network:
         """The highest index in the positive responses of each node."""
         self._arrived: dict[Poll, dict[str, int]] = defaultdict(dict)
 
-    def send(self, process: Process, message: Message) -> None:
-        """Note that a process sends a message in its present state."""
+    def send(self, incarnation: Incarnation, message: Message) -> None:
+        """Note that an incarnation sends a message in its present state."""
         key = _identify(message)
         earlier = self._departures.get(key)
         if earlier is None or earlier.is_undone:
-            self._departures[key] = Departure(process, len(process.history), message)
+            self._departures[key] = Departure(incarnation, len(incarnation.history), message)
         _note_response(self._sent, message)
 
     def receive(self, message: Message) -> None:
@@ -73,11 +73,11 @@ class Network:
         departure = self._departures.get(_identify(message))
         if departure is None:
             return
-        process = departure.process
+        incarnation = departure.incarnation
         if message.type in RESPONSES:
-            process.promised = max(process.promised, departure.state)
+            incarnation.promised = max(incarnation.promised, departure.state)
         elif message.type in REQUESTS:
-            process.exposed = max(process.exposed, departure.state)
+            incarnation.exposed = max(incarnation.exposed, departure.state)
 
     def is_undone_request(self, message: Message) -> bool:
         """Return whether a request was sent only in a state that a crash has lost."""
@@ -131,7 +131,7 @@ class Network:
         """Return the latest element that has the contents of a message, if one was sent."""
         return self._elements.get(self.describe(message) or "")
 
-    def add_element(self, sender: Member, message: Message) -> str | None:
+    def add_element(self, sender: TracedNode, message: Message) -> str | None:
         """Return a new element for a message, or None if its sender has already sent it in the same state."""
         description = self.describe(message) or ""
         earlier = self._elements.get(description)
@@ -143,7 +143,7 @@ class Network:
         self._elements[description] = Sent(element, sender.id, sender.state)
         return element
 
-    def list_contents(self, sender: MemberState, message: Message) -> Named:
+    def list_contents(self, sender: NodeState, message: Message) -> Named:
         """Return the values of an element's functions. The trace only counts entries, so they are those of the sender's log."""
         by, at = sender.justification
         common = {"term": message.term, "by": by, "at": at}
