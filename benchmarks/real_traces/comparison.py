@@ -49,7 +49,7 @@ def describe(result: Result) -> str:
 def compare_recordings(specification: str, testdata: Path) -> None:
     """Print a row for each recording, then how often each pair of verdicts occurs, and the speed of both."""
     pairs = Counter[tuple[str, str]]()
-    seconds = Counter[str]()
+    seconds = {"specification": 0.0, "rules": 0.0}
     without_leases = 0
     print("recording\trules\tspecification\tmessage")
     for path in dict.fromkeys(list_recordings(testdata, FORMATS[specification])):

@@ -21,7 +21,7 @@ _AFTER_APPENDING = (events.Send, events.Receive, events.Ready, events.Commit)
 
 
 class Origin(NamedTuple):
-    """Where a stretch starts: at a position in the trace, in a term, after the entry with this index.
+    """Where a stretch starts: at a position in the trace, in a term, after the entry with the index `base`.
 
     `leader` is the leader of that term, and is empty at a cluster's first start. Elections up to `open_term` may have started
     earlier, and none of those after `term` has a winner.
@@ -29,7 +29,7 @@ class Origin(NamedTuple):
 
     position: int
     term: int
-    index: int
+    base: int
     open_term: int
     leader: str = ""
 
@@ -40,17 +40,17 @@ class Origin(NamedTuple):
 
     def clamp(self, index: int) -> int:
         """Return an index as the specification has it."""
-        return max(index, self.index)
+        return max(index, self.base)
 
     def clamp_entry(self, index: int, term: int) -> tuple[int, int]:
         """Return an entry's index and term, or the first entry for one that was appended before the origin."""
-        if index <= self.index or term < self.term:
-            return self.index, self.term_0
+        if index <= self.base or term < self.term:
+            return self.base, self.term_0
         return index, term
 
     def may_hide_entries(self, last: int) -> bool:
         """Return whether a log that the specification ends here may continue with entries of a leader before the origin."""
-        return bool(self.leader) and last == self.index
+        return bool(self.leader) and last == self.base
 
 
 def find_first_start(lines: Sequence[TraceLine]) -> Origin | None:

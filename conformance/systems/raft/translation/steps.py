@@ -67,7 +67,7 @@ class Stretch:
             for node in nodes:
                 memberships.setdefault(node, []).append(quorum)
         origin = self.origin
-        constants = {"term_0": origin.term_0, "index_0": origin.index, "value_0": PAYLOAD, "pre_vote": False}
+        constants = {"term_0": origin.term_0, "index_0": origin.base, "value_0": PAYLOAD, "pre_vote": False}
         sorts = {"node": list(memberships), "quorum": list(quorums)}
         header = Header(self._first.file, self._first.number, sorts, constants | {"member": memberships})
         return [header, *filter(None, self._events)]
@@ -138,8 +138,8 @@ class Stretch:
         """Return a node. One that is new in the stretch enters the term of the origin."""
         if node not in self._members:
             origin = self.origin
-            log = Entries(((origin.index, origin.term_0),))
-            member = TracedNode(node, NodeState(origin.term, "", log, origin.index, (origin.term_0, origin.index)))
+            log = Entries(((origin.base, origin.term_0),))
+            member = TracedNode(node, NodeState(origin.term, "", log, origin.base, (origin.term_0, origin.base)))
             self._members[node] = member
             if origin.leader not in ("", node):
                 self._assume(member, "update_term", {"t": origin.term_0, "t2": origin.term})
@@ -154,11 +154,11 @@ class Stretch:
         origin = self.origin
         term = origin.term
         leader = self._get_member(origin.leader)
-        last = {"i": origin.index, "u": origin.term_0}
+        last = {"i": origin.base, "u": origin.term_0}
         self._assume(leader, "campaign", {"t": origin.term_0, "t2": term, **last})
         voters = self._first.voters
         for node in sorted((voters.incoming | voters.outgoing) - {leader.id}):
-            args = {"t": term, "c": leader.id, **last, "j": origin.index, "v": origin.term_0}
+            args = {"t": term, "c": leader.id, **last, "j": origin.base, "v": origin.term_0}
             self._assume(self._get_member(node), "grant_vote", args)
         self._become_leader(leader, term)
         self._send_request(leader, Message(type="MsgApp", term=term))

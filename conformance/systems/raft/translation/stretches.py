@@ -18,7 +18,7 @@ from kubeproof.conformance.systems.raft.translation.traffic import Traffic
 from kubeproof.conformance.validation.translation import Translation
 
 LINES_BETWEEN_LIMITS = 4096
-NO_ORIGIN = "the trace starts in the middle, and has no leader that commits its log: record a longer time"
+NO_ORIGIN = "the trace has neither a common first start of its nodes, nor a leader that commits its log: record a longer time"
 
 
 def translate(lines: Sequence[TraceLine], limits: Limits) -> Translation:
@@ -36,7 +36,7 @@ def translate(lines: Sequence[TraceLine], limits: Limits) -> Translation:
         first = lines[origin.position]
         translation.remarks.append(
             f"the trace starts in the middle: it is checked from line {first.number} of {first.file}, "
-            f"where node {origin.leader} is leader of term {origin.term} with {origin.index:,} entries"
+            f"where node {origin.leader} is leader of term {origin.term} with {origin.base:,} entries"
         )
     while origin is not None:
         stretch = Stretch(origin, lines[origin.position])

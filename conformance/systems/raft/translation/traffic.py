@@ -111,20 +111,20 @@ class Traffic:
         if message.type == "MsgApp":
             previous, previous_term = self._find_previous(message)
             last = self.find_last_index(message)
-            if origin.leader and (term, last, commit) == (origin.term, origin.index, origin.index):
+            if origin.leader and (term, last, commit) == (origin.term, origin.base, origin.base):
                 return "MsgApp(before the trace)"
             return (
                 f"MsgApp(term {term}, to {message.to}, after {previous} of term {previous_term}, up to {last}, commit {commit})"
             )
         if message.type == "MsgSnap":
             return f"MsgSnap(term {term}, up to {self.find_last_index(message)})"
-        if message.type == "MsgHeartbeat" and commit > origin.index:
+        if message.type == "MsgHeartbeat" and commit > origin.base:
             return f"MsgHeartbeat(term {term}, to {message.to}, commit {commit})"
         return None
 
     def _find_previous(self, append: Message) -> tuple[int, int]:
-        if append.index <= self._origin.index:
-            return self._origin.index, self._origin.term_0
+        if append.index <= self._origin.base:
+            return self._origin.base, self._origin.term_0
         return append.index, max(append.log_term, self._origin.term_0)
 
     def get_sent(self, message: Message) -> Sent | None:
@@ -152,7 +152,7 @@ class Traffic:
             return {**common, "to": message.to, "commit": commit}
         last = self.find_last_index(message)
         previous, previous_term = self._find_previous(message)
-        first = previous + 1 if message.type == "MsgApp" else self._origin.index
+        first = previous + 1 if message.type == "MsgApp" else self._origin.base
         terms = {index: sender.log.get_term(index) for index in range(first, min(last, sender.log.last) + 1)}
         values = dict.fromkeys(terms, PAYLOAD)
         if message.type == "MsgSnap":
@@ -172,7 +172,7 @@ class Traffic:
             return {"vote_requested": {sender: {term: {index: {entry_term: True}}}}}
         if message.type == "MsgVoteResp" and term > origin.open_term:
             return {"vote_granted": {sender: {term: {message.to: True}}}}
-        if message.type == "MsgAppResp" and message.index > origin.index:
+        if message.type == "MsgAppResp" and message.index > origin.base:
             return {"acked": {sender: {term: {message.index: True}}}}
         if description := self.describe(message):
             sent = self._elements.get(description)

@@ -61,9 +61,9 @@ def translate(recordings: Iterable[Recording], limits: Limits) -> Translation:
 def _report_interferences(interferences: Iterable[Interference], files: Sources) -> list[Gap]:
     """Return a gap for the first interference with each Lease."""
     gaps: dict[str, Gap] = {}
-    for lease, what, place in interferences:
+    for lease, what, place, limitation in interferences:
         file, line = files.locate(place)
-        reason = f"{file}:{line}: Lease {lease}: {what}, and the specification has only the updates of electors"
+        reason = f"{file}:{line}: Lease {lease}: {what}, and {limitation}"
         gaps.setdefault(lease, Gap(GapKind.UNREAD, reason, place=(file, line)))
     return list(gaps.values())
 

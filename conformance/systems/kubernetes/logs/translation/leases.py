@@ -88,6 +88,7 @@ class Interference(NamedTuple):
     lease: str
     what: str
     place: int
+    limitation: str = "the specification has only the updates of electors"
 
 
 class Leases(Rule):
@@ -224,6 +225,23 @@ class Leases(Rule):
                     earlier += timeline[index - 1 : index]
                 if earlier:
                     self._note_activity(max(earlier, key=_get_end), request)
+                elif not any(known.lease == lease for known in self.interferences):
+                    self._note_standby(lease, request)
+
+    def _note_standby(self, lease: str, request: Request) -> None:
+        """Note a write of a candidate that the logs have never shown as holder, if another one holds the Lease at that time."""
+        own = self.processes.roles(request.actor)[0].identities
+        for sequence in self.sequences:
+            if sequence.lease != lease or not sequence.has_bodies:
+                continue
+            index = bisect_left(sequence.writes, request.ended, key=lambda write: write.request.began if write.request else 0)
+            if not 0 < index < len(sequence.writes):
+                continue
+            before, after = sequence.writes[index - 1 : index + 1]
+            if before.holder == after.holder and before.holder not in ("", *own) and self._is_after(request, before):
+                what = f"{self._name(request)} writes another object while {before.holder} holds it"
+                limitation = "the specification explains that only by a paused leader from before the logs"
+                self.interferences.append(Interference(lease, what, request.place, limitation))
 
     def _note_activity(self, renewal: _Renewal, request: Request) -> None:
         _, write, following, sequence = renewal

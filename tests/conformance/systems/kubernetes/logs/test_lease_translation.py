@@ -167,6 +167,16 @@ def test_two_active_leaders_never_hold(tmp_path):
     assert "a writes after b has taken" in result.message
 
 
+def test_a_standby_that_writes_never_holds(tmp_path):
+    logs = elect()
+    logs.read("user-d", "leases", LEASE)
+    logs.write("user-d", "pods", "default/late", spec={})
+    logs.lease("user-a", LEASE, "a", 30)
+    result = check_logs(logs, tmp_path)
+    assert result.verdict is Verdict.UNKNOWN
+    assert "user-d writes another object while a holds it" in result.message
+
+
 def test_logs_without_an_election_are_unknown(tmp_path):
     logs = Logs()
     for _ in range(3):
