@@ -90,7 +90,12 @@ class _Explore(Command):
     help=f"Check each step against {', '.join(MAPS)}, or with the mapping in FILE.py[:NAME]. Repeatable.",
 )
 @forbid_option
-@click.option("--always", multiple=True, metavar="NAME=CEL", help="For a failover: an invariant of every state. Repeatable.")
+@click.option(
+    "--always",
+    multiple=True,
+    metavar="NAME=CEL",
+    help="""For a failover: an invariant of every state, such as 'few=objects("pods").size() <= 3'. Repeatable.""",
+)
 @click.option("--eventually", multiple=True, metavar="NAME=CEL", help="The same for every converged state. Repeatable.")
 @click.option("--node", metavar="NODE", help="Explore this implementation: a name or a command.")
 @click.option("--model", "models", multiple=True, metavar="FILE.py[:NAME]", help="Explore a custom model. Repeatable.")

@@ -13,7 +13,15 @@ from kubeproof.conformance.systems.kubernetes.invariants import ALWAYS, EVENTUAL
 from kubeproof.conformance.systems.kubernetes.invariants.expressions import list_words
 from kubeproof.conformance.systems.kubernetes.manifests.events import includes_any, parse_event
 from kubeproof.conformance.systems.kubernetes.model.failover.conditions import find_untracked
-from kubeproof.conformance.systems.kubernetes.model.failover.given import DELETION, EVICTION, ROLLOUT, RUN, SCALING, Activity
+from kubeproof.conformance.systems.kubernetes.model.failover.given import (
+    CREATION,
+    DELETION,
+    EVICTION,
+    ROLLOUT,
+    RUN,
+    SCALING,
+    Activity,
+)
 from kubeproof.conformance.systems.kubernetes.objects import fields
 from kubeproof.conformance.systems.kubernetes.objects.references import Json
 from kubeproof.conformance.systems.kubernetes.objects.sentences import join_with_and
@@ -28,8 +36,8 @@ CONFIDENTIAL = ("env", "envFrom", "command", "args", "annotations", "data", "bin
 
 
 def applies(invariant: Invariant, owner: UserWorkload, activity: Activity, *, loses_nodes: bool) -> bool:
-    """Whether a search checks an invariant. As in `kubeproof manifests`, a scaling does so only on request."""
-    if not invariant.may_observe(owner.value):
+    """Whether a search checks an invariant. As in `manifests`, a scaling does so only on request, and a creation never."""
+    if activity == CREATION or not invariant.may_observe(owner.value):
         return False
     if not invariant.events:
         return activity != SCALING

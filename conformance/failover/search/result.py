@@ -41,6 +41,10 @@ SHARED_STATES = 60_000
 """The larger sizes of all searches share so many states."""
 GROWTH = 8
 """One more replica multiplies the states by about so much."""
+ASSUMED = (
+    "users delete pods only in the searches that need it (--set deletions=1 adds that to all)",
+    "containers never fail; the steps call the old and the new image app:1 and app:2",
+)
 
 
 class SearchResult(NamedTuple):
@@ -225,7 +229,7 @@ def _merge_details(cluster: ClusterFiles, plan: SearchPlan, done: Sequence[Searc
         control_plane=plan.control_plane.summary,
         searches=[_describe(searched, cluster) for searched in done],
         reductions=[*plan.reductions, *_list_reductions(done)],
-        assumed=cluster.assumptions,
+        assumed=[*cluster.assumptions, *(ASSUMED if cluster.objects else ())],
         not_modelled=plan.not_modelled,
         release=cluster.release.label,
     )

@@ -72,7 +72,7 @@ class WorkloadSearch(Struct):
     workload: str
     """Its kind and name, or the name of a built-in one."""
     activity: str
-    """`rollout`, `eviction`, `scaling`, `deletion` of a pod, or the `run` of a Job. It is empty for a built-in workload."""
+    """`rollout`, `creation`, `eviction`, `scaling`, `deletion` of a pod, or the `run` of a Job; empty for a built-in one."""
     replicas: int
     """The number of its pods in the search."""
     real_replicas: int | None

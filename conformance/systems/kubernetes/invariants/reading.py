@@ -22,6 +22,7 @@ ALWAYS = "always"
 EVENTUALLY = "eventually"
 NAME = re.compile(r"[A-Za-z][\w-]*", re.ASCII)
 EXAMPLE = 'objects("pods").size() <= 3'
+HOW_TO_READ = '; read objects with objects("pods"), as `kubeproof help invariants.md` explains'
 VARIABLE = re.compile(r""""(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'|//.*|(?<![\w.])variables\.(\w+)""")
 """Matches the use of a variable, and the strings and comments in which there is none."""
 
@@ -114,7 +115,8 @@ def read_expression(invariant: Invariant, given: Any, line_of: LineOf) -> Invari
     try:
         program = invariant.program
     except CompileError as error:
-        raise invariant.make_error(_explain(error)) from None
+        hint = HOW_TO_READ if "undeclared reference" in str(error) and not invariant.resources else ""
+        raise invariant.make_error(_explain(error) + hint) from None
     if program.type not in (types.BOOL, types.DYN):
         raise invariant.make_error(f"expected an expression that is true or false, got one of type {program.type}")
     return invariant

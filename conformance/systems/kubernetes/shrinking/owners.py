@@ -12,6 +12,7 @@ from functools import cached_property
 
 from kubeproof.conformance.systems.kubernetes.inputs.references import find_scale_target
 from kubeproof.conformance.systems.kubernetes.model.failover.given import (
+    CREATION,
     DELETION,
     EVICTION,
     NAME,
@@ -129,6 +130,8 @@ class UserWorkload:
             yield RUN
             return
         yield DELETION if self.ref.kind == "ReplicaSet" or spec.get("paused") else ROLLOUT
+        if self._competes_for_nodes():
+            yield CREATION
         if self.allowed_evictions:
             yield EVICTION
         if self.scale_steps and self.ref.kind != "DaemonSet":
@@ -147,7 +150,7 @@ class UserWorkload:
 
     def count_least_replicas(self, activity: Activity) -> int:
         """Return the fewest replicas with which an activity still does what it does at the real size."""
-        if activity == EVICTION or (activity == SCALING and -1 in self.scale_steps):
+        if activity in (CREATION, EVICTION) or (activity == SCALING and -1 in self.scale_steps):
             return min(2, self.replicas)
         return 1
 
@@ -193,6 +196,12 @@ class UserWorkload:
             unchecked,
         )
         return given, nodes.count
+
+    def _competes_for_nodes(self) -> bool:
+        """Whether its creation has several pending pods that cannot share a node. A rollout may have only one at a time."""
+        if self.replicas < 2 or self.ref.kind == "DaemonSet" or self.value["spec"].get("podManagementPolicy") == "OrderedReady":
+            return False
+        return bool(self.placement.apart) or self._choose_few_nodes(CREATION, 2).pods_per_node == 1
 
     def _list_neighbours(self, kind: str) -> Sequence[Json]:
         return self.cluster.select(kind, self.ref.namespace)

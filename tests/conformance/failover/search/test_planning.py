@@ -101,7 +101,7 @@ def test_percentages_are_resolved_at_the_real_size(plan, replicas, limits):
 @pytest.mark.parametrize(("zones", "spare"), [(2, 0), (3, 1)])
 def test_a_smaller_cluster_has_a_spare_domain_only_if_the_real_one_has(plan, zones, spare):
     cluster = "zones: {" + ", ".join(f"z{number}: {{control-plane: 1, workers: 2}}" for number in range(zones)) + "}"
-    [search] = plan(make_workload("Deployment", "web", 2, keep_apart("web", ZONE)), cluster=cluster).searches
+    search, _ = plan(make_workload("Deployment", "web", 2, keep_apart("web", ZONE)), cluster=cluster).searches
     assert [scenario.size["nodes"] - scenario.size["replicas"] for scenario in search.scenarios] == [spare, spare]
 
 

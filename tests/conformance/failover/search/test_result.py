@@ -222,3 +222,8 @@ def test_only_the_runs_of_the_reported_size_remain_and_nothing_else_is_deleted()
     assert search["replicas"] == 2
     remaining = {file.resolve() for file in Path().rglob("*") if file.is_file()}
     assert remaining == {Path(file).resolve() for file in (path, "kubeproof-mine/failover.ndjson", *search["hazards"].values())}
+
+
+def test_a_creation_has_two_pending_pods_where_a_rollout_has_one():
+    found = explore(make_workload("Deployment", "web", 2, keep_apart("web")), fault="etcd-leader", workload="creation")
+    assert "broken_anti_affinity" in found.hazards

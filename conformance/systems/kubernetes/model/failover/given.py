@@ -15,9 +15,10 @@ NAME = "web"
 """The name of the built-in workloads."""
 PODS_PER_NODE_MAX = 10
 """No search is large enough to fill a node that has capacity for so many pods."""
-Activity = Literal["rollout", "run", "deletion", "eviction", "scaling"]
+Activity = Literal["rollout", "creation", "run", "deletion", "eviction", "scaling"]
 """What happens to a workload during the search. An idle controller writes nothing, so a fault alone would show nothing."""
 ROLLOUT: Activity = "rollout"
+CREATION: Activity = "creation"
 RUN: Activity = "run"
 DELETION: Activity = "deletion"
 EVICTION: Activity = "eviction"

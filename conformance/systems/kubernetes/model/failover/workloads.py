@@ -13,7 +13,7 @@ from typing import Any
 from kubeproof.conformance.systems.kubernetes.model.api import Sent
 from kubeproof.conformance.systems.kubernetes.model.failover import users
 from kubeproof.conformance.systems.kubernetes.model.failover.components import make_container
-from kubeproof.conformance.systems.kubernetes.model.failover.given import EVICTION, ROLLOUT, SCALING, Budget, Given
+from kubeproof.conformance.systems.kubernetes.model.failover.given import CREATION, EVICTION, ROLLOUT, SCALING, Budget, Given
 from kubeproof.conformance.systems.kubernetes.model.failover.given import NAME as NAME
 from kubeproof.conformance.systems.kubernetes.model.failover.items import CONTAINERS, NEW, OLD, Item, Items
 from kubeproof.conformance.systems.kubernetes.model.failover.users import Operation
@@ -301,7 +301,7 @@ def build_workload(given: Given) -> Workload:
         workload: Workload = StatefulSetWithClaims(when_scaled, given)
     else:
         workload = _CLASSES[given.kind](given)
-    workload.is_running = not isinstance(workload, Job)
+    workload.is_running = given.activity != CREATION and not isinstance(workload, Job)
     # A budget, a strategy or a policy may wait for terminating pods, and nodes with labels are not equally good.
     waits = workload.recreates or given.job.get("podReplacementPolicy") == "Failed"
     workload.allows_shortcuts = not (waits or given.activity == EVICTION or given.node_labels or given.kind == "DaemonSet")
