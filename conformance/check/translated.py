@@ -26,6 +26,8 @@ def open_real_traces(
     for path, row, _, _ in found:
         if row is not first:
             raise InvalidInput(path, None, f"expected a trace of the format {first.name} with --merge, got {row.name}")
+    if name not in translations and inputs[0][1] is None:
+        raise InvalidInput(found[0][0], None, f"expected a file with steps of {name}, got a folder or an archive")
     if name not in translations:
         advice = " or ".join([*(f"--spec {other}" for other in translations), "no --spec"])
         raise InvalidInput(found[0][0], None, f"expected steps of {name}, got the format {first.name}: check it with {advice}")
