@@ -300,6 +300,15 @@ def test_raft_shows_terms_votes_logs_and_messages():
     assert [(entry.index, entry.term, entry.is_committed) for entry in members[2].log] == [(1, 1, True)]
 
 
+def test_raft_says_that_an_entry_is_appended_and_overwritten():
+    elected = kubeproof.step("raft-crash").take("member 1 times out").run_on()
+    proposed = elected.take("member 1 is cut off").take("member 1 receives a proposal")
+    assert proposed.steps[-1].headline.endswith("appends it as entry 2")
+    assert proposed.run_on().address == proposed.address  # The partition does not heal by itself.
+    replaced = proposed.take("member 2 times out").run_on().take("member 1 reconnects").take("member 2 sends heartbeats").run_on()
+    assert sum("overwrites its log from entry 2" in step.headline for step in replaced.steps) == 1
+
+
 def test_raft_has_no_last_term_and_loses_messages():
     position = take_all(kubeproof.step("raft-crash"), *["member 1 times out"] * 4)
     assert position.view.members[0].term == 4

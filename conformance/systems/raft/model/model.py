@@ -19,6 +19,7 @@ from kubeproof.conformance.systems.raft.model.member import (
     CUT_OFF,
     FORGET_LEADER,
     HEARTBEAT,
+    RECONNECT,
     RESTART,
     STOP,
     Members,
@@ -84,7 +85,7 @@ def build_raft_model(setup: Setup) -> Model:
         bounds={TERMS: setup.terms},
         set_by={system.MESSAGES: "messages"},
         faults=(RESTART, STOP, CUT_OFF),
-        timeouts=(CAMPAIGN, HEARTBEAT, FORGET_LEADER),
+        timeouts=(CAMPAIGN, HEARTBEAT, FORGET_LEADER, RECONNECT),
     )
 
 

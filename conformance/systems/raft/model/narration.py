@@ -99,6 +99,9 @@ def _describe_step(before: Local, taken: Taken) -> str:
         clauses = [cause, "changes nothing"]
     else:
         clauses = [cause, *_describe_changes(before, after), *responses]
+        is_proposal = isinstance(taken.cause, system.Event) and taken.cause.name == member.PROPOSE
+        if is_proposal and after.log[-1].index > before.log[-1].index:
+            clauses.insert(1, f"appends it as entry {after.log[-1].index}")
     *first, last = clauses
     return f"{', '.join(first)}{', and ' if first else ''}{last}"
 
@@ -151,6 +154,10 @@ def describe_message(body: Message) -> str:
 def _describe_changes(before: Running, after: Running) -> Iterator[str]:
     if after.role is not before.role or after.term != before.term:
         yield f"becomes {ROLES[after.role]} in term {after.term}"
+    terms = {entry.index: entry.term for entry in after.log}
+    overwritten = [entry.index for entry in before.log if terms.get(entry.index, entry.term) != entry.term]
+    if overwritten:
+        yield f"overwrites its log from entry {overwritten[0]}"
     if after.commit > before.commit:
         yield f"commits up to index {after.commit}"
     if after.config.voters != before.config.voters:
