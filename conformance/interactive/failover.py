@@ -18,6 +18,7 @@ from kubeproof.conformance.interactive.views.parts import View
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.scenarios.by_hand import UnboundedModel
 from kubeproof.conformance.systems.kubernetes.model.failover.conditions import compile_condition
+from kubeproof.conformance.systems.kubernetes.model.failover.given import PODS_PER_NODE_MAX
 from kubeproof.conformance.systems.kubernetes.model.failover.labels import MACHINES, label_moves
 from kubeproof.conformance.systems.kubernetes.model.failover.names import Names
 from kubeproof.conformance.systems.kubernetes.model.failover.narration import narrate_move
@@ -48,7 +49,9 @@ class FailoverPresenter(Presenter):
         return TrackedState(step.reached[1], move.after.left._asdict(), names)
 
     def make_view(self, tracked: TrackedState) -> View:
-        return make_failover_view(_get_names(tracked), _get_state(tracked.state))
+        per_node = self._cluster.bounded.settings.workload.given.pods_per_node
+        capacity = per_node if per_node < PODS_PER_NODE_MAX else None
+        return make_failover_view(_get_names(tracked), _get_state(tracked.state), capacity)
 
     def narrate(self, tracked: TrackedState, step: EnabledStep) -> Narrated:
         return narrate_move(_get_names(tracked), _get_state(tracked.state), _get_move(step))

@@ -31,6 +31,10 @@ from kubeproof.conformance.systems.kubernetes.model.failover.unbounded import KI
 STEPS_MAX = 1000
 """The greatest length of a path. A bound that is raised to this is therefore never reached."""
 _NUMBER = re.compile(r"(s?)(0|[1-9][0-9]{0,5})")
+PREVENTS_OUTAGE = (
+    "with 2n + 1 members, etcd survives the loss of n machines; no size helps if a majority fails for a common cause"
+)
+"""A search words this for its own kinds and number of faults. By hand, any of them can have caused an outage."""
 
 
 class MoveNumber(NamedTuple):
@@ -121,7 +125,8 @@ class UnboundedModel:
         names = Names(bounded.settings.workload.name, size["masters"], str(scenario.options.get("etcd", faults.STACKED)))
         self.cluster = UnboundedCluster(bounded, full.system, names)
         (first,) = bounded.initial()
-        model = replace(full, narrate=partial(narration.narrate, get_move, names))
+        preventions = {**full.preventions, "outage": PREVENTS_OUTAGE}
+        model = replace(full, narrate=partial(narration.narrate, get_move, names), preventions=preventions)
         return (
             replace(model, system=cast(System, Moves(first, self.cluster.list_moves))),
             replace(model, system=cast(System, Moves(first, bounded.list_moves))),
@@ -178,5 +183,5 @@ def _add_properties(raised: Model, bounded: Model) -> Model:
         always=(*raised.always, *[wanted for wanted in bounded.always if wanted.id not in known]),
         observable=(*raised.observable, *[wanted for wanted in bounded.observable if wanted.id not in known]),
         sometimes=(*raised.sometimes, *[wanted for wanted in bounded.sometimes if wanted.id not in known]),
-        preventions={**raised.preventions, **bounded.preventions},
+        preventions={**bounded.preventions, **raised.preventions},
     )

@@ -48,12 +48,14 @@ _STATUS = ("succeeded", "failed")
 """The fields that the summary of an object has, if they are set."""
 
 
-def make_failover_view(names: Names, state: State) -> FailoverView:
-    """Return the view of a state that has these names."""
+def make_failover_view(names: Names, state: State, capacity: int | None) -> FailoverView:
+    """Return the view of a state that has these names, and whose nodes each have a capacity of so many pods."""
     names = names.include(state)
     others = [item for item in select_stored(state.items) if item.collection not in ("nodes", "pods")]
     pods = _list_pods(names, state.items)
-    nodes = [_show_node(names, state.items, node, pods.pop(node.name, [])) for node in select_collection(state.items, "nodes")]
+    nodes = []
+    for node in select_collection(state.items, "nodes"):
+        nodes.append(_show_node(names, state.items, node, pods.pop(node.name, []), capacity))
     lagging = [delay for delay in state.delays if not delay.is_in_flight]
     return FailoverView(
         machines=[Machine(name=f"cp-{number}", is_lost=number in names.lost) for number in range(names.masters)],
@@ -144,9 +146,10 @@ def _show_requests(names: Names, delay: Delay) -> Iterator[Request]:
         yield Request(name=f"{sender}: {summary}", sender=sender, controller=controller, summary=summary, is_sent=is_sent)
 
 
-def _show_node(names: Names, items: Items, node: Item, pods: list[Pod]) -> Node:
+def _show_node(names: Names, items: Items, node: Item, pods: list[Pod], capacity: int | None) -> Node:
     return Node(
         name=names.name_token(node.name),
+        capacity=capacity,
         is_ready=fields.has(node.value, "Ready"),
         is_connected=all(outage.name != node.name for outage in select_collection(items, OUTAGES)),
         taints=[f"{taint['key']}:{taint['effect']}" for taint in node.value.get("spec", {}).get("taints") or ()],

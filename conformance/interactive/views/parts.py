@@ -103,8 +103,12 @@ class Pod(Part, frozen=True, kw_only=True):
 
 
 class Node(Part, frozen=True, kw_only=True):
-    """A worker node. The store has `is_ready` and `taints`; `is_connected` is whether its kubelet reaches an API server."""
+    """A worker node. The store has `is_ready` and `taints`; `is_connected` is whether its kubelet reaches an API server.
 
+    Its `capacity` is in pods, and None if the model has no limit.
+    """
+
+    capacity: int | None
     is_ready: bool
     is_connected: bool
     taints: list[str]

@@ -20,6 +20,7 @@ from kubeproof.conformance.scenarios import recorded
 from kubeproof.conformance.scenarios.scenario import load
 from kubeproof.conformance.systems.kubernetes.model.failover import faults
 from kubeproof.conformance.systems.kubernetes.model.failover.properties import HAZARDS
+from kubeproof.conformance.systems.kubernetes.model.failover.unbounded import BY_HAND
 from kubeproof.conformance.systems.kubernetes.model.failover.workloads import WORKLOADS
 from tests.commands import run
 
@@ -42,9 +43,14 @@ def walk(position, steps, seed):
     """Yield the positions of a random walk, in which most steps are no faults."""
     chance = random.Random(seed)
     for _ in range(steps):
-        ordinary = [choice for choice in position.choices if not choice.is_fault]
-        position = position.take(chance.choice(ordinary if ordinary and chance.random() < 0.75 else position.choices))
+        choices = list_searchable(position)
+        ordinary = [choice for choice in choices if not choice.is_fault]
+        position = position.take(chance.choice(ordinary if ordinary and chance.random() < 0.75 else choices))
         yield position
+
+
+def list_searchable(position):
+    return [choice for choice in position.choices if BY_HAND not in choice.beyond]
 
 
 def list_sample(quick):
@@ -108,6 +114,47 @@ def test_variants_share_a_headline(start):
     ]
 
 
+@pytest.mark.parametrize("node", ["node-0", "node-1"])
+def test_a_disconnected_kubelet_keeps_its_name_and_stays_disconnected(node):
+    position = kubeproof.step("failover", workload="statefulset").take(f"kubelet on {node} loses its connection").run_on()
+    assert [drawn.name for drawn in position.view.nodes if not drawn.is_connected] == [node]
+    assert position.take(f"kubelet on {node} regains its connection").steps[-1].actor == f"kubelet-{node}"
+
+
+def test_only_a_forced_deletion_runs_an_ordinal_twice(tmp_path):
+    start = kubeproof.step("failover", workload="statefulset", fault="none")
+    (node,) = [node.name for node in start.view.nodes if node.pods]
+    stuck = start.take(f"kubelet on {node} loses its connection").run_on()
+    assert [pod.status for node in stuck.view.nodes for pod in node.pods] == ["Terminating"]
+    assert stuck.find("one_pod_per_ordinal", budgets={"delays": 0}).outcome == "unreachable"
+
+    forced = stuck.take("deletes pod web-0 with --force")
+    twice = forced.run_on()
+    assert [goal.id for goal in twice.reached if goal.kind == "invariant"] == ["one_pod_per_ordinal"]
+    assert [pod.is_running for node in twice.view.nodes for pod in node.pods] == [True, True]
+    assert forced.find("one_pod_per_ordinal").steps == 3
+    assert all(goal.kind == "witness" for goal in twice.take("regains its connection").run_on().reached)
+    twice.save(tmp_path / "path.ndjson")
+    assert kubeproof.step(str(tmp_path / "path.ndjson")).address == twice.address
+    assert "occurs again: one_pod_per_ordinal" in run(["replay", str(tmp_path / "path.ndjson")]).stdout
+
+
+def test_labels_say_that_a_job_completes_and_that_a_pod_does_not_fit():
+    steps = kubeproof.step("failover", workload="job").run_on().steps
+    assert any("declares Job web complete" in step.headline for step in steps)
+    (hazard,) = [hazard for hazard in documented.list_hazards() if hazard.id == "overcommitted_node"]
+    position = Stepper(load(hazard.scenario, hazard.settings)).open(hazard.address)
+    assert {node.capacity for node in position.view.nodes} == {1}
+    full = position.take("starts the containers of pod web-3")
+    assert full.take("rejects pod web-2 for lack of capacity").steps[-1].sentence.endswith("failed (OutOfcpu)")
+
+
+def test_a_kubelet_that_writes_nothing_has_a_label():
+    completed = kubeproof.step("failover", workload="job").take("the latest backup lacks that").run_on()
+    steps = completed.take("restored from an old backup").run_on().steps
+    assert "the kubelet on node-0 cleans up after pod web-1" in [step.headline for step in steps]
+
+
 def test_what_decides_is_shown():
     evicted = kubeproof.step("failover", workload="disruption-budget").take("a user evicts pod web-1")
     (budget,) = [stored for stored in evicted.view.objects if stored.kind == "PodDisruptionBudget"]
@@ -167,6 +214,9 @@ def test_views_agree_with_the_transcript_and_labels_are_distinct(workload, tmp_p
         assert sum(cache.change != "removed" for cache in position.view.caches) == len(event.get("stale", ()))
         assert position.steps[-1].sentence == event["sentence"]
         assert len({choice.sentence for choice in position.choices}) == len(position.choices)
+        for node in position.view.nodes:
+            wanted = f"the kubelet on {node.name} {'loses' if node.is_connected else 'regains'} its connection"
+            assert [choice.actor for choice in position.choices if wanted in choice.headline] == [f"kubelet-{node.name}"]
 
 
 @pytest.mark.parametrize("workload", list_sample({"replicaset"}))
@@ -184,7 +234,7 @@ def test_the_choices_are_those_of_a_search_with_large_bounds(workload):
     before = start
     for position in walk(start, 8, seed=4):
         successors = {describe(after): after for _, after in plain.generate_successors(large, state)}
-        assert {describe(start.open(choice.address).tracked.state) for choice in before.choices} == successors.keys()
+        assert {describe(start.open(choice.address).tracked.state) for choice in list_searchable(before)} == successors.keys()
         state = successors[describe(position.tracked.state)]
         before = position
 

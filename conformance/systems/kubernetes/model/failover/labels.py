@@ -17,6 +17,7 @@ from kubeproof.conformance.systems.kubernetes.model.failover.effects import Effe
 from kubeproof.conformance.systems.kubernetes.model.failover.names import TAKEOVERS, Names
 from kubeproof.conformance.systems.kubernetes.model.failover.narration import (
     COLLECTIONS,
+    FORCE_DELETE,
     list_clauses,
     name_role,
     narrate_move,
@@ -25,13 +26,15 @@ from kubeproof.conformance.systems.kubernetes.model.failover.server import rebui
 from kubeproof.conformance.systems.kubernetes.model.failover.state import BACKUP, FORMER, NETWORK, REPLICA, Delay, State
 from kubeproof.conformance.systems.kubernetes.model.failover.steps import Move
 from kubeproof.conformance.systems.kubernetes.model.failover.syncs import NO_RESPONSE, SCHEDULER, USER, Task
+from kubeproof.conformance.systems.kubernetes.objects import fields
 from kubeproof.conformance.systems.kubernetes.objects.sentences import Clause, compose_sentence, describe_write_request
+from kubeproof.impl.controllers.job import is_finished
 
 WRITES_LENGTH = 80
 """The writes of a step are abridged if they take more characters."""
 MACHINES = "control plane"
 _NEW_IMAGE = re.compile(r"\(\S+\.image: \S+ -> (\S+)\)")
-_MAJOR_VERBS = frozenset(("create", "delete", "remove", "evict", "bind", "scale", "start", "stop", "observe"))
+_MAJOR_VERBS = ("create", "delete", "remove", "evict", "bind", "scale", "start", "stop", "observe", "reject", "declare")
 
 
 def label_moves(names: Names, state: State, moves: Sequence[Move]) -> Iterator[Label]:
@@ -49,20 +52,26 @@ def label_moves(names: Names, state: State, moves: Sequence[Move]) -> Iterator[L
 
 
 def _label_move(names: Names, state: State, move: Move) -> Label:
-    actor, headline, variant = _word_fault(names, move) if _strikes_control_plane(move) else _word_step(names, state, move)
+    label = _word_fault(names, move) if _strikes_control_plane(move) else _word_step(names, move)
+    if label is None:  # The sentence has the stable names already. Replacing them again would swap nodes.
+        narrated = narrate_move(names, state, move)
+        actor, headline, variant = Label(narrated.actor, narrated.sentence.partition(";")[0])
+    else:
+        actor, headline, variant = label._replace(headline=names.replace_tokens(label.headline))
     variants = [variant] if variant else []
     if move.begun is not None and not move.begun.is_in_flight:
         variants.append(f"but {_describe_miss(names, move, move.begun)}")
     if move.after.past.idle and not state.past.idle:
         variants.append(f"and no event requeues {move.after.past.idle.name}")
-    return Label(actor, names.replace_tokens(headline), names.replace_tokens(", ".join(variants)))
+    return Label(actor, headline, names.replace_tokens(", ".join(variants)))
 
 
 def _strikes_control_plane(move: Move) -> bool:
     return move.fault not in (None, faults.NODE)
 
 
-def _word_step(names: Names, state: State, move: Move) -> Label:
+def _word_step(names: Names, move: Move) -> Label | None:
+    """Return the label of a step, or None if its whole sentence is short enough."""
     assert move.effect is not None
     process = names.name_process(move.task, move.holder)
     subject = _name_subject(names, move.task, move.holder)
@@ -88,10 +97,9 @@ def _word_step(names: Names, state: State, move: Move) -> Label:
     if move.task.kind == USER and (policy := _find_propagation_policy(move.effect)):
         deletion = writes.partition(" (")[0]
         return Label(process, f"{subject} {deletion} with --cascade={policy.lower()}")
-    if move.name == steps.SYNC or move.effect.exchanges:
+    if move.name == steps.SYNC or (move.effect.exchanges and move.name != FORCE_DELETE):
         return Label(process, f"{subject} {writes}")
-    narrated = narrate_move(names, state, move)
-    return Label(narrated.actor, narrated.sentence.partition(";")[0])
+    return None
 
 
 def _find_propagation_policy(effect: Effect) -> str | None:
@@ -194,13 +202,28 @@ def _name_role(names: Names, task: Task) -> str:
 @cache
 def _abridge(kind: str, effect: Effect) -> str:
     """Return the writes of an effect without their subject. What matters least is left out until they fit in a line."""
-    clauses = [*map(_shorten_clause, list_clauses(kind, effect))]
+    clauses = [*map(_shorten_clause, list_clauses(kind, effect)), *_describe_job_endings(effect)]
+    if not clauses and effect.outside:
+        before, after = effect.outside[0]
+        containers = after or before
+        assert containers is not None
+        return f"cleans up after pod {containers.name}"
     if len(text := _compose(clauses)) <= WRITES_LENGTH:
         return text
     kept = [clause._replace(detail=clause.detail.partition("(")[0].strip()) for clause in clauses]
     while len(kept) > 1 and len(_compose(kept)) > WRITES_LENGTH:
         kept.remove(min(reversed(kept), key=_rank))
     return _compose(kept) if len(kept) == len(clauses) else f"{_compose(kept)}, ..."
+
+
+def _describe_job_endings(effect: Effect) -> Iterator[Clause]:
+    """Yield the end of a Job, which is the one change of a status that must not be abridged."""
+    for exchange in effect.exchanges:
+        job = exchange.served.after
+        if not exchange.has_changed or job is None or job.collection != "jobs" or exchange.before is None:
+            continue
+        if is_finished(job.value) and not is_finished(exchange.before.value):
+            yield Clause("declare", f"Job {job.name}", "complete" if fields.has(job.value, "Complete") else "failed")
 
 
 def _compose(clauses: Sequence[Clause]) -> str:
@@ -217,6 +240,8 @@ def _rank(clause: Clause) -> int:
 def _shorten_clause(clause: Clause) -> Clause:
     if clause.rejection:
         return Clause("fail", f"to {clause.verb} {clause.object}", clause.detail)
+    if clause.detail.startswith("failed (OutOf"):
+        return Clause("reject", clause.object, "for lack of capacity")
     if new_image := _NEW_IMAGE.fullmatch(clause.detail):
         return Clause(clause.verb, f"the image of {clause.object}", f"to {new_image[1]}")
     return clause

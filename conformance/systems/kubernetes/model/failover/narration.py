@@ -37,6 +37,8 @@ from kubeproof.conformance.systems.kubernetes.objects.sentences import Clause, c
 from kubeproof.impl.client.requests import Object
 from kubeproof.impl.controllers.pods import has_ended, is_deleted
 
+FORCE_DELETE = "force delete pod"
+"""The name of a move of `unbounded`."""
 _KINDS = {
     "replicasets": "ReplicaSet",
     "deployments": "Deployment",
@@ -125,6 +127,10 @@ def _describe_move(names: Names, state: State, move: Move) -> tuple[str, str]:
             node = (after or before).name  # type: ignore[union-attr]
             verb = "loses" if after else "regains"
             return names.name_process(Task(KUBELET, node=node)), f"the kubelet on {node} {verb} its connection to the API servers"
+        case name if name == FORCE_DELETE:
+            (exchange,) = move.effect.exchanges
+            assert exchange.before is not None
+            return process, f"a user deletes pod {exchange.before.name} with --force; its containers may run on"
         case name if name in TAKEOVERS:
             text = (f"{action}; then " if writes else "") + _describe_takeover(names, move)
             if move.begun is not None:

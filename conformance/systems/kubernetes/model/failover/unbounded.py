@@ -3,6 +3,9 @@
 A search omits moves for three reasons: its budgets, its kinds of fault, and the `shortcuts`. `UnboundedCluster` lists the moves
 of a cluster that has none of these limits. A state still counts down the budgets of the scenario, but never below 0, so that a
 search can go on from it.
+
+One move exists only here: a user deletes a pod by force. Searches assume that no user does, as it voids the guarantee that a
+pod of a StatefulSet runs once (k8s.io/docs/tasks/run-application/force-delete-stateful-set-pod).
 """
 
 from __future__ import annotations
@@ -16,15 +19,33 @@ from kubeproof.conformance.explore.system import Event, Message, Step
 from kubeproof.conformance.systems.kubernetes.model.failover import faults
 from kubeproof.conformance.systems.kubernetes.model.failover.items import OUTAGES
 from kubeproof.conformance.systems.kubernetes.model.failover.names import Names
+from kubeproof.conformance.systems.kubernetes.model.failover.narration import FORCE_DELETE
+from kubeproof.conformance.systems.kubernetes.model.failover.server import intern_request
 from kubeproof.conformance.systems.kubernetes.model.failover.state import BACKUP, REPLICA, Left, State
-from kubeproof.conformance.systems.kubernetes.model.failover.steps import CATCH_UP, DELAYS, DISCONNECT, FAULTS, Move
+from kubeproof.conformance.systems.kubernetes.model.failover.steps import (
+    A_USER,
+    CATCH_UP,
+    DELAYS,
+    DISCONNECT,
+    FAULTS,
+    RECONNECT,
+    Move,
+)
 from kubeproof.conformance.systems.kubernetes.model.failover.system import Cluster
+from kubeproof.conformance.systems.kubernetes.model.failover.users import DELETIONS
 from kubeproof.conformance.systems.kubernetes.model.failover.work_queue import RESYNC
+from kubeproof.conformance.systems.kubernetes.model.failover.workloads import select_collection
+from kubeproof.conformance.systems.kubernetes.model.objects import DEFAULT
+from kubeproof.conformance.systems.kubernetes.model.users import send
+from kubeproof.impl.client.requests import PODS
+from kubeproof.impl.controllers.pods import is_deleted
 
 PLENTY = Left(2, 2, 2, 2, 2)
 """Budgets that no single move uses up. The model drops data from a state once a budget is 0."""
 KINDS = "fault"
 """The setting that limits the kinds of fault in a search."""
+BY_HAND = "by hand"
+"""Stands for the budget of a move that no search takes."""
 
 
 class Moves(NamedTuple):
@@ -71,8 +92,21 @@ class UnboundedCluster:
 
     def list_moves(self, state: State) -> list[Move]:
         """Return all moves of a state."""
-        moves = self._full.list_moves(replace(state, left=PLENTY))
+        unlimited = replace(state, left=PLENTY)
+        moves = [*self._full.list_moves(unlimited), *self._generate_forced_deletions(unlimited)]
         return [replace(move, after=self._charge(state, move)) for move in moves]
+
+    def _generate_forced_deletions(self, state: State) -> Iterator[Move]:
+        """Yield `kubectl delete --force` for each pod that is terminating, or whose kubelet cannot confirm a deletion."""
+        steps = self._full.steps
+        disconnected = {outage.name for outage in select_collection(state.items, OUTAGES)}
+        for pod in select_collection(state.items, "pods"):
+            if not (is_deleted(pod.value) or pod.node in disconnected):
+                continue
+            request = send("DELETE", PODS.path(DEFAULT, pod.name), {"gracePeriodSeconds": 0})
+            effect = steps.syncs.send(state.items, intern_request(request.to_request()))
+            if effect.changed:  # A finalizer may be all that keeps the pod.
+                yield from steps.branch_on_misses(state, Move(FORCE_DELETE, state, A_USER, effect, costs=DELETIONS))
 
     def generate_within_bounds(self, state: State) -> Iterator[tuple[Move, State]]:
         """Yield the moves that the budgets and the kinds of fault allow, each with the state that `list_moves` gives it."""
@@ -88,6 +122,8 @@ class UnboundedCluster:
         is_other_kind = move.fault is not None and move.name != DISCONNECT and move.fault not in self.bounded.kinds
         if is_other_kind or (move.begun is not None and not self._may_matter(state, move.begun.holder)):
             exceeded.append(KINDS)
+        if move.name == FORCE_DELETE:
+            exceeded.append(BY_HAND)
         return exceeded
 
     def _may_matter(self, state: State, holder: str) -> bool:
@@ -122,6 +158,6 @@ class UnboundedCluster:
 
 
 def happens_by_itself(move: Move) -> bool:
-    """Whether a move happens soon without a fault, a delay or a user. A resync and a new backup take hours."""
+    """Whether a move happens soon without a fault, a delay or a user. A resync, a backup and a repair can take hours."""
     is_new_backup = move.name == CATCH_UP and move.holder == BACKUP
-    return move.costs is None and move.begun is None and move.name != RESYNC and not is_new_backup
+    return move.costs is None and move.begun is None and move.name not in (RESYNC, RECONNECT) and not is_new_backup
