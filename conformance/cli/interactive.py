@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, TextIO
 import click
 from click.core import ParameterSource
 
+from kubeproof.conformance.cli.scenario_help import explain_settings
 from kubeproof.conformance.cli.table import print_text
 
 if TYPE_CHECKING:
@@ -66,7 +67,7 @@ def _serve(stepper: Stepper, path: str | None, output: TextIO) -> int:
     from kubeproof.conformance.interactive.page.site import Place, Site
     from kubeproof.conformance.record.interruption import interrupt_on_signals
 
-    site = Site(stepper)
+    site = Site(stepper, explain_settings(stepper.scenario.system))
     site.show(Place())  # A mistake in the model is reported here, like by any other command.
     with suppress(KeyboardInterrupt), interrupt_on_signals(), PageServer(site) as server:
         url = server.url

@@ -57,12 +57,11 @@ def _print_overview(rows: Iterable[dict[str, str]]) -> None:
 
 def write_settings(scenario: Entry, formatter: click.HelpFormatter) -> None:
     """Write a scenario's description, its settings, and its faults and workloads if it has a choice of them."""
-    page = PAGES.get(scenario.section)
-    explained = [*manual.read_entries(page)] if page else []
+    explained = _list_explained(scenario.section)
     with formatter.section(f"The scenario {scenario.ids[0]}"):
         formatter.write_text(_describe(scenario)["description"])
     with formatter.section("Settings (--set KEY=VALUE)"):
-        meanings = {id_: _read_meaning(entry) for entry in explained if entry.kind == "setting" for id_ in entry.ids}
+        meanings = explain_settings(scenario.section)
         by_meaning = defaultdict(list)
         for setting in manual.list_settings(scenario.ids):
             [key] = setting.ids
@@ -74,6 +73,16 @@ def write_settings(scenario: Entry, formatter: click.HelpFormatter) -> None:
         if rows := [(", ".join(entry.ids), _read_meaning(entry)) for entry in explained if entry.kind == key]:
             with formatter.section(f"--set {key}=NAME"):
                 formatter.write_dl(rows)
+
+
+def explain_settings(system: str) -> dict[str, str]:
+    """Return what the manual says about each setting of a system."""
+    return {id_: _read_meaning(entry) for entry in _list_explained(system) if entry.kind == "setting" for id_ in entry.ids}
+
+
+def _list_explained(system: str) -> list[Entry]:
+    page = PAGES.get(system)
+    return [*manual.read_entries(page)] if page else []
 
 
 def _read_meaning(entry: Entry) -> str:

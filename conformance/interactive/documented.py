@@ -44,7 +44,7 @@ _PATHS = (
     ("exceeded_budget", "Evictions exceed a budget", "workload=disruption-budget fault=pause", "2.14.5.10.16-c292"),
     ("deleted_orphan", "A pod to be orphaned is deleted", "workload=orphan-deletion fault=none", "1.12.8.0-f6f2"),
     ("remaining_dependent", "A pod outlives a foreground deletion", "workload=foreground-deletion fault=none", "1.12.8-c34b"),
-    ("repeated_work", "A finished Job runs another pod", "workload=job fault=none", "0.0.4.0.0.5.5.1.4-6f25"),
+    ("repeated_work", "A stale cache reruns a finished Job", "workload=job fault=none", "0.0.4.0.0.5.5.1.4-6f25"),
 )
 
 

@@ -13,7 +13,7 @@ const BUDGETS = {
   delays: "late write or stale cache",
   deletions: "of a pod by a user",
   scalings: "by a user",
-  outages: "of a worker node",
+  outages: "of a kubelet's connection",
 };
 let runningSearch = null;
 let searchedPlace = "";  // the place for which the form is filled, without its settings
@@ -96,6 +96,7 @@ function endSearch({ outcome, message, path }) {
   if (outcome === "unreachable" && !byId("bounds").hidden) {
     byId("bounds").open = true;
     byId("outcome").append(". Allow more above, or go back some steps.");
+    if (shown.screen.view.kind === "failover") byId("outcome").append(" A search never deletes a pod with --force; you can.");
   }
   if (outcome === "found") {
     foundAt = linkTo({ path });

@@ -18,7 +18,7 @@ from kubeproof.conformance.interactive import documented
 from kubeproof.conformance.interactive.screen import DocumentedHazard, PastStep, Progress, Screen
 from kubeproof.conformance.interactive.stepper import Position, Stepper
 from kubeproof.conformance.run.names import explain_unknown_key, explain_unknown_value
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.verdict import InvalidInput, format_step_count
 from kubeproof.conformance.scenarios.scenario import Scenario, load, validate_scenario
 from kubeproof.conformance.systems.kubernetes.model.failover.given import Given
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
@@ -57,6 +57,7 @@ class Start(Struct, frozen=True):
     system: str
     given: str
     settings: list[Setting]
+    meanings: Mapping[str, str]
     hazards: list[DocumentedHazard]
 
 
@@ -79,9 +80,13 @@ class Outcome(Struct, frozen=True):
 
 
 class Site:
-    """Responds to the page of one scenario. Like the models, it must be used by one thread at a time."""
+    """Responds to the page of one scenario. Like the models, it must be used by one thread at a time.
 
-    def __init__(self, stepper: Stepper) -> None:
+    `meanings` explains the settings that the manual describes.
+    """
+
+    def __init__(self, stepper: Stepper, meanings: Mapping[str, str] = {}) -> None:
+        self._meanings = meanings
         self._stepper = stepper
         self._hazards = {hazard.id: hazard for hazard in documented.list_hazards() if stepper.scenario.system == FAILOVER}
         self._get_stepper = lru_cache(STEPPERS_KEPT)(self._make_stepper)
@@ -94,8 +99,9 @@ class Site:
     def describe_start(self, place: Place) -> Start:
         """Return the first screen, with the settings of a place filled in."""
         scenario = self._get_stepper(place.hazard, place.settings).scenario
+        settings = list_settings(scenario)
         hazards = [*self._hazards.values()]
-        return Start(_name_scenario(scenario), scenario.system, _describe_given(scenario), list_settings(scenario), hazards)
+        return Start(_name_scenario(scenario), scenario.system, _describe_given(scenario), settings, self._meanings, hazards)
 
     def show(self, place: Place) -> Shown:
         """Return the state of a place, with its path and its next steps."""
@@ -115,8 +121,11 @@ class Site:
         for report in self._open(place).search(goal, condition=condition, budgets=budgets):
             if isinstance(report, Progress):
                 yield report
-            else:
-                yield Outcome(report.outcome, report.message, report.position.address if report.position else None)
+            elif report.position is None:
+                yield Outcome(report.outcome, report.message)
+            else:  # The bounds matter less here, and would be read as those of the whole path.
+                message = f"reached in {format_step_count(report.steps)}, which is the shortest way within the limits"
+                yield Outcome(report.outcome, message if report.steps else report.message, report.position.address)
 
     def write_run(self, place: Place) -> bytes:
         """Return the path up to a place as a Run."""

@@ -5,7 +5,7 @@ const QUESTIONS = {
   fault: ["Faults for searches", "By hand you can always inject every kind."],
 };
 
-function showStart({ title, system, given, settings, hazards }) {
+function showStart({ title, system, given, settings, meanings, hazards }) {
   showTitle(title);
   byId("given").hidden = !given;
   fill("given-name", given);
@@ -15,9 +15,13 @@ function showStart({ title, system, given, settings, hazards }) {
   const isDescribed = (setting) => Object.values(setting.choices).some(Boolean);
   const others = settings.filter((setting) => !isDescribed(setting));
   const summary = element("summary", {}, "Sizes and options");
-  const fields = element("div", { class: "numbers" }, others.map(drawField));
+  // Settings that the manual explains together share a row.
+  const rows = [...new Set(others.map(({ name }) => meanings[name]))].map((meaning) => {
+    const group = others.filter(({ name }) => meanings[name] === meaning);
+    return [element("div", { class: "numbers" }, group.map(drawField)), meaning && element("p", { class: "hint" }, meaning)];
+  });
   const described = settings.filter(isDescribed).sort((one, other) => one.is_mixed - other.is_mixed);
-  fill("fields", described.map(drawChoices), others.length > 0 && element("details", { open: !hazards.length }, summary, fields));
+  fill("fields", described.map(drawChoices), others.length > 0 && element("details", { open: !hazards.length }, summary, rows));
   byId("settings").onsubmit = (event) => {
     event.preventDefault();
     location.hash = linkTo({ set: readSettings(event.target, settings), path: "" });

@@ -1,5 +1,6 @@
 // A state with the path to it and the next steps.
 
+const CAPTION_MAX = 240;  // A longer sentence is folded under its headline.
 let shown = null;  // the server's last response: a `Shown` of site.py
 
 function showSteps(response) {
@@ -75,7 +76,12 @@ function showArrows(now) {
 
 function drawCaption(step, number) {
   if (!step) return element("p", { class: "last-step" }, element("b", {}, "The initial state."), " Choose a next step or a fault, or search for the shortest way to a hazard.");
-  return element("p", { class: "last-step" }, element("b", {}, `After step ${number}:`), " ", formatNames(step.sentence));
+  const caption = (text) => element("p", { class: "last-step" }, element("b", {}, `After step ${number}:`), " ", formatNames(text));
+  // A sentence of Raft ends with the member's state in shorthand, which the picture has in full.
+  const isRedundant = shown.screen.view.kind === "raft" && step.sentence.startsWith(`${step.headline} (`) && step.sentence.endsWith(")");
+  if (isRedundant) return caption(step.headline);
+  if (step.sentence.length <= CAPTION_MAX) return caption(step.sentence);
+  return [caption(step.headline), element("details", { class: "hint" }, element("summary", {}, "all that this step did"), step.sentence)];
 }
 
 function showChoices() {
@@ -87,7 +93,7 @@ function showChoices() {
   };
   const restHint = isConverged && actors.length > 0 && drawHint("Nothing more happens by itself.");
   const boundsHint = hidden.length > 0 && drawHint(`The model's own bounds hide further steps: ${hidden.join(", ")}.`);
-  fill("ordinary", restHint, drawActors(actors), boundsHint);
+  fill("ordinary", adviseOnPause(shown.screen.view), restHint, drawActors(actors), boundsHint);
   fill("faults", drawActors(faults));
   byId("faults").hidden = byId("faults-title").hidden = !faults.length;
   byId("variants-hint").hidden = !byId("choices").querySelector("button");
@@ -95,6 +101,23 @@ function showChoices() {
 
 function drawHint(text) {
   return element("p", { class: "hint" }, text);
+}
+
+// A cache or a backup falls behind as a variant of the write that it misses. That is earlier than people look for it.
+
+function adviseOnPause({ leases = [], caches, requests }) {
+  const hasWork = (name) => caches.some((cache) => isPresent(cache) && cache.holder === name) || requests.some((request) => isPresent(request) && request.sender === name);
+  const idle = leases.flatMap((lease) => lease.processes).filter((process) => process.role === "paused" && !hasWork(process.name));
+  return idle.map(({ name }) => {
+    const delayed = "go back, and take the variant “is delayed” of one of its steps before the pause";
+    const stale = "let it miss a write with the variant “in the former leader keeps stale …”, or ";
+    return element("p", { class: "advice" }, `${name} has nothing to do when it resumes. For that, ${name.startsWith("scheduler") ? "" : stale}${delayed}.`);
+  });
+}
+
+function adviseOnBackup({ etcd, caches }, actor) {
+  if (actor.name !== etcd?.name || caches.some((cache) => isPresent(cache) && cache.kind === "backup")) return null;
+  return element("p", { class: "advice" }, "To restore an older backup, go back to the first write that it should lack, and take its variant “the latest backup lacks that”.");
 }
 
 // Returns the steps of an actor that contain all the words, or null if there are none.
@@ -105,7 +128,7 @@ function drawActor(actor, words) {
   };
   const steps = actor.steps.map((step) => ({ ...step, choices: step.choices.filter(matches) })).filter((step) => step.choices.length);
   if (!steps.length) return null;
-  return element("div", { class: "actor" }, element("h3", {}, actor.name), steps.map((step) => drawVariants(step, words.length > 0)));
+  return element("div", { class: "actor" }, element("h3", {}, actor.name), steps.map((step) => drawVariants(step, words.length > 0)), adviseOnBackup(shown.screen.view, actor));
 }
 
 // The plain step is a link, with a button that unfolds its variants. Without a plain step, the headline is part of that button.

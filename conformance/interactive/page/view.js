@@ -45,7 +45,7 @@ function drawLease(lease) {
   const title = element("h5", {}, element("span", {}, "Lease ", element("b", {}, lease.name)), warning);
   const active = lease.processes.filter((process) => process.role !== "standby");
   const standbys = lease.processes.filter((process) => process.role === "standby");
-  const roles = { leader: "holds the Lease", paused: "paused, lost the Lease" };
+  const roles = { leader: "holds the Lease", paused: "lost it in a pause" };
   const rows = active.map((process) => drawProcess(process, roles[process.role] ?? process.role));
   const names = standbys.map((process) => [" ", drawPart("span", "", process, process.name)]);
   return element("div", { class: "card" }, title, rows, standbys.length > 0 && element("small", { class: "standbys" }, "standby:", names));
@@ -126,10 +126,13 @@ function drawObject(object) {
 
 function drawNode(node) {
   const tags = [!node.is_connected && drawTag("disconnected", "bad"), !node.is_ready && drawTag("NotReady", "bad")];
-  const title = element("h5", {}, element("b", {}, node.name), element("span", {}, tags));
+  const capacity = node.capacity !== null && element("small", {}, ` capacity: ${formatCount(node.capacity, "pod")}`);
+  const title = element("h5", {}, element("span", {}, element("b", {}, node.name), capacity), element("span", {}, tags));
   const taints = node.taints.map((taint) => element("small", {}, `taint ${taint}`));
   const pods = node.pods.length ? node.pods.map(drawPod) : element("small", {}, "no pods");
-  return drawPart("div", `card worker${node.is_connected ? "" : " is-lost"}`, node, title, taints, pods);
+  const mayHaveFailed = node.pods.some((pod) => !isPresent(pod) && ["Pending", "Running"].includes(pod.status));
+  const note = mayHaveFailed && element("small", {}, "A pod that has failed stays in Kubernetes as Failed. The model drops it, as no controller acts on it.");
+  return drawPart("div", `card worker${node.is_connected ? "" : " is-lost"}`, node, title, taints, pods, note);
 }
 
 function drawUnscheduled(pods) {
@@ -156,7 +159,7 @@ function drawPod(pod) {
 function drawRaft(view) {
   const indexes = view.members.flatMap((member) => member.log.map((entry) => entry.index));
   const first = Math.min(...indexes);
-  const note = "each box is a log entry with its term, filled once it is committed";
+  const note = "a box is a log entry: its index above, its term inside, filled once committed";
   return [
     drawTier("Members", note, view.members.map((member) => drawRaftMember(member, first))),
     drawMessages(view.messages),

@@ -188,6 +188,8 @@ def test_a_search_says_why_it_finds_nothing_and_takes_other_bounds(page, failove
     page.click("#find")
     expect_step(page, 1)
     assert list_reached(page) == ["Hazard: two_leaders"]
+    assert "controller-manager-0 has nothing to do when it resumes" in page.inner_text("#ordinary .advice")
+    assert "the latest backup lacks that" in page.inner_text("#faults .advice")
 
 
 def test_a_search_shows_its_progress_until_it_is_cancelled(page, failover, monkeypatch):
