@@ -25,6 +25,8 @@ from kubeproof.conformance.systems.kubernetes.objects.sentences import format_co
 
 FAILOVER = "failover"
 STEPPERS_KEPT = 8
+OF_SEARCH = ("symmetry", "every_order")
+"""Options that choose how the explorer searches a failover, and not what the cluster is."""
 OF_SHIPPED_WORKLOADS = ("workload", "when_scaled")
 """Options that a workload from the user's files does not have."""
 
@@ -194,6 +196,8 @@ def list_settings(scenario: Scenario) -> list[Setting]:
         sentences = {"workload": documented.WORKLOADS, "fault": documented.FAULTS}
     settings = []
     for name, parameter in inspect.signature(maker).parameters.items():
+        if scenario.system == FAILOVER and name in OF_SEARCH:
+            continue
         value = {**scenario.size, **scenario.options}.get(name, parameter.default)
         if type(parameter.default) is int:
             settings.append(Setting(name, value))

@@ -111,7 +111,7 @@ function adviseOnPause({ leases = [], caches, requests }) {
   return idle.map(({ name }) => {
     const delayed = "go back, and take the variant “is delayed” of one of its steps before the pause";
     const stale = "let it miss a write with the variant “in the former leader keeps stale …”, or ";
-    return element("p", { class: "advice" }, `${name} has nothing to do when it resumes. For that, ${name.startsWith("scheduler") ? "" : stale}${delayed}.`);
+    return element("p", { class: "advice" }, `${name} has no pending work. To make it act, ${name.startsWith("scheduler") ? "" : stale}${delayed}.`);
   });
 }
 

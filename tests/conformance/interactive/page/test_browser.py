@@ -188,7 +188,7 @@ def test_a_search_says_why_it_finds_nothing_and_takes_other_bounds(page, failove
     page.click("#find")
     expect_step(page, 1)
     assert list_reached(page) == ["Hazard: two_leaders"]
-    assert "controller-manager-0 has nothing to do when it resumes" in page.inner_text("#ordinary .advice")
+    assert "controller-manager-0 has no pending work" in page.inner_text("#ordinary .advice")
     assert "the latest backup lacks that" in page.inner_text("#faults .advice")
 
 
