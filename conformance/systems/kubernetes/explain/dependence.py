@@ -36,6 +36,8 @@ from kubeproof.impl.controllers.slices import SERVICE_NAME
 
 LIKELY_CACHES = 4
 """If the reference sends nothing like a write on so many caches, there are no fields to compare."""
+VARIED_CACHES = 8
+"""The unknowns are varied on each of so many caches. Of the further ones, only one with each set of differences is."""
 MOST_CACHES = 300
 NEIGHBOURS = 20
 """So many writes of a key before and after a write are its context."""
@@ -142,7 +144,8 @@ class Dependence:
                 return None
             tried += outcome.misses[:1]
             situation = outcome.unknowns, *[difference.path for miss in outcome.misses[:1] for difference in miss.differences]
-            if situation not in examined:
+            # The same fields may differ by less on another cache, so that a variation closes the difference only there.
+            if count < VARIED_CACHES or situation not in examined:
                 examined.add(situation)
                 miss = self._vary(call, probe, outcome.unknowns - ruled_out)
                 if miss is None:

@@ -27,6 +27,7 @@ from kubeproof.conformance.systems.kubernetes.explain.versions import (
     Version,
     derive_versions,
     make_stand_in,
+    remove_pod,
 )
 from kubeproof.conformance.systems.kubernetes.objects.fields import at
 from kubeproof.conformance.systems.kubernetes.objects.writes import SCHEDULER, SWEEP_PAUSE_S, SWEEPERS
@@ -375,7 +376,10 @@ def _guess_start(versions: list[Version]) -> None:
     count = next((index for index, version in enumerate(versions) if version.lack in ("", NO_REACTION)), 0)
     known = versions[count].value
     if count and not known and at(versions[count].call.response, "kind") == "Pod":
-        known = versions[count].call.response  # The removal of a pod returns it.
+        removal = versions[count]
+        known = removal.call.response  # The removal of a pod returns it.
+        if known and is_deletion(removal.call) and "deletionTimestamp" in known["metadata"]:
+            versions[count : count + 1] = remove_pod(removal, known)
     if known:
         start.began = seconds(known["metadata"]["creationTimestamp"])
         start.ended = start.began + 1

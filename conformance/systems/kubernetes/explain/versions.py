@@ -249,7 +249,7 @@ def _evaluate(version: Version, before: Version | None) -> list[Version]:
         return [unlogged, *_evaluate(version, unlogged)]
     if _removes(call):
         if old and call.resource == PODS and old["metadata"].get("deletionGracePeriodSeconds") != 0:
-            return _remove_pod(version, apply_call(old, call))
+            return remove_pod(version, apply_call(old, call))
         return [version]
     if is_whole:
         version.value = call.response
@@ -268,7 +268,7 @@ def _evaluate(version: Version, before: Version | None) -> list[Version]:
     new = new | {"metadata": new["metadata"] | {"resourceVersion": str(find_revision(call) or ANY_REVISION)}}
     version.lack = before.lack
     if is_final(new):
-        return _remove_pod(version, new) if call.resource == PODS else [version]
+        return remove_pod(version, new) if call.resource == PODS else [version]
     version.value = new
     return [version]
 
@@ -326,6 +326,6 @@ def _evaluate_unlogged(version: Version, before: Version | None, *, is_whole: bo
     return [replace(version, value=before.value, began=before.ended, low=before.low), *shown]
 
 
-def _remove_pod(version: Version, marked: Object) -> list[Version]:
+def remove_pod(version: Version, marked: Object) -> list[Version]:
     """Return both steps in which a pod is removed: watches first deliver it with a deletionTimestamp."""
     return [replace(version, value=marked, began=min(version.began, version.call.began), low=0), version]

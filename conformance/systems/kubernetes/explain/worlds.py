@@ -306,7 +306,8 @@ class World(Cache):
             number = self._choose_value(Unknown.OBJECTS)
             if number is None:
                 return value
-            return infer_node(key.name, self._call, self._owner) if number else make_unfit_node(key.name)
+            # The low value of a Service replaces its slices, so the high one must have the node of the write.
+            return make_unfit_node(key.name) if number else infer_node(key.name, self._call, self._owner)
         if value and self._needs_only_existence(resource):
             return value
         if ANYTHING in fields and resource != NODES and self._has_woken(version):

@@ -55,6 +55,8 @@ class Reading(Struct, gc=False):
     """An object of which the logs may lack a version."""
     partial: str = ""
     """A kind of which the logs may lack objects, and in which the rule is monotone."""
+    seeks_excuse: bool = False
+    """Whether the write has broken the rule already, so that an assumption can only lead to a doubt."""
 
 
 class RecordedStore(Store):
@@ -191,8 +193,11 @@ class RecordedStore(Store):
         self.reading.queries.append((kind, ()))
         if key is not None and self.reading.doubt == (kind, key):
             return  # The state precedes the object's first response.
-        if not (self._has_all(kind, IN, key[0]) if key else self._has_all(kind, "", "")):
+        if self._has_all(kind, IN, key[0]) if key else self._has_all(kind, "", ""):
+            return
+        if key is None or kind != "nodes" or not self.reading.seeks_excuse or (ON, key[1]) not in self._created:
             raise Unrecorded(kind)
+        self.reading.doubt = kind, ("", key[1])  # The state precedes the node's creation.
 
     def list_read(self, reading: Reading) -> list[Version]:
         """Return the latest versions of the objects that a rule has read."""

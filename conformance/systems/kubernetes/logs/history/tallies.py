@@ -256,6 +256,7 @@ class Tallies:
         """
         cluster = self._cluster
         reading = self._store.reading
+        reading.seeks_excuse = True
         usual = cluster.observed
         is_kept = True
         try:

@@ -196,3 +196,13 @@ def test_an_unseen_pod_is_terminating_from_its_eviction_to_its_forced_deletion()
     removal = Call(2, "", "DELETE", PODS, key, "", {"gracePeriodSeconds": 0}, 200, pod, 200, 201)
     store = Store([eviction, removal], Settings())
     assert ["deletionTimestamp" in store.find_value(PODS, key, time)["metadata"] for time in (50, 150)] == [False, True]
+
+
+def test_an_unseen_pod_is_marked_before_one_request_removes_it():
+    key = Key("shop", "web")
+    metadata = {"namespace": "shop", "name": "web", "uid": "a", "resourceVersion": "9", "creationTimestamp": timestamp(1)}
+    metadata |= {"deletionTimestamp": timestamp(200), "deletionGracePeriodSeconds": 0}
+    pod = {"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": {}, "status": {"phase": "Pending"}}
+    store = Store([Call(1, "", "DELETE", PODS, key, "", {}, 200, pod, 200, 201)], Settings())
+    values = [version.value for version in store.list_recent(PODS, key, 199, 201)]
+    assert [value and "deletionTimestamp" in value["metadata"] for value in values] == [None, True, False]
