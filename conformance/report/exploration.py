@@ -46,6 +46,7 @@ def format_exploration(result: Result) -> list[str]:
     if not details.counterexample:
         lines += _format_reachable(list_reachable_hazards(result))
         lines += detail(_format_unreached(details), "unreached hazard")
+        lines += detail([f"assumed: {text}" for text in details.assumed or ()], "assumption")
         lines += detail([*bounds, *_format_statistics(details)])
     elif details.needs_all_steps:
         lines += bounds

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from kubeproof.conformance.report.lines import detail, keep_first, keep_whole
+from kubeproof.conformance.report.lines import keep_first, keep_whole
 from kubeproof.conformance.report.tables import tabulate
 from kubeproof.conformance.run.details.exploration import ExplorationDetails, WorkloadSearch
 
@@ -24,7 +24,7 @@ def format_searches(details: ExplorationDetails) -> list[str]:
             lines.append("with fewer replicas than yours, pods may surge or be unavailable only if yours may (--set replicas=N)")
     lines += keep_first([f"simplified: {text}" for text in details.reductions or ()], NOTES_MAX, "more simplification")
     lines += keep_first([f"not modelled: {text}" for text in details.not_modelled or ()], NOTES_MAX, "more omission")
-    return lines + detail([f"assumed: {text}" for text in details.assumed or ()], "assumption")
+    return lines
 
 
 def _format_row(search: WorkloadSearch) -> tuple[str, ...]:

@@ -65,6 +65,11 @@ NOT_AS_PINNED = "pinned_count"
 NOT_WITNESSED = "sometimes"
 NOT_REFINED = "refinement"
 UNCHECKED_GOAL_HINT = "explore another size, or list the goal under leaves_out in the scenario"
+OUTSIDE_FAILOVER = (
+    "a standby scheduler has observed all bindings when it takes over; otherwise it can overcommit a node in any release",
+    "a watch lags for less than 2 minutes; before Kubernetes 1.36, a controller whose watch lags for 5 creates its pods again",
+)
+"""Known hazards that the model of failover lacks, unless it has informers (docs/reference/failover.md)."""
 NOTHING_TO_CHECK = "nothing could fail: expected a property that applies in always, sometimes, may_end, recoverable or eventually"
 
 
@@ -226,6 +231,7 @@ def explore_scenario(name: str, scenario: Scenario, limits: Limits, how: How = H
     )
     if scenario.system == "failover":
         account.details.settings = scenario.format_settings()
+        account.details.assumed = [*OUTSIDE_FAILOVER] if model.is_whole else UNSET
     if release := scenario.find_release():
         account.details.release = release.label
     result = account.make_result(name, [*coverage.list_property_ids(model), *specs, *goals], time.perf_counter() - started)

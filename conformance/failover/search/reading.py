@@ -25,7 +25,7 @@ from kubeproof.conformance.run.configuration import convert
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.releases import GivenRelease, read_release
 from kubeproof.conformance.run.verdict import InvalidInput
-from kubeproof.conformance.systems.kubernetes.inputs.custom import LeftOut
+from kubeproof.conformance.systems.kubernetes.inputs.custom import LeftOut, StandIn
 from kubeproof.conformance.systems.kubernetes.inputs.nodes import Nodes
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 from kubeproof.conformance.systems.kubernetes.manifests.accepted import Acceptance
@@ -34,6 +34,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.left_out import find_una
 from kubeproof.conformance.systems.kubernetes.manifests.reading import Inputs, NoWorkload, OnlyLeftOut
 from kubeproof.conformance.systems.kubernetes.manifests.risks import Effect
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, make_ref
+from kubeproof.conformance.systems.kubernetes.shrinking.owners import KINDS
 from kubeproof.impl.release import Release
 
 RENDERED = ("Chart.yaml", "kustomization.yaml", "kustomization.yml", "Kustomization")
@@ -132,7 +133,7 @@ def _add_workloads(
             cluster.gaps = [*cluster.gaps, ("workloads", text)]
     cluster.written = inputs.origins
     cluster.left_out = find_unaccepted(_list_left_out(inputs), [*inputs.accepted, *accepted], "failover")
-    stand_ins = {stand_in.ref for stand_in in inputs.stand_ins}
+    stand_ins = {stand_in.ref for stand_in in _list_operated(inputs)}
     cluster.objects = [value for value in cluster.objects if make_ref(value) not in stand_ins]
     if inputs.has_invented_nodes and not uses_machines:
         cluster.has_invented_nodes = True
@@ -145,7 +146,12 @@ def _name_source(facts: Facts, paths: Sequence[str]) -> str:
     return next(iter([*paths, *[manifest.origin.file for manifest in facts.objects]]), "FILE")
 
 
+def _list_operated(inputs: Inputs) -> list[StandIn]:
+    """Return the stand-ins that have pods. Others, such as the autoscaler of KEDA, are objects that the operator creates."""
+    return [stand_in for stand_in in inputs.stand_ins if stand_in.ref.kind in KINDS]
+
+
 def _list_left_out(inputs: Inputs) -> list[LeftOut]:
     """Return the owners whose pods depend on an operator. In a failover, no built-in workload can stand in for that."""
     reason = "the failover of its operator is not modelled; `kubeproof operator` tests that"
-    return [*inputs.left_out, *[LeftOut(stand_in.owner, stand_in.manifest.origin, reason) for stand_in in inputs.stand_ins]]
+    return [*inputs.left_out, *[LeftOut(stand_in.owner, stand_in.manifest.origin, reason) for stand_in in _list_operated(inputs)]]

@@ -26,7 +26,7 @@ from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.names import require_known
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
-from kubeproof.conformance.scenarios.explore import How, explore_scenario
+from kubeproof.conformance.scenarios.explore import OUTSIDE_FAILOVER, How, explore_scenario
 from kubeproof.conformance.scenarios.project import read_expectations
 from kubeproof.conformance.scenarios.scenario import Scenario
 from kubeproof.conformance.systems.kubernetes.inputs.applications import Application
@@ -229,7 +229,7 @@ def _merge_details(cluster: ClusterFiles, plan: SearchPlan, done: Sequence[Searc
         control_plane=plan.control_plane.summary,
         searches=[_describe(searched, cluster) for searched in done],
         reductions=[*plan.reductions, *_list_reductions(done)],
-        assumed=[*cluster.assumptions, *(ASSUMED if cluster.objects else ())],
+        assumed=[*OUTSIDE_FAILOVER, *cluster.assumptions, *(ASSUMED if cluster.objects else ())],
         not_modelled=plan.not_modelled,
         release=cluster.release.label,
     )

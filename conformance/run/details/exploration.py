@@ -118,7 +118,7 @@ class ExplorationDetails(EvidenceDetails):
     not_modelled: list[str] | UnsetType = UNSET
     """With files, the objects and fields that the searches lack."""
     assumed: list[str] | UnsetType = UNSET
-    """With files, what is assumed where they say nothing."""
+    """For the system `failover`, what the model assumes, also where the files say nothing."""
     complete: bool | UnsetType = UNSET
     """Whether the search has visited every state within the bounds."""
     counterexample: str | UnsetType | None = UNSET

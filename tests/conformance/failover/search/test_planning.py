@@ -142,3 +142,10 @@ def test_an_invariant_that_no_search_can_check_is_a_gap(plan, expression, reason
 def test_an_object_that_no_cluster_accepts_is_a_gap(plan):
     [gap] = list_gaps(plan(make_workload("CronJob", "sync") | {"apiVersion": "batch/v1beta1"}))
     assert "no longer serves it as batch/v1beta1" in gap
+
+
+def test_the_autoscaler_of_an_operator_is_no_gap(plan):
+    spec = {"scaleTargetRef": {"name": "web"}, "minReplicaCount": 2, "maxReplicaCount": 9, "triggers": []}
+    keda = {"apiVersion": "keda.sh/v1alpha1", "kind": "ScaledObject", "metadata": WEB["metadata"], "spec": spec}
+    planned = plan(WEB, keda)
+    assert ([search.activity for search in planned.searches], list_gaps(planned)) == (["rollout", "scaling"], [])
