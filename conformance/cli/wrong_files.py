@@ -87,6 +87,8 @@ DATADRIVEN = Kind("a test of etcd-io/raft", "try `kubeproof interaction FILE`", 
 TRACE = Kind("a trace or a log", "try `kubeproof check FILE`", OF_TRACES)
 CHECKED_RUN = Kind("a Run", "try `kubeproof check FILE`", (*OF_TRACES, *OF_RUNS))
 RUN = Kind("a Run", "try `kubeproof replay FILE` or `kubeproof report FILE`", OF_RUNS)
+STEPS = Kind("a trace of a specification", "try `kubeproof check FILE --spec SPECIFICATION.py`")
+STEPS_START = re.compile(r'\s*\{\s*"(#meta|vars|sorts|initial|hidden|action"\s*:\s*"\w+"\s*,\s*"args)"')
 CUSTOM_LOG = Kind(
     "a custom JSON log",
     f"for `kubeproof check`, let your Raft library print facts such as {SAMPLE_FACT} (`kubeproof help checking-traces.md`)",
@@ -106,6 +108,8 @@ def list_hints(context: click.Context, surplus: Sequence[str] = ()) -> Iterator[
     for reader, path in inputs:
         kind = recognise(path, limits)
         if kind is None or reader in kind.readers:
+            continue
+        if context.params.get("spec") and kind in (STEPS, CUSTOM_LOG):
             continue
         if reader in kind.readers_with_others and len(inputs) > 1:
             continue
@@ -176,6 +180,8 @@ def _recognise_file(path: str, limits: Limits) -> Kind | None:
     record = _parse_object(text.partition("\n")[0])
     if record.get("kubeproof") == "run":
         return CHECKED_RUN if detect_format(path, limits) else RUN
+    if STEPS_START.match(text) and "actor" not in record:
+        return STEPS
     is_log = bool(record) and (name.endswith((".ndjson", ".jsonl", ".log")) or "\n" in text.strip() or "auditID" in record)
     if not is_log and (kind := _recognise_document(text)):
         return PLANE_PART if kind in (MANIFESTS, PODS) and _configures_plane(path, text, limits) else kind
