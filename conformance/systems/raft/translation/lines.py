@@ -9,6 +9,7 @@ from kubeproof.conformance.systems.raft.trace import raft_events as events
 FIXED_MEMBERS = "the specification has fixed members"
 WRITES_FIRST = "in the specification a node writes before it sends"
 WHOLE_WRITES = "in the specification a write is atomic"
+NO_RECEIPTS = "the specification lets a leader count every response that was sent"
 OWN_SNAPSHOTS = "in the specification only a leader sends a snapshot"
 
 

@@ -16,6 +16,7 @@ from kubeproof.conformance.systems.raft.trace.raft_events import Message
 from kubeproof.conformance.systems.raft.translation.crashes import find_survivor
 from kubeproof.conformance.systems.raft.translation.lines import (
     FIXED_MEMBERS,
+    NO_RECEIPTS,
     OWN_SNAPSHOTS,
     WRITES_FIRST,
     TraceLine,
@@ -24,7 +25,7 @@ from kubeproof.conformance.systems.raft.translation.lines import (
 )
 from kubeproof.conformance.systems.raft.translation.members import Entries, NodeState, Superseded, TracedNode
 from kubeproof.conformance.systems.raft.translation.origins import Origin
-from kubeproof.conformance.systems.raft.translation.traffic import KINDS, PAYLOAD, Sent, Traffic
+from kubeproof.conformance.systems.raft.translation.traffic import KINDS, PAYLOAD, Poll, Sent, Traffic
 from kubeproof.conformance.validation.events import NOTHING, Event, Header, Named
 
 
@@ -36,6 +37,8 @@ class Stretch:
         self.assumptions = 0
         self.recount: Uncovered | None = None
         """The first quorum of other voters than before. The stretch continues as long as all quorums intersect."""
+        self.unreceived: Uncovered | None = None
+        """The first quorum with a response that has not arrived. The specification decides only whether it was sent."""
         self._first = first
         self._line = first
         self._events: list[Event | None] = []
@@ -212,7 +215,16 @@ class Stretch:
         if self.recount and (not nodes or any(map(nodes.isdisjoint, self._quorums.values()))):
             raise self.recount
         self._quorums[quorum] = sorted(nodes)
+        if index or term > self.origin.open_term:  # The votes for the leader of the origin have arrived before the trace.
+            self._note_unreceived((response, member.id, term), index, nodes - {member.id})
         return quorum
+
+    def _note_unreceived(self, poll: Poll, index: int, supporters: set[str]) -> None:
+        response, leader, _ = poll
+        for node in sorted(supporters):
+            if self.unreceived is None and not self._traffic.has_arrived(poll, index, node):
+                what = f"node {leader} needs a {response} of node {node} for its quorum, but has not received one"
+                self.unreceived = Uncovered(self._line, what, NO_RECEIPTS)
 
     # ---- what a leader does
 

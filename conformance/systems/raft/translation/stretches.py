@@ -50,8 +50,7 @@ def translate(lines: Sequence[TraceLine], limits: Limits) -> Translation:
                 departures.append(departure)
                 following = origins.find_next(position + 1)
                 break
-        if stretch.recount:
-            departures.append(stretch.recount)
+        departures += filter(None, (stretch.recount, stretch.unreceived))
         translation.logs.append(stretch.finish())
         translation.assumptions += stretch.assumptions
         origin = following

@@ -91,9 +91,13 @@ class Traffic:
             return False
         return self.find_last_index(departure.message) < self.find_last_index(message)
 
+    def has_arrived(self, poll: Poll, index: int, node: str) -> bool:
+        """Return whether a positive response of a node for at least this index has arrived."""
+        return self._arrived[poll].get(node, -1) >= index
+
     def rank_support(self, poll: Poll, index: int, node: str) -> tuple[bool, bool, str]:
         """Return a key that sorts first the nodes whose response for an index has arrived, then those that have sent one."""
-        return self._arrived[poll].get(node, -1) < index, self._sent[poll].get(node, -1) < index, node
+        return not self.has_arrived(poll, index, node), self._sent[poll].get(node, -1) < index, node
 
     def find_last_index(self, message: Message) -> int:
         """Return the index of the last entry of an append or a snapshot."""

@@ -75,6 +75,13 @@ def test_a_planted_mistake_is_rejected_at_its_line(name, fields, change, says, t
     assert says in result.message
 
 
+def test_a_leader_that_has_received_no_vote_does_not_hold(tmp_path):
+    lines = [line for line in simulate() if line["event"]["name"] != "ReceiveRequestVoteResponse"]
+    result = check(write_trace(tmp_path / "trace", lines))
+    assert result.verdict is Verdict.UNKNOWN
+    assert "needs a MsgVoteResp" in result.message
+
+
 def test_a_file_for_each_node(tmp_path):
     assert check(*split_by_node(simulate(), tmp_path)).verdict is Verdict.HOLDS
     lines = plant("Commit", increase("state", "commit", 50))
@@ -172,8 +179,10 @@ def test_no_part_of_a_random_right_run_is_rejected(batch, tmp_path):
 
 UNCOVERED = ("conf-", "async", "uncommitted-limit", "example", "renamed", "two-bootstraps-other")
 """Parts of the names of recordings with changes of members, or with messages that overtake a lost write."""
-ALLOWED = ("edit-ack-altered-on-wire", "edit-duplicate-vote-counted", "edit-leader-without-quorum")
+UNRECEIVED = ("edit-duplicate-vote-counted", "edit-leader-without-quorum")
 """In these, a node counts a response that was sent, and has not arrived."""
+ALLOWED = "edit-ack-altered-on-wire"
+"""An acknowledgement arrives with a lower index, which the one that was sent implies."""
 
 
 def mark_by_length(row):
@@ -184,7 +193,9 @@ def mark_by_length(row):
 def test_recordings(row):
     name, verdict, _, first_line = row[:4]
     result = check(RECORDED / name)
-    if result.verdict is Verdict.UNKNOWN:
+    if name.startswith(UNRECEIVED):
+        assert (result.verdict, "has not received one" in result.message) == (Verdict.UNKNOWN, True)
+    elif result.verdict is Verdict.UNKNOWN:
         assert any(part in name for part in UNCOVERED), result.message
     elif verdict == "accept" or name.startswith(ALLOWED):
         assert result.verdict is Verdict.HOLDS, result.message
