@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from array import array
 from collections import defaultdict
-from collections.abc import Hashable, Iterable, Sequence
+from collections.abc import Callable, Hashable, Iterable, Sequence
 from functools import partial
 from operator import ge
 from typing import Any, Protocol, runtime_checkable
@@ -38,6 +38,9 @@ class Move(Protocol):
         """The bound that keeps the step from being taken."""
 
 
+ListMoves = Callable[[Any], Sequence[Move]]
+
+
 class Whole(Protocol):
     """The extra method that the system of such a model needs. The methods of a `System` would take several calls per step."""
 
@@ -46,11 +49,14 @@ class Whole(Protocol):
 
 
 @runtime_checkable
-class Budgeted(Protocol):
-    """A system in which a state can do all that it can do with less of its budgets, and in which no property reads these."""
+class Reducible(Protocol):
+    """A system that tells a search what it can omit."""
+
+    def list_needed_moves(self, state: Any) -> Sequence[Move]:
+        """Return some moves of a state. The others must lead to no situation or violation that these cannot lead to."""
 
     def split_budgets(self, state: Any) -> tuple[Hashable, Sequence[int]]:
-        """Return a state without these budgets, and what is left of each."""
+        """Return a state without its budgets, and what is left of each. More must only allow more, and no property read them."""
 
 
 class Covers:
@@ -61,7 +67,7 @@ class Covers:
     it is possible from both states or from neither.
     """
 
-    def __init__(self, system: Budgeted) -> None:
+    def __init__(self, system: Reducible) -> None:
         self._system = system
         self._known: dict[Hashable, list[tuple[Sequence[int], int]]] = {}
 
@@ -102,12 +108,12 @@ class Expansion:
         self.parents.append(parent)
         return number
 
-    def expand(self, system: Whole, numbers: dict[Local, int], sources: Iterable[tuple[int, Local]]) -> None:
+    def expand(self, list_moves: ListMoves, numbers: dict[Local, int], sources: Iterable[tuple[int, Local]]) -> None:
         """Take all moves of these numbered states. `numbers` has all known states, and gets the new ones."""
         edges = self.edges
         dropped = self.dropped
         for source, state in sources:
-            moves = system.list_moves(state)
+            moves = list_moves(state)
             if not moves:
                 self.ends += 1
             shifted = source << SOURCE_SHIFT

@@ -14,7 +14,7 @@ from typing import Any, cast
 
 import numpy as np
 
-from kubeproof.conformance.explore.expansion import SOURCE_SHIFT, Budgeted, Covers, Expansion, Whole
+from kubeproof.conformance.explore.expansion import SOURCE_SHIFT, Covers, Expansion, Reducible, Whole
 from kubeproof.conformance.explore.explorer import Statistics
 from kubeproof.conformance.explore.graph import Way, replay_states
 from kubeproof.conformance.explore.judge import Broken
@@ -36,7 +36,7 @@ class WholeExploration:
     """A search that offers the same results as an `Exploration`. `progress` is called after every level.
 
     A large search of a system that is `Divisible` has so many `processes` compute its moves. With `skips_covered`, one of a
-    system that is `Budgeted` has the same outcome with fewer states (`Covers`).
+    system that is `Reducible` has the same outcome with fewer states (expansion.py).
     """
 
     def __init__(
@@ -61,7 +61,12 @@ class WholeExploration:
         self._progress = progress
         self._processes = processes
         self._workers: Workers | None = None
-        self._found = Expansion(covers=Covers(model.system) if skips_covered and isinstance(model.system, Budgeted) else None)
+        if skips_covered and isinstance(model.system, Reducible):
+            self._list_moves = model.system.list_needed_moves
+            self._found = Expansion(covers=Covers(model.system))
+        else:
+            self._list_moves = cast(Whole, model.system).list_moves
+            self._found = Expansion()
         self._numbers: dict[Local, int] = {}
         self._expanded = 0
         self._witnesses: dict[str, int] = {}
@@ -159,13 +164,13 @@ class WholeExploration:
     def _start_workers(self) -> None:
         pool = make_local_executor(self._processes)
         if isinstance(pool, Processes) and isinstance(self.model.system, Divisible):
-            self._workers = Workers(pool, self.model.system, self._found, self._numbers, self._limits)
+            self._workers = Workers(pool, self.model.system, self._list_moves, self._found, self._numbers, self._limits)
 
     def _expand_here(self, sources: range) -> Iterator[int]:
         """Expand the states with these numbers. After each batch, yield the number of the first state that is left."""
         for start in sources[::CHECK_EVERY]:
             stop = min(start + CHECK_EVERY, sources.stop)
-            self._found.expand(cast(Whole, self.model.system), self._numbers, enumerate(self._found.states[start:stop], start))
+            self._found.expand(self._list_moves, self._numbers, enumerate(self._found.states[start:stop], start))
             yield stop
 
     def _update_statistics(self) -> None:

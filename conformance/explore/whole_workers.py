@@ -20,7 +20,7 @@ from typing import Any, Protocol, runtime_checkable
 
 import numpy as np
 
-from kubeproof.conformance.explore.expansion import SOURCE_SHIFT, Expansion, Whole
+from kubeproof.conformance.explore.expansion import SOURCE_SHIFT, Expansion, ListMoves, Whole
 from kubeproof.conformance.explore.system import Local
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.workers.processes import Processes
@@ -66,7 +66,7 @@ class _Worker:
     """A forked process. It numbers the states that it finds by itself, and `translation` has the search's number for each."""
 
     def __init__(
-        self, pool: Processes, number: int, system: Whole, numbers: dict[Local, int], count: int, limits: Limits
+        self, pool: Processes, number: int, list_moves: ListMoves, numbers: dict[Local, int], count: int, limits: Limits
     ) -> None:
         codec = _Codec()
 
@@ -75,7 +75,7 @@ class _Worker:
             limits.check()
             sources, data = batch
             found = Expansion(count)
-            found.expand(system, numbers, zip(sources, codec.decode(data), strict=True))
+            found.expand(list_moves, numbers, zip(sources, codec.decode(data), strict=True))
             count += len(found.states)
             data = codec.encode(found.states)
             found.states = []
@@ -102,12 +102,20 @@ class _Worker:
 class Workers:
     """The workers of a search that has `found` these states, with these `numbers`."""
 
-    def __init__(self, pool: Processes, system: Divisible, found: Expansion, numbers: dict[Local, int], limits: Limits) -> None:
+    def __init__(
+        self,
+        pool: Processes,
+        system: Divisible,
+        list_moves: ListMoves,
+        found: Expansion,
+        numbers: dict[Local, int],
+        limits: Limits,
+    ) -> None:
         self._system = system
         self._found = found
         self._numbers = numbers
         size = min(pool.size, WORKERS_MAX)
-        self._workers = [_Worker(pool, number + 1, system, numbers, len(found.states), limits) for number in range(size)]
+        self._workers = [_Worker(pool, number + 1, list_moves, numbers, len(found.states), limits) for number in range(size)]
         self._owners: dict[Hashable, int] = {}
 
     def expand(self, sources: range) -> Iterator[int]:

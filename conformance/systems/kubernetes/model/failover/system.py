@@ -24,6 +24,7 @@ from kubeproof.conformance.systems.kubernetes.model.failover.history import Hist
 from kubeproof.conformance.systems.kubernetes.model.failover.items import OUTAGES, Items
 from kubeproof.conformance.systems.kubernetes.model.failover.names import Names
 from kubeproof.conformance.systems.kubernetes.model.failover.narration import describe, narrate
+from kubeproof.conformance.systems.kubernetes.model.failover.priorities import Priorities
 from kubeproof.conformance.systems.kubernetes.model.failover.properties import Properties, list_preventions
 from kubeproof.conformance.systems.kubernetes.model.failover.sharing import share
 from kubeproof.conformance.systems.kubernetes.model.failover.state import BACKUP, REPLICA, Left, State
@@ -56,7 +57,8 @@ WITH_INFORMERS = ("none", of_faults.CRASH, of_faults.PAUSE, of_faults.PARTITION)
 class Cluster:
     """Presents the whole cluster to the explorer as one component. The argument of an event is the index of its move."""
 
-    def __init__(self, steps: Steps, faults: Faults, left: Left) -> None:
+    def __init__(self, steps: Steps, faults: Faults, left: Left, priorities: Priorities | None = None) -> None:
+        self._priorities = priorities
         self.steps = steps
         self._faults = faults
         self._left = left
@@ -87,6 +89,11 @@ class Cluster:
                 moves = self._queue.track(state, moves)
             self._last = state, moves
         return moves
+
+    def list_needed_moves(self, state: State) -> list[Move]:
+        """Return the moves of a state that a reduced search needs."""
+        moves = self.list_moves(state)
+        return self._priorities.select_moves(state, moves) if self._priorities else moves
 
     def get_locality(self, state: State) -> Items:
         """Return the objects of a state, by which its syncs are memoized."""
@@ -198,7 +205,8 @@ def model(
     has_node_faults = of_faults.NODE in kinds and not is_node_fault
     settings = Settings(chosen, nodes, replicas, lag, symmetry, keepers, allowed, has_shortcuts, own_fixes, has_node_faults)
     steps = share(Steps, settings, injected)
-    cluster = Cluster(steps, Faults(steps, kinds, masters, etcd), left)
+    has_priorities = is_node_fault and chosen is WORKLOADS["disruption-budget"] and not invariants
+    cluster = Cluster(steps, Faults(steps, kinds, masters, etcd), left, Priorities(steps.syncs) if has_priorities else None)
     properties = share(Properties, steps, injected.fixes)
     may_stop = of_faults.MACHINE in kinds or of_faults.RESTORE in kinds
     budgets = (*left._fields, UPDATES)

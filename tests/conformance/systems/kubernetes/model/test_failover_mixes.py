@@ -13,6 +13,8 @@ from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.model.failover import faults, model
 from kubeproof.conformance.systems.kubernetes.model.failover.sharing import Sharing
 from kubeproof.conformance.systems.kubernetes.model.failover.state import CURRENT, REPLICA
+from kubeproof.impl.controllers.pods import is_deleted
+from kubeproof.impl.node import kubelet
 
 KINDS = faults.read_faults(",".join(faults.NAMES))
 QUICK_PAIRS = [("pause", "etcd-leader"), ("crash", "node")]
@@ -75,7 +77,7 @@ def test_only_the_kind_after_which_a_client_accepts_a_stale_list_gives_it_one():
             {"workload": "job", "fault": "partition,restore", "faults": 2, "nodes": 1, "deletions": 1}, marks=pytest.mark.slow
         ),
         pytest.param({"workload": "statefulset-claims", "fault": "pause", "deletions": 1}, marks=pytest.mark.slow),
-        pytest.param({"workload": "disruption-budget", "fault": "node", "delays": 0}, marks=pytest.mark.slow),
+        pytest.param({"workload": "orphan-deletion", "fault": "node", "delays": 0, "deletions": 1}, marks=pytest.mark.slow),
     ],
 )
 def test_skipping_covered_states_loses_no_situation_and_no_shortest_path(settings):
@@ -115,3 +117,28 @@ def test_models_that_share_their_memos_have_their_own_states():
         shared = [explore(**settings, nodes=1) for settings in cases]
     assert [search._found.states for search in shared] == [search._found.states for search in alone]
     assert shared[0].model.system.steps.syncs is shared[1].model.system.steps.syncs is not alone[0].model.system.steps.syncs
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("delays", [0, pytest.param(1, marks=pytest.mark.slow)])
+def test_priorities_lose_no_hazard_and_no_objects_without_a_terminating_pod(delays):
+    def search(skips_covered):
+        made = model(workload="disruption-budget", fault="node", delays=delays)
+        exploration = WholeExploration(made, Limits(), skips_covered=skips_covered)
+        exploration.run()
+        situations = {(state.items, state.marks) for state in exploration._found.states}
+        calm = {situation for situation in situations if not any(is_deleted(item.value) for item in situation[0])}
+        return len(situations), calm, exploration.witnessed, exploration.applies
+
+    with Sharing().activate():
+        few, *reduced = search(skips_covered=True)
+        many, *plain = search(skips_covered=False)
+    assert reduced == plain
+    assert few < many
+
+
+@pytest.mark.long
+def test_a_kubelet_that_stops_no_pod_is_found_with_priorities(monkeypatch):
+    monkeypatch.setattr(kubelet, "stop", lambda known, *_: known)
+    with pytest.raises(Broken, match="no_lost_pod"):
+        WholeExploration(model(workload="disruption-budget", fault="node", delays=0), Limits(), skips_covered=True).run()
