@@ -45,6 +45,7 @@ NEAR_STATUSES = 6
 WITNESSES = 2
 """Of the NEAR_STATUSES around a write, so many must follow from the known objects to rule out further ones."""
 OBSERVED_GENERATION = ("status", "observedGeneration")
+PROGRESS = ("status", "conditions", "[Progressing]")
 
 
 class UnfitValue(Exception):
@@ -175,6 +176,8 @@ class Dependence:
                 remaining = tuple(difference for difference in remaining if difference.path == OBSERVED_GENERATION)
                 if not remaining:
                     return None
+            if variation.unknown in (Unknown.COUNTED_MEMBERS, Unknown.FIELDS) and self._keeps_progress(call):
+                remaining = tuple(difference for difference in remaining if difference.path[:3] != PROGRESS)
             if outcome.misses and not first.request:
                 first = outcome.misses[0]
                 remaining = first.differences
@@ -190,6 +193,11 @@ class Dependence:
             if first.request and not remaining:
                 return None
         return first._replace(differences=remaining)
+
+    def _keeps_progress(self, call: Call) -> bool:
+        """Whether a Deployment's status reports no progress. That needs counts that stay, which no high or low value has."""
+        stored = compare_stored(call, self._store) if call.resource == DEPLOYMENTS else None
+        return stored is not None and all(difference.path[:3] != PROGRESS for difference in stored)
 
     def _has_counted_nothing(self, call: Call, outcome: _Outcome) -> bool:
         """Whether a sync has only repeated the stored counts, as a Deployment does when it first records a new revision."""

@@ -75,6 +75,7 @@ def test_a_rotated_log_of_a_stateful_set_holds(name):
         pytest.param("unseen-node", id="a rejected daemon shows its node"),
         pytest.param("unseen-replica-set", id="an empty ReplicaSet has the template of its Deployment"),
         pytest.param("unseen-update", id="the pods of a StatefulSet are as updated as its status says"),
+        pytest.param("unseen-standstill", id="the ReplicaSets of a Deployment have made no progress"),
         pytest.param("unseen-zone", id="neither the Service nor the node of an endpoint is known"),
         pytest.param("unseen-failure", id="a status ends a sync that has not counted an unknown pod"),
         pytest.param("node-returns", id="pods are collected after their node has been created again"),

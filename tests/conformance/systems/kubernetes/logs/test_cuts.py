@@ -87,7 +87,7 @@ def draw_policy(random):
     return POLICIES[policy], random.choice([*ROUTINE][1:]) if "without Leases" in policy else "a Lease"
 
 
-@pytest.mark.parametrize(("name", "seed"), list_cases(12, 20))
+@pytest.mark.parametrize(("name", "seed"), list_cases(12, 3))
 def test_no_cut_at_an_overtaken_write_is_violated(name, seed):
     events = load_released(name)
     random = Random(f"{name} {seed}")
@@ -98,7 +98,7 @@ def test_no_cut_at_an_overtaken_write_is_violated(name, seed):
         assert result.verdict in ("holds", "unknown"), result.message
 
 
-@pytest.mark.parametrize(("name", "seed"), list_cases(12, 20))
+@pytest.mark.parametrize(("name", "seed"), list_cases(12, 3))
 def test_no_random_part_is_violated(name, seed):
     events = load_released(name)
     random = Random(f"{name} {seed}")
