@@ -389,7 +389,7 @@ def _guess_start(versions: list[Version]) -> None:
                 earlier = [version.call for version in versions[1 : index + 1] if version.lack != NO_START]
                 known = undo_call(known, versions[index + 1].call, was_deleted=any(map(is_deletion, earlier)))
             versions[index].value = known
-    start.high = versions[1].low - 0.5
+    start.high = next((version.low for version in versions[1:] if version.low), inf) - 0.5  # A mark has no lower bound.
     start.began = min(start.began, versions[1].began)
 
 

@@ -206,3 +206,4 @@ def test_an_unseen_pod_is_marked_before_one_request_removes_it():
     store = Store([Call(1, "", "DELETE", PODS, key, "", {}, 200, pod, 200, 201)], Settings())
     values = [version.value for version in store.list_recent(PODS, key, 199, 201)]
     assert [value and "deletionTimestamp" in value["metadata"] for value in values] == [None, True, False]
+    assert all(version.low <= version.high for version in store.list_versions(PODS, key))
