@@ -19,8 +19,9 @@ from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.verdict import shortened
 from kubeproof.conformance.validation.evaluation.matching import Run
 from kubeproof.conformance.validation.evaluation.properties import account_for_properties
-from kubeproof.conformance.validation.evaluation.trace import Observation, Trace, resolve_trace
+from kubeproof.conformance.validation.evaluation.trace import Observation, Trace, is_constant, resolve_trace
 from kubeproof.conformance.validation.events import Log
+from kubeproof.conformance.validation.explanation.obstacles import format_value
 from kubeproof.conformance.validation.explanation.rejection import FOLLOWS, Unexplained, explain_rejection
 from kubeproof.conformance.validation.search.deciding import Decider
 from kubeproof.conformance.validation.search.depth_first import Outcome
@@ -73,6 +74,10 @@ def _describe_run(trace: Trace, run: Run, properties: Sequence[Property]) -> Che
     account = Account([FOLLOWS])
     account.extend(account_for_properties(trace.spec, properties, filter(None, counts)))
     remarks = describe_explanation(trace.spec.name, actions, assumed, len(trace.logs))
+    if constants := [
+        f"{symbol.name} = {format_value(value)}" for (symbol, _), value in run.initial.items() if is_constant(symbol)
+    ]:
+        remarks.append(f"open constants: {_abridge(constants)}")
     return CheckedTrace(trace.length, account, sum(astuple(assumed)), remarks, details)
 
 

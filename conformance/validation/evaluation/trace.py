@@ -17,7 +17,7 @@ from kubeproof.conformance.validation.evaluation.tables import OPEN, Cell, Place
 from kubeproof.conformance.validation.events import Event, Header, Log, Named
 from kubeproof.models.logic.actions import Action
 from kubeproof.models.logic.formulas import Function, Quantified, Real, Relation, Sort, Symbol, name_of
-from kubeproof.models.logic.rewriting import walk
+from kubeproof.models.logic.rewriting import symbols_of, walk
 from kubeproof.models.logic.specification import Specification
 
 T = TypeVar("T")
@@ -143,9 +143,10 @@ def resolve_trace(spec: Specification, logs: Iterable[Log], *, takes_any_action:
         actions = [action for action in actions if action in named or action in resolver.hidden]
     if not any(resolved) and not takes_any_action:
         raise InvalidInput(resolver.origin.file, None, "expected a line with `action` or `state`, but the trace has no event")
+    resolver.complete_enumerations()
     universes = resolver.list_universes(actions)
     for symbol in spec.symbols:
-        if is_constant(symbol) and symbol.name in resolver.list_elements(symbol.result):
+        if is_constant(symbol) and symbol.name in resolver.list_elements(symbol.result) and symbol not in resolver.left_to_axioms:
             resolver.initial.add(symbol, (), symbol.name)
     hidden = [*resolver.hidden] if resolver.gap != 0 else []
     spare = {sort: sorted(declared - resolver.elements[sort]) for sort, declared in resolver.declared.items() if not sort.ordered}
@@ -179,6 +180,8 @@ class _Resolver:
         self.elements: dict[Sort, set[Any]] = {sort: set() for sort in spec.sorts if sort is not Real}
         self.declared: dict[Sort, set[Any]] = {sort: set() for sort in self.elements}
         """Those under `sorts`. They are in `elements` only if something else names them."""
+        self.left_to_axioms: set[Symbol] = set()
+        """Constants that get an element of their name, but need not be it."""
         self.initial = InitialValues()
         self.hidden: dict[Action, None] = {}
         self.gap: int | None = None
@@ -201,6 +204,20 @@ class _Resolver:
 
     def list_elements(self, sort: Sort) -> set[Any]:
         return set() if sort is Real else self.elements[sort] | self.declared[sort]
+
+    def complete_enumerations(self) -> None:
+        """If all elements of a sort are named after constants, give its other constants elements, too.
+
+        Otherwise a phase that never occurs would be taken for one that does, and a guard that waits for it would be true.
+        """
+        in_axioms = {symbol for axiom in self.spec.axioms.values() for symbol in symbols_of(axiom.formula)}
+        for sort in self.elements:
+            constants = [symbol for symbol in self.spec.symbols if is_constant(symbol) and symbol.result is sort]
+            elements = self.list_elements(sort)
+            if elements and elements <= {symbol.name for symbol in constants}:
+                missing = [symbol for symbol in constants if symbol.name not in elements and not self.initial.values[symbol]]
+                self.declared[sort].update(symbol.name for symbol in missing)
+                self.left_to_axioms.update(in_axioms.intersection(missing))
 
     def list_universes(self, actions: Sequence[Action]) -> Universes:
         """Return the elements of each sort. A sort that neither the trace nor the actions need gets one, as logic demands."""

@@ -100,21 +100,23 @@ def find_obstacle(matcher: Matcher, observation: Observation) -> Obstacle | None
     stuttering = _explain_step(matcher, None, (), observation)
     if stuttering is None or not observation.event.step:
         return stuttering
-    others = []
+    differing = {symbol for symbol, _, _ in matcher.start.insist(lambda: matcher.select_differences(observation.facts))}
+    better = []
     for action in matcher.start.trace.actions:
         obstacle = _find_obstacle_of(matcher, action, observation)
         if obstacle is None:
             return None
-        if any(symbol in action.updates for symbol in stuttering.symbols):
-            others.append(obstacle)
-    if not others:
-        return stuttering._replace(reason=f"{stuttering.reason}, and no action changes it")
-    closest = max(others, key=lambda obstacle: (bool(obstacle.property), obstacle.progress))
+        if obstacle.progress > stuttering.progress and not differing.isdisjoint(action.updates):
+            better.append(obstacle)
+    if not better:
+        return stuttering._replace(reason=f"{stuttering.reason}, and no step explains that")
+    closest, *others = sorted(better, key=lambda obstacle: -obstacle.progress)
     if closest.property:
         return closest
-    if not closest.guard and closest.cells == stuttering.cells:
-        return stuttering._replace(reason=f"{stuttering.reason}, and no step changes it so")
-    return closest._replace(call="", reason=f"{stuttering.reason}, and no step explains that; closest is {closest.describe()}")
+    reason = f"no step leads to the logged values; closest is {closest.describe()}"
+    if closest.guard and (enabled := next((obstacle for obstacle in others if not obstacle.guard), None)):
+        reason += f"; of the enabled steps, {enabled.describe()}"
+    return closest._replace(call="", reason=reason)
 
 
 def _find_obstacle_of(matcher: Matcher, action: Action, observation: Observation) -> Obstacle | None:
@@ -125,7 +127,8 @@ def _find_obstacle_of(matcher: Matcher, action: Action, observation: Observation
         unguarded = Action(action.name, action.parameters, action.says)
         unguarded.updates = action.updates
         differences = start.insist(lambda: matcher.select_differences(observation.facts))
-        if differences and all(symbol in action.updates for symbol, _, _ in differences):
+        differences = [difference for difference in differences if difference[0] in action.updates]
+        if differences:
             transition = Transition(unguarded, start.compiler, ())
             steps = start.insist(
                 lambda: [

@@ -85,6 +85,8 @@ def explain_missing_start(trace: Trace) -> str:
     values = find_culprits(start, start.broken[0].formula, {}).text if start.is_refuted else ""
     if values:
         names += f": {values}"
+    if start.constants:
+        names += f"; to add an element for {' and '.join(symbol.name for symbol, _ in start.constants)}, list it under `sorts`"
     if start.broken and all(condition.is_axiom for condition in start.broken):
         raise InvalidInput(
             trace.origin.file, trace.origin.line, f"expected elements and constants that satisfy the axiom {names}"

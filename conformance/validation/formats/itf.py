@@ -24,7 +24,7 @@ ACTION = "mbt::actionTaken"
 PICKS = "mbt::nondetPicks"
 UNNAMED_ACTIONS = ("", "step", "next", "init")
 """What Quint records for a step that is in no action of its own."""
-_ITF_START = re.compile(rb'\s*\{\s*"(#meta|vars|params|states|loop)"\s*:')
+_ITF_START = re.compile(rb'\s*\[?\s*\{\s*"(#meta|vars|params|states|loop)"\s*:')
 
 
 class _Set(NamedTuple):
@@ -57,22 +57,32 @@ def read_itf(spec: Specification, path: str, text: bytes) -> list[Header | Event
         raise InvalidInput(
             path, getattr(error, "lineno", None), f"expected ITF, which is JSON: {getattr(error, 'msg', error)}"
         ) from None
+    if isinstance(document, list):
+        if len(document) != 1:
+            raise InvalidInput(path, None, f"expected one trace, got a list of {len(document)}: write each to a file of its own")
+        [document] = document
     states = document.get("states") if isinstance(document, dict) else None
     if not isinstance(states, list) or not all(isinstance(state, dict) for state in states):
         raise InvalidInput(path, None, "states: expected a list of objects")
+    if len(states) < 2:
+        raise InvalidInput(path, None, f"states: expected at least two, since the trace has no event with {len(states)}")
     meta = document.get("#meta") if isinstance(document.get("#meta"), dict) else {}
     reader = _Reader(spec, first_index=0 if str(meta.get("source", "")).endswith(".qnt") else 1)
     sorts = meta["sorts"] if isinstance(meta.get("sorts"), dict) else {}
     records = [*_read_states(reader, path, states, sorts)]
-    # Only now is it known which tags the earlier states lack.
-    return [*_read_states(reader, path, states, sorts)] if reader.tags else records
+    if reader.parts:  # Only now is it known which tags and fields the earlier states lack.
+        records = [*_read_states(reader, path, states, sorts)]
+    return [*records, Header(path, None, {name: [*keys] for name, keys in reader.keys.items()})]
 
 
 def _read_states(reader: _Reader, path: str, states: Sequence[Named], sorts: Named) -> Iterator[Header | Event]:
+    values: Named = {}
     for index, state in enumerate(states):
         label = f"state {index}"
         try:
+            earlier = values
             values = reader.read_state(state)
+            _require_keys(earlier, values)
             if index == 0:
                 yield Header(path, None, sorts, values, label=label)
             else:
@@ -83,6 +93,17 @@ def _read_states(reader: _Reader, path: str, states: Sequence[Named], sorts: Nam
             raise InvalidInput(path, None, f"{label}: expected values that are nested less deeply") from None
 
 
+def _require_keys(earlier: Named, later: Named, path: Sequence[object] = ()) -> None:
+    """A state of ITF is whole, so a key that has vanished is a change. Only a relation can express that."""
+    for key, value in earlier.items():
+        if path and key not in later:
+            name, *place = (*path, key)
+            hint = "declare a relation for a map that loses keys"
+            raise ValueError(f"{name}: expected a value for {', '.join(map(str, place))}, as in the state before; {hint}")
+        if isinstance(value, dict) and key in later:
+            _require_keys(value, later[key], (*path, key))
+
+
 class _Reader:
     """Its methods raise ValueError."""
 
@@ -91,8 +112,10 @@ class _Reader:
         self._first_index = first_index
         self._symbols = {symbol.name: symbol for symbol in spec.symbols}
         self._constants = [symbol.name for symbol in spec.symbols if is_constant(symbol)]
-        self.tags: dict[str, dict[str, Symbol]] = {}
-        """For each set of variants, the relation of each tag that has occurred."""
+        self.parts: dict[str, dict[str, None]] = {}
+        """For each variable that is no symbol, the symbols into which it was split in any state."""
+        self.keys: dict[str, dict[Any, None]] = {}
+        """For each sort, the keys of the maps that are relations. They exist even if they are in no tuple."""
 
     def read_step(self, state: Mapping[str, Any]) -> tuple[str | None, Named]:
         """Return the action and its arguments. Quint lists the picks of all actions in each state."""
@@ -118,7 +141,21 @@ class _Reader:
         values: dict[str, Any] = {}
         for name, value in state.items():
             if not name.startswith(("#", "mbt::")):
-                self._read_variable([name], _decode(value, self._constants), values)
+                values |= self._read_whole_variable(name, _decode(value, self._constants))
+        return values
+
+    def _read_whole_variable(self, name: str, value: Any) -> dict[str, Any]:
+        """A relation whose tag or field is absent has no tuples."""
+        values: dict[str, Any] = {}
+        self._read_variable([name], value, values)
+        if self._find_symbol([name]) is None:
+            parts = self.parts.setdefault(name, {})
+            parts.update(dict.fromkeys(values))
+            for symbol in map(self._symbols.__getitem__, parts):
+                if isinstance(symbol, Relation):
+                    values.setdefault(symbol.name, [] if symbol.sorts else False)
+                elif symbol.sorts:
+                    values.setdefault(symbol.name, {})
         return values
 
     def _read_variable(self, path: list[str], value: Any, values: dict[str, Any]) -> None:
@@ -141,8 +178,8 @@ class _Reader:
         return None
 
     def _read_variants(self, path: list[str], variants: Sequence[_Variant], values: dict[str, Any]) -> None:
-        """Read a set of messages as a relation for each tag. A tag that is absent has no tuples."""
-        symbols = self.tags.setdefault(".".join(path), {})
+        """Read a set of messages as a relation for each tag."""
+        symbols: dict[str, Symbol] = {}
         for variant in variants:
             symbol = self._find_symbol([*path, variant.tag])
             if not isinstance(symbol, Relation):
@@ -160,7 +197,7 @@ class _Reader:
             value = _Map([*enumerate(value, self._first_index)])
         elif isinstance(value, dict) and len(value) != len(sorts):
             value = _Map([*value.items()])
-        if isinstance(symbol, Relation) and not _is_truth_table(value):
+        if isinstance(symbol, Relation):
             return [*self._list_rows(symbol, sorts, value)]
         if not isinstance(value, _Map):
             raise ValueError(f"{symbol.name}: expected a map from {name_of(sorts[0])}, got {_name_element(value)}")
@@ -177,10 +214,17 @@ class _Reader:
         """Yield the tuples of a relation. A map is the set of its pairs, and an option is a set of at most one."""
         if isinstance(value, list):
             value = _Map([*enumerate(value, self._first_index)])
-        if isinstance(value, _Map) and len(sorts) > 1:
+        if isinstance(value, _Map):
             for key, inner in value.pairs:
-                prefix = _split_key(key, sorts[:-1])
-                yield from (prefix + rest for rest in self._list_rows(symbol, sorts[len(prefix) :], inner))
+                prefix = _split_key(key, sorts if isinstance(inner, bool) else sorts[:-1])
+                for sort, element in zip(sorts, prefix, strict=False):
+                    self.keys.setdefault(name_of(sort), {})[element] = None
+                if len(prefix) < len(sorts):
+                    yield from (prefix + rest for rest in self._list_rows(symbol, sorts[len(prefix) :], inner))
+                elif not isinstance(inner, bool):
+                    raise ValueError(f"{symbol.name}: expected a map to true or false, got {_name_element(inner)}")
+                elif inner:
+                    yield prefix
             return
         for item in value.items if isinstance(value, _Set) else _unwrap_option(value):
             row = _split_key(item, sorts)
@@ -234,13 +278,6 @@ def _split_records(value: Any) -> dict[str, Any] | None:
         for name, field in record.items():
             fields.setdefault(name, _Map([])).pairs.append((key, field))
     return fields
-
-
-def _is_truth_table(value: Any) -> bool:
-    """Return whether a value is a map to truth values or sets. Read key by key, it names its elements even where it is empty."""
-    if not isinstance(value, _Map) or not value.pairs:
-        return False
-    return all(isinstance(inner, bool | _Set | _Map | _Variant | list) for _, inner in value.pairs)
 
 
 def _unwrap_option(value: Any) -> list[Any]:

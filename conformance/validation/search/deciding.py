@@ -52,7 +52,10 @@ class Decider:
         """Return a run that explains the trace and has the properties, or else the runs that show best why there is none."""
         trace = self._trace
         first = self._search(trace, self._properties, Strategy(_get_work(trace), depth=2))
-        if first.run or (first.is_exhaustive and (not first.has_met_violation or trace.is_determined)):
+        if first.run:
+            return first
+        has_one_run = trace.is_determined and not any(run.initial for run in first.furthest)
+        if first.is_exhaustive and (has_one_run or not first.has_met_violation):
             return first
         # Most reductions are sound only without properties, and most specifications have their properties in every run.
         plain = self._alternate(())

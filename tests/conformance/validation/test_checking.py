@@ -74,7 +74,7 @@ CASES = {
         r"violated: line 2: arrive\(n=a\): the step makes arrived\(a\) true, but the event has no such change",
     ),
     "one step or none": ([[TWO, {"state": {"arrived": ["a"]}}, {"state": {"arrived": ["a"]}}]], "holds: steps: 1 arrive;"),
-    "but not two": ([[TWO, {"state": {"arrived": ["a", "b"]}}]], r"violated: line 2: arrived\(.\) is logged as true"),
+    "but not two": ([[TWO, {"state": {"arrived": ["a", "b"]}}]], r"violated: line 2: .* arrived\(.\) is logged as true"),
     "no step": ([[TWO, {"step": False, "state": {"arrived": ["a"]}}]], r"violated: line 2: arrived\(a\) is logged as true"),
     "the guard of the step that would fit": (
         [[TWO, {"state": {"heard": {"b": True}}}]],
@@ -180,6 +180,31 @@ def test_earlier_choices_that_cannot_help_are_not_all_tried():
     lines += [{"action": "put", "args": {"t": "t", "k": key}} for key in MANY]
     _, message, _ = check(trace_validation.declare_store(), [*lines, {"action": "start", "args": {"t": "t"}}])
     assert message.startswith("line 27: start(t=t): guard is_new is false")
+
+
+def test_the_constants_of_an_enumeration_differ_even_if_one_never_occurs():
+    lines = [
+        {"initial": {"term": {"a": 0}}},
+        {"action": "start_campaign", "args": {"t": 1}, "state": {"role": {"a": "follower"}}},
+    ]
+    assert "role(a) is logged as follower, but the specification has candidate" in check(specs.voting, lines)[1]
+
+
+def test_an_assumed_constant_is_named():
+    assert check(specs.timer, [{"action": "wait", "args": {"d": 0.5}}, step("ring")])[1].endswith("open constants: timeout = 0.5")
+
+
+def test_an_event_without_an_action_is_compared_with_the_closest_step():
+    _, message, _ = check(specs.barrier, [TWO, {"state": {"arrived": ["a"], "left": ["b"]}}])
+    assert re.search(r"closest is arrive\(n=a\): left\(b\) is logged as true", message)
+
+
+def test_the_closest_enabled_step_is_named_beside_a_forbidden_one():
+    lines = [{"action": "start", "args": {"t": "t"}}, {"action": "put", "args": {"t": "t", "k": "k", "v": "v"}}]
+    lines += [{"action": "start", "args": {"t": "u"}}, {"action": "put", "args": {"t": "u", "k": "k", "v": "w"}}]
+    lines += [{"action": "commit", "args": {"t": "u"}}, {"state": {"running": [], "current": {"k": "v"}}}]
+    _, message, _ = check(trace_validation.declare_store(), [{"sorts": {"value": ["nothing"]}}, *lines])
+    assert re.search(r"closest is commit\(t=t\): guard is_first .*; of the enabled steps, abort\(t=t\): current\(k\)", message)
 
 
 def test_a_rigid_value_cannot_change():

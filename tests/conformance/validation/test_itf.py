@@ -30,7 +30,9 @@ def make_state(role, term, vote, messages, **more):
 
 
 def encode(*states, source="main.qnt"):
-    return json.dumps({"#meta": {"source": source}, "vars": [], "states": states}, indent=1).encode()
+    return json.dumps(
+        {"#meta": {"source": source}, "vars": [], "states": [*states, FIRST][: max(2, len(states))]}, indent=1
+    ).encode()
 
 
 FIRST = make_state("Follower", 0, variant("None"), [])
@@ -45,22 +47,22 @@ def check(*states):
 
 def test_nested_values_become_symbols():
     assert is_itf(encode(FIRST))
-    header, event = read_itf(voting, "file", encode(FIRST, SECOND))
+    header, event, _ = read_itf(voting, "file", encode(FIRST, SECOND))
     assert header.initial["request"] == []
     assert (event.action, event.args) == ("start_campaign", {"n": "a"})
     assert event.state == {
-        "link": {"a": {"a": True}},
+        "link": [["a", "a"]],
         "request": [["a", BIG]],
-        "log": {"a": [[0, 0]]},
+        "log": [["a", 0, 0]],
         "role": {"a": "candidate"},
         "term": {"a": BIG},
-        "voted_for": {"a": [["a"]]},
+        "voted_for": [["a", "a"]],
     }
 
 
 def test_sequences_of_tla_start_at_one():
-    [header] = read_itf(voting, "file", encode(FIRST, source="Main.tla"))
-    assert header.initial["log"] == {"a": [[1, 0]]}
+    header, *_ = read_itf(voting, "file", encode(FIRST, SECOND, source="Main.tla"))
+    assert header.initial["log"] == [["a", 1, 0]]
 
 
 def test_a_right_run_holds_with_and_without_its_actions():
@@ -73,10 +75,36 @@ def test_a_lost_vote_is_reported_at_its_state():
     assert decision.explain().startswith("state 1: start_campaign(n=a, t=100000000000000000000): voted_for(a, a) is logged as")
 
 
+def test_a_list_of_one_trace_is_that_trace():
+    text = encode(FIRST, SECOND)
+    assert is_itf(b"[%s]" % text)
+    assert read_itf(voting, "file", b"[%s]" % text) == read_itf(voting, "file", text)
+
+
+@pytest.mark.parametrize(
+    ("before", "after", "lost"),
+    [
+        (
+            {"link": {"#map": [[name, {"#set": ["a"]}] for name in "ab"]}},
+            {"link": {"#map": [["a", {"#set": ["a"]}]]}},
+            "link(b, a)",
+        ),
+        ({"link": {"#map": [[{"#tup": ["a", name]}, True] for name in "ab"]}}, {"link": FIRST["main::link"]}, "link(a, b)"),
+        ({"log": {"#map": [["a", [variant("Some", 1)] * 2]]}}, {"log": {"#map": [["a", [variant("Some", 1)]]]}}, "log(a, 1, 1)"),
+    ],
+)
+def test_a_relation_loses_what_a_map_or_a_sequence_loses(before, after, lost):
+    message = check(before | {"term": {"#map": [["a", 0]]}}, after).explain()
+    assert message.startswith(f"state 1: {lost} is logged as false")
+
+
 @pytest.mark.parametrize(
     ("text", "problem"),
     [
         (b'{"states": [', "file:1: expected ITF, which is JSON"),
+        (b'{"states": [{}]}', "file: states: expected at least two"),
+        (b'[{"states": []}, {"states": []}]', "file: expected one trace, got a list of 2"),
+        (encode(FIRST, FIRST | {"nodes": {"#map": []}}), "file: state 1: role: expected a value for a, as in the state before"),
         (b'{"states": 1}', "file: states: expected a list of objects"),
         (encode(FIRST, {"lnk": {"#set": ["a"]}}), "file: state 1: lnk: .*did you mean link"),
         (encode(FIRST, {"mbt::actionTaken": "campaign"}), "file: state 1: mbt::actionTaken: .*did you mean start_campaign"),
@@ -85,7 +113,7 @@ def test_a_lost_vote_is_reported_at_its_state():
         (encode({"term": 1}), "file: state 0: term: expected a map from node"),
         (encode({"link": {"#set": ["a"]}}), "file: state 0: link: expected tuples of node, node"),
     ],
-    ids=range(8),
+    ids=range(11),
 )
 def test_bad_input(text, problem):
     with pytest.raises(InvalidInput, match=problem):
