@@ -30,8 +30,14 @@ def summarize_incident(incident: Incident, violation: str) -> list[str]:
     episode = find_main_events(incident)
     if violation and not any(mark.severity == Severity.VIOLATION for mark in episode):
         return [f"A property is violated: {violation}.", "The evidence below names what this affects.", "Its cause is not known."]
+    if not incident.lanes:
+        return [
+            f"The timeline is empty: it uses no line of {_join(incident.files or ['the input'])}.",
+            "That does not rule out a failure or a change of leader.",
+            "Add the logs of etcd and the control plane, from before the incident on.",
+        ]
     if not episode:
-        covered = _join([lane.name for lane in incident.lanes] or incident.files or ["no process"])
+        covered = _join([lane.name for lane in incident.lanes])
         return ["The timeline has no failure and no change of leader.", f"It covers {covered}.", "There is no cause to report."]
     main = episode[0]
     if main.severity == Severity.WARNING:

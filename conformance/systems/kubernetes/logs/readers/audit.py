@@ -63,6 +63,7 @@ IRRELEVANT = re.compile(
     rb'(?:[^"]*","verb":"(?:watch|list)"|/(?:api/v1|apis/events.k8s.io/v1)/namespaces/[^/"]*/events[/?"])'
 )
 """Matches the start of the many events that say nothing about any version, so that they need not be decoded."""
+NO_TIMES = "expected requestReceivedTimestamp and stageTimestamp: export whole events, as API servers have logged since 1.9"
 VERBS = frozenset({"get", "list", "create", "update", "patch", "delete", "deletecollection"})
 NOT_STORED = frozenset({"authentication.k8s.io", "authorization.k8s.io"})
 GRACEFUL = frozenset({"pods", "customresourcedefinitions"})
@@ -158,7 +159,7 @@ class AuditReader:
             self.note_routine()
             return ()
         if event.request_received_timestamp is None or event.stage_timestamp is None:
-            raise facts.Malformed(place, "expected requestReceivedTimestamp and stageTimestamp")
+            raise facts.Malformed(place, NO_TIMES)
 
         ended = event.stage_timestamp.timestamp()
         servers = self.servers
