@@ -36,7 +36,7 @@ SESSION = re.compile(r"^```console session(?: exit=(\d+))?\n(.*?)^```$", re.MULT
 EXCERPT = re.compile(r"^```\w+ (\S+\.\w+)\n(.*?)^```$", re.MULTILINE | re.DOTALL)
 CALL = re.compile(r"kubeproof( [^|;&<>()$]*)?")
 """A command in which a shell has nothing to do but to split it, once variables are replaced."""
-LONG = re.compile(r"--node |--real|--all|record etcd| controller-| cluster-|kubeproof failover ")
+LONG = re.compile(r"--node |--real|--all|record etcd| controller-| cluster-|kubeproof failover |failover conformance/")
 """An example that needs another program, or explores a large scenario."""
 PAGES = [*sorted(ROOT.glob("*.md")), *sorted((ROOT / "docs").rglob("*.md"))]
 

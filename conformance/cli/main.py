@@ -69,7 +69,7 @@ GROUPS = {
     },
     "The reference": {
         "explore": "Visit every state of a small system.",
-        "simulate": "Simulate a cluster, and check its run.",
+        "simulate": "Simulate a cluster or a specification, and check its run.",
         "prove": "Prove the specifications, whatever the cluster's size.",
         "bugs": "Check that each documented bug is found.",
         "serve": "Serve a small cluster over HTTPS, for kubectl and other clients.",
