@@ -267,6 +267,8 @@ class Explainer:
         earlier = [other for other in self._unread if other.key.namespace == call.key.namespace and other.began < call.ended]
         if earlier and call.began < earlier[-1].ended + self._store.settings.lag_s:
             return Gap(GapKind.UNREAD, "it may continue the sync of a write whose body the logs lack")
+        if self._store.may_lack_past(call):
+            return Gap(GapKind.UNSETTLED, "the cache may have had versions from before the start of the logs")
         if self._store.may_lack_cause(call):
             return Gap(GapKind.UNSETTLED, AT_END)
         if reason := self._subject.doubt(call):

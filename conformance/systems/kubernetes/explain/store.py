@@ -244,6 +244,12 @@ class Store:
         """Whether requests that were concurrent with a call may have ended too late to be recorded."""
         return not self.settings.is_complete and call.ended > self.calls[-1].ended - IN_FLIGHT_S
 
+    def may_lack_past(self, call: Call) -> bool:
+        """Whether the cache of a call may be older than the recording, and no creation or snapshot tells what it had."""
+        if self.has_start(call.key.namespace) or self.settings.listed:
+            return False
+        return call.began < self.settings.edges.start + self.settings.lag_s
+
     def may_lack_cause(self, call: Call) -> bool:
         """Whether a call may react to a write that was logged too late. In an excerpt, only a concurrent write suggests that."""
         edges = self.settings.edges

@@ -102,3 +102,7 @@ def test_a_host_port_that_the_scheduler_has_lost_is_named():
     assert result.verdict is Verdict.HOLDS
     assert "one of two pods with it has left" in result.message
     assert result.details.writes["kube-scheduler"].explained == 2
+
+
+def test_a_repeated_deletion_at_the_start_of_a_log_is_no_violation():
+    assert check_release("deleted-before").verdict is Verdict.UNKNOWN

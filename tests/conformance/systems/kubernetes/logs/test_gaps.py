@@ -13,7 +13,7 @@ from kubeproof.conformance.report.results import format_check_result
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.kubernetes.objects.fields import REQUIRED, ZONE
 from tests.conformance.systems.kubernetes.logs.cluster_logs import LEASE, STEP_S, Logs, pod_spec, time
-from tests.conformance.systems.kubernetes.logs.variants import add_neighbours, check_events, export_like_gke, lower
+from tests.conformance.systems.kubernetes.logs.variants import add_neighbours, check_events, export_like_gke, lower, pad
 from tests.timing import count_lines
 
 SETS = "system:serviceaccount:kube-system:replicaset-controller"
@@ -78,7 +78,7 @@ def test_a_read_of_metadata_does_not_hide_a_scale(replicas, expected):
     logs.read("admin", "replicasets", "team/web")
     logs.audit[-1]["responseObject"] = {"kind": "PartialObjectMetadata", "metadata": metadata}
     logs.delete(SETS, "pods", "team/b")
-    assert decide(logs.audit, NEEDED) == expected
+    assert decide(pad(logs.audit), NEEDED) == expected
 
 
 def test_neighbours_hide_nothing():
@@ -134,7 +134,7 @@ def test_older_pods_excuse_no_surplus(pods, expected):
     scale(logs, 1)
     for pod in pods:
         create(logs, pod)
-    assert decide(logs.audit[2:], SURPLUS) == expected
+    assert decide(pad(logs.audit[2:]), SURPLUS) == expected
 
 
 @pytest.mark.parametrize(("first_line", "expected"), [(2, "violated"), (3, "not checked")])
@@ -143,7 +143,7 @@ def test_a_status_tells_whether_all_pods_are_known(first_line, expected):
     report(logs, 0)
     report(logs, 2)
     logs.delete(SETS, "pods", "team/b")
-    assert decide(logs.audit[first_line:], NEEDED) == expected
+    assert decide(pad(logs.audit[first_line:]), NEEDED) == expected
 
 
 @pytest.mark.parametrize(("duration_s", "expected"), [(1, "violated"), (2 * STEP_S - 1, "holds")])
@@ -152,7 +152,7 @@ def test_a_slow_batch_stretches_its_sync(duration_s, expected):
     logs.audit[-1]["stageTimestamp"] = time(logs.now + duration_s)
     scale(logs, 1)
     create(logs, "b")
-    assert decide(logs.audit, SURPLUS) == expected
+    assert decide(sorted(logs.audit, key=lambda event: event["stageTimestamp"]), SURPLUS) == expected
 
 
 @pytest.mark.parametrize(("duration_s", "expected"), [(1, "violated"), (STEP_S + 1, "holds")])

@@ -39,6 +39,25 @@ def lower(events, is_lowered=is_lowered_by_eks, omitted=("responseObject",)):
     return [{key: part for key, part in event.items() if key not in omitted} if is_lowered(event) else event for event in events]
 
 
+def pad(events):
+    """Add an unrelated write before and after some events, so that neither end of the log is at one of them."""
+
+    def make_line(event, offset_s):
+        time = f"{datetime.fromisoformat(event['stageTimestamp']) + timedelta(seconds=offset_s):%Y-%m-%dT%H:%M:%S.%fZ}"
+        return {
+            "auditID": f"padding{offset_s}",
+            "stage": "ResponseComplete",
+            "verb": "patch",
+            "user": {"username": "neighbour"},
+            "objectRef": {"resource": "configmaps", "namespace": "neighbour", "name": "padding"},
+            "responseStatus": {"code": 200},
+            "requestReceivedTimestamp": time,
+            "stageTimestamp": time,
+        }
+
+    return [make_line(events[0], -2), *events, make_line(events[-1], 6)]
+
+
 def add_neighbours(events):
     """Add a namespace in which a deletion is always in flight, bodies are omitted, requests time out, and a line is lost."""
     first = datetime.fromisoformat(events[0]["stageTimestamp"])
@@ -75,6 +94,7 @@ def add_neighbours(events):
     add(0, "create", "", 201)
     for pod in pods[3:]:
         add(int(pod), "delete", pod, duration_s=7, responseObject={"kind": "Status", "details": {"uid": pod}})
+    add(seconds + 7, "patch", "bare")  # The last seconds of a log prove nothing.
     return sorted(events + added, key=lambda event: event["stageTimestamp"])
 
 
