@@ -217,9 +217,15 @@ def same_contents(r: Revision, k: Key, after: After) -> Formula:
 
 # ---- initially
 
+
+def nothing_recorded() -> Formula:
+    return forall(Revision, Key, lambda r, k: ~record(r, k))
+
+
 mvcc.init(
     "empty",
-    forall(Revision, Key, lambda r, k: ~record(r, k) & ~stored_record(r, k) & ~changed(r, k) & ~keep(k, r) & ~compared(k, r))
+    nothing_recorded()
+    & forall(Revision, Key, lambda r, k: ~stored_record(r, k) & ~changed(r, k) & ~keep(k, r) & ~compared(k, r))
     & no_transaction()
     & (current_revision() == revision_0)
     & (compact_revision() == revision_0)
