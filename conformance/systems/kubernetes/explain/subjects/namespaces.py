@@ -83,8 +83,13 @@ def _start_deleter(attempt: Attempt) -> Steps:
 
 def _start_first_pass(attempt: Attempt) -> Steps:
     """Empty a namespace that has no conditions yet. Later passes are never overdue, since they back off."""
+    resources = [kind.resource for kind in STORED if kind.is_namespaced]
+
+    def respond(request: Request) -> object:
+        return FORWARD if "/namespaces/" in request.path else _discover(request.path, resources)
+
     if not at(attempt.view.get(NAMESPACES, attempt.key), "status", "conditions"):
-        yield from attempt.reconcile(NAMESPACE, attempt.now)
+        yield from intercept(attempt.reconcile(NAMESPACE, attempt.now), respond)
 
 
 def _discover(path: str, resources: Iterable[Resource]) -> Response:
