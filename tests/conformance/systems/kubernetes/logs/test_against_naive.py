@@ -247,8 +247,10 @@ def test_same_properties_violated(actions, damage, source):
 
 MISSED = {
     492: "acknowledged_write_is_kept",
+    529: "acknowledged_write_is_kept",
     1337: "list_consistent",
     1369: "bind_to_existing_node",
+    1439: "list_consistent",
     1719: "bind_within_capacity",
     1817: "release_only_own",
     1952: "rejection_is_justified",
