@@ -16,6 +16,11 @@ from kubeproof.impl.cloud import node_lifecycle, services
 from kubeproof.impl.cloud.calls import GetLoadBalancer, InstanceExists
 from kubeproof.impl.controllers import deployment
 
+FIXES = {"failed-ordinal": "deletes_with_uid"}
+"""The released controller deletes by name, which `stateful_set` forbids."""
+WITH_HISTORY = {"nodes": 515, "ownership": 22, "scheduling": 37}
+"""These specifications remember what the model forgets, such as when a renewal has reached the cache, and so have more states."""
+
 
 @pytest.mark.parametrize(
     ("specification", "cluster", "actions"),
@@ -37,15 +42,15 @@ from kubeproof.impl.controllers import deployment
 )
 @pytest.mark.slow
 def test_explored_steps_refine_the_specification(specification, cluster, actions):
-    model, mapping = load_model_factory("control-plane")(cluster=cluster), load_first_mapping(specification)
+    model = load_model_factory("control-plane")(cluster=cluster, fixes=FIXES.get(cluster, ""))
+    mapping = load_first_mapping(specification)
     exploration = Exploration(model, Limits())
     exploration.run()
     taken = tuple(exploration.taken_steps())
     found = refine(mapping, model, taken)
     assert [str(each.why) for each in found.refused] == []
     assert actions <= {name for name, times in found.actions.items() if times}
-    # A state of `nodes` also has the time at which a renewal has reached the cache, which the model forgets.
-    states = 515 if specification == "nodes" else exploration.statistics.distinct
+    states = WITH_HISTORY.get(specification, exploration.statistics.distinct)
     assert hold_in_every_state(mapping, model, taken).states == states
 
 
