@@ -295,7 +295,7 @@ def test_python_takes_a_file(tmp_path):
         (QUEUE.replace('stop("submit")', "stop(submit)"), "the name of an action in quotes"),
         (QUEUE.replace('each="n"', 'each=("n",)'), "each: expected the names of parameters"),
         (QUEUE.replace('{"work": lambda n: a(n)}', '["work"]'), "helpful: expected a condition"),
-        (LOCK + "@s.action\ndef forgotten(do, n: Node):\n    a(n)\n", "action forgotten: it changes nothing"),
+        (LOCK + '@s.action\ndef forgotten(do, n: Node):\n    do.require(a(n), "a")\n', "forgotten: it changes nothing"),
     ],
     ids=["action", "each", "helpful", "no effect"],
 )
