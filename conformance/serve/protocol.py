@@ -1,8 +1,9 @@
-"""A subclass of uvicorn's HTTP/1.1 protocol, with three additions that `kubeproof serve` needs.
+"""A subclass of uvicorn's HTTP/1.1 protocol, with some additions that `kubeproof serve` needs.
 
 - Writes are coalesced. Otherwise the head, the body and the end of a response would each be a TLS record and a packet.
 - A request to upgrade has `take_over` in its ASGI scope, which hands over the raw connection for WebSocket or SPDY.
 - Every request has `tls` in its scope, the SSLObject of its connection.
+- It also has `abort`, which resets the connection, and `lost`, a future that is done when that has closed.
 """
 
 from __future__ import annotations
@@ -35,12 +36,15 @@ class Protocol(HttpToolsProtocol):
         """Wrap the transport of a new connection."""
         super().connection_made(transport)
         self._tls = transport.get_extra_info("ssl_object")
+        self._lost: asyncio.Future[None] = self.loop.create_future()
         self.transport = cast(asyncio.Transport, _CoalescingTransport(transport, self.loop))
 
     def on_headers_complete(self) -> None:
         """Extend the scope of a request, before the application gets it."""
         scope = cast(dict[str, Any], self.scope)
         scope["tls"] = self._tls
+        scope["abort"] = self.transport.abort
+        scope["lost"] = self._lost
         if self.parser.should_upgrade():
             scope["take_over"] = self._take_over
         super().on_headers_complete()
@@ -53,7 +57,8 @@ class Protocol(HttpToolsProtocol):
             self._upgraded.feed_data(data)
 
     def connection_lost(self, exc: Exception | None) -> None:
-        """Tell the reader of an upgraded connection that it has ended."""
+        """Tell the request, and the reader of an upgraded connection, that it has ended."""
+        self._lost.set_result(None)
         if self._upgraded is not None:
             self._upgraded.feed_eof()
         super().connection_lost(exc)

@@ -138,6 +138,16 @@ def filter_processes(pids: Iterable[int]) -> set[int]:
     return {pid for pid in pids if _read_processor_ns(pid) is not None}
 
 
+def read_waits_ns(pids: Iterable[int]) -> dict[str, int]:
+    """Return for how long each thread of some processes has waited for a processor, if the system counts that."""
+    waits = {}
+    for pid in pids:
+        for thread in _list_threads(pid):
+            if fields := _read(f"{thread}/schedstat").split():
+                waits[thread] = int(fields[1])
+    return waits
+
+
 def _read_processor_ns(pid: int) -> int | None:
     try:
         return time.clock_gettime_ns(~pid << 3 | 2)  # the clock that clock_getcpuclockid(3) returns

@@ -30,6 +30,10 @@ from kubeproof.impl.apiserver.users import ADMIN
 from kubeproof.impl.apiserver.watch import Event, Watch
 
 
+class ConnectionReset(Exception):
+    """As the result of a call, it resets the connection instead of sending a response."""
+
+
 @dataclass(eq=False)
 class Call:
     """A request that waits for its response."""
@@ -82,21 +86,27 @@ class Stream:
 
 
 class Endpoint:
-    """A port on loopback with the application of `serve`. `on_call` is told of each request that arrives."""
+    """A port on loopback with the application of `serve`. `on_call` is told of each request that arrives.
+
+    With `cancels_abandoned`, the response of a call is cancelled when its client disconnects.
+    """
 
     def __init__(
         self,
         listener: socket.socket,
         token: str,
-        streams: PodStreams,
+        streams: PodStreams | None,
         on_call: Callable[[Call], None],
         warn: Callable[[str], None],
+        *,
+        cancels_abandoned: bool = False,
     ) -> None:
         self.calls: list[Call] = []
         self.streams: list[Stream] = []
         self.error: BaseException | None = None
         """What has gone wrong in a request, which uvicorn would only log."""
         self._on_call = on_call
+        self._cancels_abandoned = cancels_abandoned
         self._application = Application(self, token, streams, warn)
         self._listener = listener
         self._state = ServerState()
@@ -146,9 +156,22 @@ class Endpoint:
         return events
 
     async def _serve(self, scope: Mapping[str, Any], receive: Receive, send: Send) -> None:
+        task = asyncio.current_task()
+
+        def cancel(_lost: asyncio.Future[None]) -> None:
+            if task and self._cancels_abandoned:
+                task.cancel()
+
+        scope["lost"].add_done_callback(cancel)
         try:
             await self._application(scope, receive, send)
+        except ConnectionReset:
+            scope["lost"].remove_done_callback(cancel)
+            scope["abort"]()
+            await asyncio.wait([scope["lost"]])  # Otherwise uvicorn would respond with 500.
         except asyncio.CancelledError:
             pass
         except BaseException as error:
             self.error = error
+        finally:
+            scope["lost"].remove_done_callback(cancel)

@@ -94,12 +94,19 @@ class ProcessTree:
         self._output = os.fdopen(readable, "rb", buffering=0)
         self._loop = asyncio.get_running_loop()
         os.set_blocking(self._output.fileno(), False)
-        self._loop.add_reader(self._output, self._read)
+        self._loop.add_reader(self._output, self.read_output)
 
     @property
     def exit_code(self) -> int | None:
         """The command's exit code, negative for a signal; None while it runs."""
         return self._process.poll()
+
+    def has_exited(self) -> bool:
+        """Return whether the command has exited, and so has all that it started."""
+        if self.exit_code is None:
+            return False
+        self.find_children()
+        return not any(map(_is_alive, self.pids - {self._process.pid}))
 
     def find_children(self) -> bool:
         """Update `pids`. Returns whether there are new ones. Only processes that were not there at the last look are read."""
@@ -137,9 +144,24 @@ class ProcessTree:
                 seconds += sum(psutil.Process(pid).cpu_times()[:4])
         return seconds
 
+    def read_output(self) -> None:
+        """Take the output that is there: a pipe holds no more than this reads."""
+        if self._output.closed:
+            return
+        try:
+            data = os.read(self._output.fileno(), 1 << 16)
+        except BlockingIOError:
+            return
+        if not data:
+            self._loop.remove_reader(self._output)
+        *lines, rest = (self._partial + data).split(b"\n")
+        self._partial = rest[:LINE_MAX]
+        for line in lines:
+            self._take_line(line)
+
     def read_last_output(self) -> str:
         """Return the last error in the output, or else its last line."""
-        self._read()
+        self.read_output()
         return find_last_error(self._crash or [*self._last, *filter(None, [self._partial.decode(errors="replace").strip()])])
 
     def signal(self, number: signal.Signals) -> None:
@@ -165,7 +187,7 @@ class ProcessTree:
         for pid in self.pids:
             self._guard.tell(-pid)
         self.pids = set()
-        self._read()
+        self.read_output()
         self._take_line(self._partial)
         self._partial = b""
         self._loop.remove_reader(self._output)
@@ -183,21 +205,6 @@ class ProcessTree:
             return process.ppid() in self.pids or process.environ().get(guard.MARKER) == self._marker
         except (OSError, psutil.Error):
             return False
-
-    def _read(self) -> None:
-        """Take the output that is there: a pipe holds no more than this reads."""
-        if self._output.closed:
-            return
-        try:
-            data = os.read(self._output.fileno(), 1 << 16)
-        except BlockingIOError:
-            return
-        if not data:
-            self._loop.remove_reader(self._output)
-        *lines, rest = (self._partial + data).split(b"\n")
-        self._partial = rest[:LINE_MAX]
-        for line in lines:
-            self._take_line(line)
 
     def _take_line(self, line: bytes) -> None:
         if text := line[:LINE_MAX].decode(errors="replace").rstrip():
