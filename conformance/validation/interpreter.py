@@ -17,7 +17,7 @@ from kubeproof.conformance.validation.explanation.obstacles import describe_diff
 from kubeproof.conformance.validation.explanation.rejection import explain_missing_start
 from kubeproof.models.logic.actions import Action
 from kubeproof.models.logic.formulas import Relation, name_of
-from kubeproof.models.logic.specification import Specification
+from kubeproof.models.logic.specification import Property, Specification
 
 Choose = Callable[[Sequence[Any]], Any]
 
@@ -25,10 +25,15 @@ Choose = Callable[[Sequence[Any]], Any]
 class Interpreter:
     """One state of a specification, at first an initial one. Steps change it in place.
 
-    `choose` picks each value that the header, the axioms and `init` leave open. Raises InvalidInput without an initial state.
+    `choose` picks each value that the header, the axioms and `init` leave open. `properties` are those to watch, by default
+    all. Raises InvalidInput without an initial state.
     """
 
-    def __init__(self, spec: Specification, header: Header, choose: Choose = itemgetter(0)) -> None:
+    def __init__(
+        self, spec: Specification, header: Header, choose: Choose = itemgetter(0), properties: Sequence[Property] | None = None
+    ) -> None:
+        if properties is None:
+            properties = [*spec.properties.values()]
         trace = resolve_trace(spec, [[header]], takes_any_action=True)
         starts = list_starts(trace, lambda values: _draw_all([*values], choose))
         start = next((start for start in starts if not start.broken), None)
@@ -37,7 +42,7 @@ class Interpreter:
         self.spec = spec
         self._start = start
         self._state = start.state
-        self._matcher = Matcher(start, [*spec.properties.values()])
+        self._matcher = Matcher(start, properties)
         self._symbols = {symbol.name: symbol for symbol in spec.symbols}
         self._variants: dict[tuple[str, str], Transition] = {}
         self._guards: dict[str, dict[str, Callable[..., bool]]] = {}
