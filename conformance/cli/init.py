@@ -40,7 +40,7 @@ EXAMPLES = Path(__file__).with_name("examples")
 
 @click.command(cls=Command, manual="ci.md")
 @click.option(
-    "--examples", is_flag=True, help="Only write the folder `examples`: a cluster, a chart, an operator, logs, a trace."
+    "--examples", is_flag=True, help="Only write the folder `examples`: a cluster, a chart, an operator, electors, logs, a trace."
 )
 def init(examples: bool) -> int:
     """Set up kubeproof in your repository.
