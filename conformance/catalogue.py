@@ -61,6 +61,7 @@ SUBJECTS = (
         model="conformance.systems.election.model:model",
         maps={"election": "conformance.systems.election.refinement:ELECTION"},
         bugs=("impl.election.bugs",),
+        formats="conformance.systems.election.formats:FORMATS",
     ),
     Subject(
         "store",

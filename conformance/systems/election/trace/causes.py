@@ -1,0 +1,178 @@
+"""Names the mistake of an elector behind a finding, so that many failed tests become one report with one fix.
+
+The specification has decided that something is wrong. A cause only says why, from what the candidate had requested and read.
+"""
+
+from __future__ import annotations
+
+from typing import NamedTuple
+
+from kubeproof.conformance.systems.election.trace.events import Event, Exchange, Trace
+from kubeproof.conformance.systems.election.trace.hazards import PROMPT_MS, Overrun
+from kubeproof.conformance.systems.election.trace.progress import Vacancy
+from kubeproof.conformance.systems.election.trace.steps import (
+    EARLY_RELEASE,
+    EARLY_TAKEOVER,
+    FOREIGN_RELEASE,
+    LATE_STOP,
+    Rejection,
+    get_duration_ms,
+)
+
+UPSTREAM = "https://github.com/kubernetes"
+
+
+class Cause(NamedTuple):
+    """A mistake. If that of `general` is found too, it explains the same tests."""
+
+    id: str
+    title: str
+    fix: str
+    see: str = ""
+    """Where client-go has met it."""
+    general: Cause | None = None
+
+
+NO_DEADLINE = Cause(
+    "no_deadline",
+    "No deadline ends an attempt to acquire or renew the lock",
+    "Give each attempt a deadline that covers its requests and retries, and step down when the renew deadline has passed.",
+    f"{UPSTREAM}/kubernetes/pull/65094",
+)
+IGNORES_LOSS = Cause(
+    "loss_ignored",
+    "A leader stays active although its renewals are rejected, or the lock names another holder",
+    "Count only an accepted write as a renewal, and step down when there has been none for the renew deadline.",
+    f"{UPSTREAM}/kubernetes/issues/44887",
+)
+STOPS_RENEWING = Cause(
+    "renewal_ends",
+    "A leader stays active after it has stopped renewing",
+    "End the work whenever the loop that renews ends, also by an exception or a signal.",
+)
+UNEARNED_START = Cause(
+    "start_without_write",
+    "A candidate becomes leader without an accepted write of the lock",
+    "Start the work only after the API server has accepted the write that acquires the lock.",
+)
+RELEASES_EARLY = Cause(
+    "release_during_work",
+    "A leader releases the lock, and stays active",
+    "End the work first, and then release the lock.",
+    f"{UPSTREAM}/client-go/issues/728",
+)
+UNCONDITIONAL = Cause(
+    "write_without_version",
+    "A write of the lock has no precondition",
+    "Send the resourceVersion that was read with each update, patch and deletion.",
+)
+STALE_RELEASE = Cause(
+    "stale_release",
+    "A release clears the lock of another candidate",
+    "Release the lock only if the record that was just read names this candidate. client-go does that since v0.38.",
+)
+STEALS = Cause(
+    "valid_lock_taken",
+    "A candidate takes a lock that has not expired",
+    "Take the lock of another candidate only after its record has not changed for its duration.",
+)
+NEVER_LEADS = Cause(
+    "lock_not_taken",
+    "A candidate does not take a lock that is free or has expired",
+    "Acquire the lock if it does not exist, names no holder, or has not changed for its duration.",
+)
+TRUSTS_CLOCK = Cause(
+    "renew_time_trusted",
+    "A candidate compares the renewTime of another machine with its own clock",
+    "Measure by the local clock for how long the record has not changed, and ignore the times in it.",
+    f"{UPSTREAM}/client-go/issues/448",
+)
+OWN_DURATION = Cause(
+    "own_duration",
+    "A candidate waits for its own lease duration, and not for that in the record",
+    "Wait for the leaseDurationSeconds that the holder has written.",
+    f"{UPSTREAM}/kubernetes/issues/114872",
+    STEALS,
+)
+NEEDS_FIELDS = Cause(
+    "fields_required",
+    "A candidate does not take a lock whose record lacks a field",
+    "All fields of a Lease are optional. Treat a missing holder as none, and a missing number as 0.",
+    general=NEVER_LEADS,
+)
+GIVES_UP = Cause(
+    "campaign_ends",
+    "A candidate keeps running, but no longer tries to acquire the lock",
+    "Try again after any error and after losing the lock, or exit so that the pod is restarted.",
+)
+CAUSES = {
+    cause.id: cause
+    for cause in (
+        *(NO_DEADLINE, IGNORES_LOSS, STOPS_RENEWING, UNEARNED_START, RELEASES_EARLY, UNCONDITIONAL, STALE_RELEASE, STEALS),
+        *(TRUSTS_CLOCK, OWN_DURATION, NEVER_LEADS, NEEDS_FIELDS, GIVES_UP),
+    )
+}
+
+
+def explain_write(trace: Trace, rejection: Rejection) -> Cause:
+    """Return why a candidate has replaced the record of another."""
+    if rejection.guard == FOREIGN_RELEASE:
+        return STALE_RELEASE
+    if rejection.guard != EARLY_TAKEOVER:
+        return UNCONDITIONAL
+    replaced = rejection.write
+    assert replaced is not None
+    now_ms = rejection.time_ms + PROMPT_MS
+    renew_time_ms = _get_renew_time_ms(replaced)
+    if renew_time_ms is not None and now_ms >= renew_time_ms + get_duration_ms(replaced):
+        return TRUSTS_CLOCK
+    if now_ms >= replaced.time_ms + 1000 * trace.options.timers.lease:
+        return OWN_DURATION
+    return STEALS
+
+
+def explain_overrun(trace: Trace, rejection: Rejection, overrun: Overrun) -> Cause:
+    """Return why a candidate has acted as leader for longer than was allowed."""
+    if rejection.guard == EARLY_RELEASE:
+        return RELEASES_EARLY
+    if rejection.write is None or (rejection.guard != LATE_STOP and not overrun.hazard):
+        return UNEARNED_START
+    if list_pending(trace, rejection.actor, overrun.allowed_ms):
+        return NO_DEADLINE
+    if _is_idle(trace, rejection.actor, overrun.end_ms):
+        return STOPS_RENEWING
+    for exchange in trace.list_exchanges(rejection.actor):
+        if exchange.has_failed and rejection.write.time_ms < exchange.request.time_ms <= overrun.allowed_ms:
+            return NO_DEADLINE
+    return IGNORES_LOSS
+
+
+def explain_vacancy(trace: Trace, vacancy: Vacancy) -> Cause:
+    """Return why no driver has become leader."""
+    end_ms = trace.events[-1].time_ms
+    if list_pending(trace, vacancy.actor, end_ms):
+        return NO_DEADLINE
+    last = next((event for event in reversed(trace.events) if event.action == "write"), None)
+    record = last.args.record if last and not last.is_of_driver else None
+    if record and (record.duration_ms is None or record.renew_time_ms is None):
+        return NEEDS_FIELDS
+    if record and record.renew_time_ms is not None and record.renew_time_ms > end_ms:
+        return TRUSTS_CLOCK
+    if not vacancy.exit and _is_idle(trace, vacancy.actor, end_ms):
+        return GIVES_UP
+    return NEVER_LEADS
+
+
+def list_pending(trace: Trace, actor: str, time_ms: float) -> list[Exchange]:
+    """Return the requests that a fault keeps waiting at a time."""
+    return [exchange for exchange in trace.list_exchanges(actor) if exchange.request.args.fault and exchange.is_pending(time_ms)]
+
+
+def _is_idle(trace: Trace, actor: str, end_ms: int) -> bool:
+    """Return whether a candidate has sent no request for a whole lease duration up to a time."""
+    start_ms = end_ms - 1000 * trace.options.timers.lease
+    return not any(start_ms <= exchange.request.time_ms <= end_ms for exchange in trace.list_exchanges(actor))
+
+
+def _get_renew_time_ms(write: Event) -> int | None:
+    return write.args.record.renew_time_ms if write.args.record else None

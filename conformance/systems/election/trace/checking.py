@@ -1,0 +1,228 @@
+"""Checks the trace of an elector's test, and accounts for each guarantee of the specification `election`.
+
+A finding that rests on a measured time is certain only if it exceeds the delays of a busy machine in that time. Otherwise it is
+a gap.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator
+from math import inf
+
+from kubeproof.conformance.run.decision import Account
+from kubeproof.conformance.run.findings import ALL_RELEASES, Excuse, Finding
+from kubeproof.conformance.run.format import CheckedTrace, TraceFinding
+from kubeproof.conformance.run.gaps import Gap, GapKind
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.systems.election.trace import causes, hazards
+from kubeproof.conformance.systems.election.trace.events import ADMIN, RIVAL, Trace, read_trace
+from kubeproof.conformance.systems.election.trace.hazards import HAZARDS, Overrun, is_saved_by_pings, measure_overrun
+from kubeproof.conformance.systems.election.trace.progress import (
+    EXITS_MAX,
+    Vacancy,
+    find_vacancy,
+    measure_delay_ms,
+    measure_overlap_ms,
+)
+from kubeproof.conformance.systems.election.trace.steps import (
+    EARLY_RELEASE,
+    EARLY_TAKEOVER,
+    LATE_STOP,
+    OF_WRITES,
+    UNWRITTEN_START,
+    Rejection,
+    find_rejections,
+    get_duration_ms,
+)
+from kubeproof.conformance.systems.election.trace.timeline import build_timeline, format_seconds
+
+ONE_LEADER = "one_guarded_leader"
+LEADER_HOLDS = "guarded_leader_holds"
+RELEASES_OWN = "release_only_own"
+RELEASES_LAST = "who_works_has_not_released"
+LEADS = "a_candidate_leads"
+GUARANTEES = (ONE_LEADER, LEADER_HOLDS, RELEASES_OWN, RELEASES_LAST, LEADS)
+ONE_WORKER = "one_working_leader"
+"""What hazards violate: one leader without any assumption. No elector can guarantee it."""
+
+OUTPUT_MS = 250
+"""A line of output counts as printed so much before it was read."""
+RECORD_PRECISION_MS = 1000
+"""client-go compares records with times in whole seconds, so it may overlook a renewal, and take over that much earlier."""
+REMAINDER_MS = 10_000
+"""A timeline continues for so long after a forbidden write, to show its effect."""
+
+
+def check_run(path: str, blocks: Iterator[bytes], limits: Limits) -> CheckedTrace:
+    """Read and check a Run, for `kubeproof check`. Raises InvalidInput and LimitReached."""
+    trace = read_trace(path, blocks, limits)
+    if not trace.events:
+        return CheckedTrace(0, Account())
+    account = check_trace(trace, (), limits)
+    remarks = [f"hazard {finding.excuse.id}: {finding.message}" for finding in account.findings if finding.excuse]
+    return CheckedTrace(len(trace.events), account, remarks=remarks)
+
+
+def check_trace(trace: Trace, forbidden: Collection[str], limits: Limits) -> Account:
+    """Return the account of a trace with events. Each finding has its cause or hazard as `code`. Raises LimitReached."""
+    account = _account_for_work(trace)
+    for rejection in find_rejections(trace, limits):
+        if rejection.guard in OF_WRITES:
+            _check_write(trace, rejection, account)
+        else:
+            _check_work(trace, rejection, account)
+    _check_overlap(trace, account)
+    if vacancy := find_vacancy(trace):
+        _check_vacancy(trace, vacancy, account)
+    for index, finding in enumerate(account.findings):
+        if finding.excuse and finding.excuse.id in forbidden:
+            account.findings[index] = finding._replace(excuse=None, advice=finding.excuse.effect)
+    account.outside |= list_hazardous(account)
+    last = trace.events[-1]
+    if last.action != "end":
+        account.gaps.append(Gap(GapKind.UNREAD, "the Run ends before its test does"))
+    elif last.args.text and not any(finding.excuse is None for finding in account.findings):
+        account.gaps.append(Gap(GapKind.FAILED_WORK, f"the test {trace.options.test} did not finish: {last.args.text}"))
+    return account
+
+
+def list_hazardous(account: Account) -> dict[str, str]:
+    """Return the properties that hazards violate, each with the reason why it is not checked."""
+    ids: dict[str, set[str]] = {}
+    for finding in account.findings:
+        if finding.excuse:
+            ids.setdefault(finding.property, set()).add(finding.excuse.id)
+    return {name: f"client-go does not guarantee it either ({', '.join(sorted(own))})" for name, own in ids.items()}
+
+
+def _account_for_work(trace: Trace) -> Account:
+    """Return which guarantees the trace could have violated."""
+    own = [event for event in trace.events if event.is_of_driver]
+    leaders = {event.actor for event in trace.events if event.action == "leading"}
+    has_led = any(event.action == "leading" for event in own)
+    has_competed = any(leaders - {event.actor} for event in own if event.action == "request")
+    has_released = bool(trace.list_releases())
+    account = Account()
+    for name, is_checked, lack in (
+        (ONE_LEADER, has_competed, "no other candidate becomes leader"),
+        (LEADER_HOLDS, has_led or has_competed, "no candidate becomes leader"),
+        (RELEASES_OWN, has_released, "the driver does not release the lock"),
+        (RELEASES_LAST, has_released, "the driver does not release the lock"),
+        (LEADS, has_led, "the driver has no opportunity to become leader"),
+    ):
+        if is_checked:
+            account.checked.append(name)
+        else:
+            account.outside[name] = lack
+    return account
+
+
+def _check_write(trace: Trace, rejection: Rejection, account: Account) -> None:
+    replaced = rejection.write
+    assert replaced is not None
+    age_ms = rejection.time_ms - replaced.time_ms
+    duration_ms = get_duration_ms(replaced)
+    if rejection.guard == EARLY_TAKEOVER and age_ms >= duration_ms - RECORD_PRECISION_MS:
+        return
+    cause = causes.explain_write(trace, rejection)
+    is_takeover = trace.events[rejection.index].holder or rejection.guard == EARLY_TAKEOVER
+    message = (
+        f"{rejection.actor} {'takes' if is_takeover else 'clears'} the {trace.options.lock} of {replaced.actor} "
+        f"{format_seconds(age_ms)} after its renewal, although it lasts {format_seconds(duration_ms)}"
+    )
+    finding = _make_finding(trace, rejection, LEADER_HOLDS if is_takeover else RELEASES_OWN, message, cause)
+    account.findings.append(finding._replace(evidence=build_timeline(trace, rejection.time_ms + REMAINDER_MS)))
+
+
+def _check_work(trace: Trace, rejection: Rejection, account: Account) -> None:
+    overrun = measure_overrun(trace, rejection)
+    if rejection.guard == LATE_STOP and overrun.end_ms - overrun.start_ms <= OUTPUT_MS:
+        return
+    name = RELEASES_LAST if rejection.guard == EARLY_RELEASE else LEADER_HOLDS
+    cause = causes.explain_overrun(trace, rejection, overrun)
+    finding = _make_finding(trace, rejection, name, _describe_overrun(trace, rejection, overrun), cause)
+    expiry = None
+    if rejection.write and rejection.guard != EARLY_RELEASE:
+        expiry = rejection.write.time_ms + get_duration_ms(rejection.write), rejection.actor
+    finding = finding._replace(evidence=build_timeline(trace, overrun.end_ms, expiry))
+    excess_ms = overrun.end_ms - OUTPUT_MS - overrun.allowed_ms
+    since_ms = rejection.write.time_ms if rejection.write else 0
+    delay_ms = measure_delay_ms(trace, rejection.actor, since_ms, overrun.end_ms)
+    pending = causes.list_pending(trace, rejection.actor, overrun.allowed_ms)
+    if rejection.guard == UNWRITTEN_START:  # The line was read before any write, however late.
+        account.findings.append(finding)
+    elif overrun.hazard == hazards.RELEASES_FIRST and excess_ms <= 0:
+        account.findings.append(_excuse(finding, overrun.hazard))
+    elif overrun.hazard and excess_ms <= 0:
+        account.findings.append(_excuse(finding._replace(property=ONE_WORKER), overrun.hazard))
+    elif excess_ms <= delay_ms or rejection.actor == RIVAL:
+        account.gaps.append(_report_delay(trace, finding, delay_ms, (name, ONE_LEADER)))
+    elif is_saved_by_pings(trace, pending, overrun.allowed_ms):
+        account.findings.append(_excuse(finding._replace(property=ONE_WORKER), hazards.NEEDS_PINGS))
+    else:
+        account.findings.append(finding)
+
+
+def _describe_overrun(trace: Trace, rejection: Rejection, overrun: Overrun) -> str:
+    lock = trace.options.lock
+    duration = ("at least " if overrun.is_open else "") + format_seconds(overrun.end_ms - overrun.start_ms)
+    if rejection.guard == EARLY_RELEASE:
+        return f"{rejection.actor} acts as leader for {duration} after it has released the {lock}"
+    if rejection.guard == LATE_STOP:
+        return f"{rejection.actor} acts as leader for {duration} after its {lock} has expired"
+    return f"{rejection.actor} becomes leader without a valid {lock}, and stays so for {duration}"
+
+
+def _check_overlap(trace: Trace, account: Account) -> None:
+    """By the proof, two leaders follow from another finding, or from a write that no candidate has sent."""
+    overlap_ms = measure_overlap_ms(trace)
+    if overlap_ms <= OUTPUT_MS:
+        return
+    message = f"two candidates act as leader for {format_seconds(overlap_ms)}"
+    if reason := next((finding for finding in account.findings if finding.excuse is None), None):
+        account.findings.append(reason._replace(property=ONE_LEADER, message=message))
+    elif any(event.action == "write" and event.actor == ADMIN and event.args.record is None for event in trace.events):
+        message = f"{RIVAL} acquires a new {trace.options.lock} while the holder of the deleted one acts as leader"
+        finding: TraceFinding = Finding(ONE_WORKER, message, evidence=build_timeline(trace, trace.events[-1].time_ms))
+        account.findings.append(_excuse(finding, hazards.DELETED))
+    elif not account.findings and not account.gaps:
+        account.gaps.append(Gap(GapKind.UNSETTLED, f"{message}, within the precision of the records", (ONE_LEADER,)))
+
+
+def _check_vacancy(trace: Trace, vacancy: Vacancy, account: Account) -> None:
+    end_ms = trace.events[-1].time_ms
+    cause = causes.explain_vacancy(trace, vacancy)
+    if vacancy.exit:
+        message = f"{vacancy.actor} exits {EXITS_MAX} times without a fault, and never becomes leader"
+    else:
+        message = (
+            f"{vacancy.actor} is not leader {format_seconds(end_ms - vacancy.since_ms)} after the last fault, nor is another"
+        )
+    finding: TraceFinding = Finding(LEADS, message, cause.id, (vacancy.actor,), evidence=build_timeline(trace, end_ms))
+    finding = finding._replace(advice=cause.fix)
+    delay_ms = measure_delay_ms(trace, vacancy.actor, vacancy.since_ms, end_ms)
+    if vacancy.excess_ms <= delay_ms:
+        account.gaps.append(_report_delay(trace, finding, delay_ms, (LEADS,)))
+    elif is_saved_by_pings(trace, causes.list_pending(trace, vacancy.actor, end_ms), inf):
+        account.findings.append(_excuse(finding, hazards.NEEDS_PINGS))
+    else:
+        account.findings.append(finding)
+
+
+def _make_finding(trace: Trace, rejection: Rejection, name: str, message: str, cause: causes.Cause) -> TraceFinding:
+    line = trace.locate(rejection.index) if rejection.guard != LATE_STOP else None
+    return Finding(name, message, cause.id, (rejection.actor,), line, guard=rejection.guard, advice=cause.fix)
+
+
+def _excuse(finding: TraceFinding, hazard: str) -> TraceFinding:
+    """Return a finding as a hazard, whose cause hazards.py has already tied to it."""
+    excuse = Excuse[Trace](hazard, HAZARDS[hazard], (finding.property,), ALL_RELEASES, lambda _finding, _trace: True)
+    return finding._replace(code=hazard, excuse=excuse)
+
+
+def _report_delay(trace: Trace, finding: TraceFinding, delay_ms: int, names: tuple[str, ...]) -> Gap:
+    reason = (
+        f"in the test {trace.options.test}, {finding.message}, but the machine was too busy to tell why: "
+        f"processes waited {format_seconds(delay_ms)} for a processor"
+    )
+    return Gap(GapKind.UNSETTLED, reason, names)
