@@ -1,8 +1,8 @@
-"""`kubeproof conform`: tests a real controller manager, scheduler, API server or store, such as a fork or a new release.
+"""`kubeproof conform`: tests a real controller manager, scheduler, API server, store or elector, such as a fork.
 
 The first two subcommands run the component against the reference's API server with injected faults, as `kubeproof operator`
-does. They differ only in the component, so one function defines both. conform_apiserver.py and conform_store.py have the
-others. The tests are in conform/.
+does. They differ only in the component, so one function defines both. Each of the others has a module of its
+own. The tests are in conform/.
 """
 
 from __future__ import annotations
@@ -16,6 +16,7 @@ from kubeproof.conformance.cli import manual
 from kubeproof.conformance.cli.command import Command, point_to_manual
 from kubeproof.conformance.cli.completion import make_completer
 from kubeproof.conformance.cli.conform_apiserver import apiserver
+from kubeproof.conformance.cli.conform_elector import elector
 from kubeproof.conformance.cli.conform_store import store
 from kubeproof.conformance.cli.operator import add_campaign_options
 from kubeproof.conformance.cli.options import forbid_option, print_listing
@@ -43,7 +44,7 @@ Examples:
 
 @click.group(epilog=point_to_manual("conform.md"))
 def conform() -> None:
-    """Test a real API server, controller manager, scheduler or store."""
+    """Test a real API server, controller manager, scheduler, store or elector."""
 
 
 class _WithCommand(Command):
@@ -139,3 +140,4 @@ _add_command("controller-manager", "statefulset-rollout")
 _add_command("scheduler", "binding")
 conform.add_command(apiserver)
 conform.add_command(store)
+conform.add_command(elector)

@@ -17,6 +17,7 @@ from kubeproof.conformance.cli.repository import relate_to_root
 from kubeproof.conformance.jobs.requirements import decide_ci_verdict
 from kubeproof.conformance.report.apiserver import format_api_server_result
 from kubeproof.conformance.report.components import format_component_result
+from kubeproof.conformance.report.elector import format_elector_result
 from kubeproof.conformance.report.exploration import format_exploration
 from kubeproof.conformance.report.hazards import summarize_hazards
 from kubeproof.conformance.report.operators import format_operator_result
@@ -24,6 +25,7 @@ from kubeproof.conformance.report.results import format_check_result, format_tit
 from kubeproof.conformance.report.store import format_store_result
 from kubeproof.conformance.run.details.apiserver import ApiServerDetails
 from kubeproof.conformance.run.details.campaign import ComponentDetails
+from kubeproof.conformance.run.details.elector import ElectorDetails
 from kubeproof.conformance.run.details.store import StoreDetails
 from kubeproof.conformance.run.terminal import escape
 from kubeproof.conformance.run.verdict import Result, Verdict
@@ -63,6 +65,8 @@ def _format_by_kind(result: Result) -> list[str]:
         return format_component_result(result)
     if isinstance(result.details, ApiServerDetails):
         return format_api_server_result(result)
+    if isinstance(result.details, ElectorDetails):
+        return format_elector_result(result)
     if isinstance(result.details, StoreDetails):
         return format_store_result(result)
     if not get_manifests_event(result):

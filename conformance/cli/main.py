@@ -56,7 +56,7 @@ GROUPS = {
         "failover": "What each failure does to your control plane, and for how long.",
         "manifests": "Explore what rollouts, drains and failures can do to your workloads.",
         "operator": "Test an unmodified operator with each crash, stale cache and change of leader.",
-        "conform": "Test a real API server, controller manager, scheduler or store.",
+        "conform": "Test a real API server, controller manager, scheduler, store or elector.",
         "check": "Check traces and logs against the specification.",
         "report": "Check traces and logs, and write an HTML report.",
         "record": "Record a real system.",

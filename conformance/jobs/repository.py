@@ -33,7 +33,14 @@ from kubeproof.conformance.run.limits import Limits, available_processors
 from kubeproof.conformance.run.properties import list_checked, list_unchecked
 from kubeproof.conformance.run.unfinished import UnfinishedResults, hash_input
 from kubeproof.conformance.run.verdict import EXIT_CODES, InvalidInput, Result, Verdict
-from kubeproof.conformance.scenarios.entries import ApiServerEntry, ComponentEntry, ConformTable, FailoverEntry, StoreEntry
+from kubeproof.conformance.scenarios.entries import (
+    ApiServerEntry,
+    ComponentEntry,
+    ConformTable,
+    ElectorEntry,
+    FailoverEntry,
+    StoreEntry,
+)
 from kubeproof.conformance.scenarios.project import (
     Project,
     Subject,
@@ -172,8 +179,11 @@ class Verification:
         for subject, check in list_clusters(entry):
             yield from split_job("failover", subject, check, format_failure)
 
-    def _generate_conform_jobs(self, name: str, entry: ComponentEntry | ApiServerEntry | StoreEntry) -> Iterator[Job]:
+    def _generate_conform_jobs(
+        self, name: str, entry: ComponentEntry | ApiServerEntry | StoreEntry | ElectorEntry
+    ) -> Iterator[Job]:
         from kubeproof.conformance.jobs.components import add_entry_options, list_component_jobs
+        from kubeproof.conformance.jobs.elector import make_elector_job
         from kubeproof.conformance.jobs.store import make_store_job
 
         match entry:
@@ -181,6 +191,8 @@ class Verification:
                 yield make_api_server_job(entry, None)
             case StoreEntry():
                 yield make_store_job(entry)
+            case ElectorEntry():
+                yield make_elector_job(entry, None, None)
             case ComponentEntry():
                 tests = structs.replace(entry, plans=[*expand_patterns(entry.plans, HERE)])
                 yield from list_component_jobs(name, tests, add_entry_options(self._options, entry))

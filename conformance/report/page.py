@@ -24,6 +24,7 @@ from kubeproof.conformance.report import outage_charts, outages
 from kubeproof.conformance.report.apiserver import format_guarantees
 from kubeproof.conformance.report.comparison import format_differences
 from kubeproof.conformance.report.components import tabulate_faults
+from kubeproof.conformance.report.elector import format_elector_findings
 from kubeproof.conformance.report.fields import (
     get_evidence,
     get_incident,
@@ -46,6 +47,7 @@ from kubeproof.conformance.report.timing import format_failures
 from kubeproof.conformance.run.details.apiserver import ApiServerDetails
 from kubeproof.conformance.run.details.campaign import CampaignDetails, ComponentDetails
 from kubeproof.conformance.run.details.check import CheckDetails
+from kubeproof.conformance.run.details.elector import ElectorDetails
 from kubeproof.conformance.run.details.evidence import Evidence, PropertyViolation, RejectionDetails
 from kubeproof.conformance.run.details.exploration import BugDetails, ExplorationDetails, ExploredHazard
 from kubeproof.conformance.run.details.failover import FailoverDetails
@@ -317,6 +319,8 @@ def _format_text_block(result: Result) -> str:
             return "\n".join(format_failures(result))
         case ApiServerDetails():
             return "\n".join(format_guarantees(result.details, draws_hazards=True))
+        case ElectorDetails():
+            return "\n".join(format_elector_findings(result.details))
         case StoreDetails():
             return "\n".join(format_needs(result))
         case PlacementDetails():

@@ -99,7 +99,7 @@ def _format_main_violation(result: Result) -> Iterator[str]:
         yield outcome
     is_against_specification = isinstance(rejection, CheckDetails) and rejection.spec
     if rejection.guard and not is_against_specification:  # With --spec, the message names the guard.
-        yield _format_guard(rejection.guard)
+        yield format_guard(rejection.guard)
     if result.verdict is Verdict.HOLDS and isinstance(result.details, ReplayDetails):
         yield from detail([item.what for item in get_evidence(result)], "step", result.details.steps or None)
         return
@@ -125,7 +125,7 @@ def _format_other_violations(result: Result, *, all_violations: bool) -> Iterato
     for other in others:
         lines = [f"{other.property}: {other.message}"]
         if other.guard:
-            lines.append(_format_guard(other.guard))
+            lines.append(format_guard(other.guard))
         lines += [f"{_format_place(item, result)}{item.what}" for item in sort_evidence_by_time(other.evidence, result)]
         if other.advice and other.advice not in advised:
             lines.append(other.advice)
@@ -150,7 +150,8 @@ def sort_evidence_by_time(evidence: Sequence[Evidence], result: Result) -> Seque
     return evidence
 
 
-def _format_guard(guard: FailedGuard) -> str:
+def format_guard(guard: FailedGuard) -> str:
+    """Return which guard of a specification forbids something."""
     return f"rejected by {guard.spec}.{guard.action}: guard {guard.guard} fails"
 
 

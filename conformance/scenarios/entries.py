@@ -81,6 +81,19 @@ class StoreEntry(Struct, forbid_unknown_fields=True):
     release: str | None = None
 
 
+class ElectorEntry(Struct, forbid_unknown_fields=True):
+    """The driver of an elector. Its timers are whole seconds."""
+
+    command: str | list[str]
+    lease: Positive = 16
+    renew: Positive = 6
+    retry: Positive = 2
+    leading: str = "^LEADING"
+    stopped: str = "^STOPPED"
+    only: str | None = None
+    forbid: list[str] = []
+
+
 class ConformTable(Struct, forbid_unknown_fields=True):
     """The entries for each subcommand of `conform`."""
 
@@ -88,3 +101,4 @@ class ConformTable(Struct, forbid_unknown_fields=True):
     scheduler: list[ComponentEntry] = []
     apiserver: list[ApiServerEntry] = []
     store: list[StoreEntry] = []
+    elector: list[ElectorEntry] = []

@@ -9,6 +9,7 @@ import msgspec
 from kubeproof.conformance.run.details.apiserver import ApiServerDetails
 from kubeproof.conformance.run.details.campaign import CampaignDetails, ComponentDetails
 from kubeproof.conformance.run.details.check import CheckDetails
+from kubeproof.conformance.run.details.elector import ElectorDetails
 from kubeproof.conformance.run.details.exploration import BugDetails, ExplorationDetails
 from kubeproof.conformance.run.details.failover import FailoverDetails
 from kubeproof.conformance.run.details.manifests import BaseDetails, ManifestsDetails
@@ -26,7 +27,7 @@ KINDS: Mapping[str, tuple[type[Details], ...]] = {
     "exploration": (ExplorationDetails,),
     "manifests": (ManifestsDetails, BaseDetails),
     "operator": (CampaignDetails,),
-    "conform": (ComponentDetails, StoreDetails, ApiServerDetails),
+    "conform": (ComponentDetails, StoreDetails, ApiServerDetails, ElectorDetails),
     "proof": (ProofDetails,),
     "mutant": (MutantDetails,),
     "simulation": (SimulationDetails,),

@@ -1,0 +1,63 @@
+"""`kubeproof conform elector`: tests an implementation of leader election against the proven specification."""
+
+from __future__ import annotations
+
+from fractions import Fraction
+from pathlib import Path
+from typing import Any
+
+import click
+import msgspec
+
+from kubeproof.conformance.cli.command import Command
+from kubeproof.conformance.cli.durations import Duration
+from kubeproof.conformance.cli.options import Decorator, add_engine_options, create_out_folder, forbid_option, make_jobs_option
+from kubeproof.conformance.cli.output import Report
+from kubeproof.conformance.jobs.elector import DEFAULTS, make_elector_job
+from kubeproof.conformance.scenarios.entries import ElectorEntry
+
+
+def _convert_to_seconds(context: click.Context, parameter: click.Parameter, duration: Fraction) -> int:
+    if duration.denominator != 1:
+        raise click.BadParameter(f"expected whole seconds, got {float(duration):g}s", context, parameter)
+    return int(duration)
+
+
+def _make_timer_option(name: str, help_: str) -> Decorator:
+    default = f"{getattr(DEFAULTS, name)}s"
+    return click.option(
+        f"--{name}", type=Duration(), default=default, show_default=True, callback=_convert_to_seconds, help=help_
+    )
+
+
+def _make_marker_option(name: str, help_: str) -> Decorator:
+    return click.option(f"--{name}", metavar="REGEX", default=getattr(DEFAULTS, name), show_default=True, help=help_)
+
+
+@click.command("elector", cls=Command, manual="electors.md")
+@click.argument("command", nargs=-1, metavar="-- COMMAND...")
+@_make_timer_option("lease", "The driver's lease duration.")
+@_make_timer_option("renew", "Its renew deadline.")
+@_make_timer_option("retry", "Its retry period.")
+@_make_marker_option("leading", "The line that it prints when its work starts.")
+@_make_marker_option("stopped", "The line that it prints when its work has ended.")
+@click.option("--only", metavar="REGEX", help="Run only the tests whose names match, and the three without a fault.")
+@forbid_option
+@click.option("--out", type=click.Path(file_okay=False, path_type=Path), metavar="DIR", help="Save all Runs in this folder.")
+@make_jobs_option("as many as the memory allows")
+@add_engine_options
+def elector(out: Path | None, jobs: int | None, report: Report, **keys: Any) -> int:
+    """Test leader election in any language, with a fault at each request.
+
+    COMMAND starts a driver: a small program that runs the elector, and prints LEADING and STOPPED. It gets KUBECONFIG, and
+    ELECTOR_ID, ELECTOR_NAME, ELECTOR_NAMESPACE, ELECTOR_LEASE, ELECTOR_RENEW and ELECTOR_RETRY. No cluster is needed.
+    `kubeproof init --examples` writes drivers for Python, Go and Java.
+
+    \b
+    Examples:
+      kubeproof conform elector -- python examples/electors/driver.py
+      kubeproof conform elector --only '^partition' --out runs -- ./driver
+    """
+    job = make_elector_job(msgspec.convert(keys, ElectorEntry), out, jobs)
+    create_out_folder(out)
+    return report.run_all(job)

@@ -1,0 +1,101 @@
+"""Turns the findings of all tests into one for each cause, with the best example and a text for the elector's maintainers."""
+
+from __future__ import annotations
+
+import re
+import shlex
+from collections.abc import Iterable, Sequence
+from typing import NamedTuple, cast
+
+from kubeproof.conformance.conform.elector.campaign import CheckedTest
+from kubeproof.conformance.run.details.elector import ElectorFinding
+from kubeproof.conformance.run.format import TraceFinding
+from kubeproof.conformance.systems.election.trace.causes import CAUSES
+from kubeproof.conformance.systems.election.trace.checking import GUARANTEES, LEADS
+from kubeproof.conformance.systems.election.trace.events import Trace
+from kubeproof.conformance.systems.election.trace.hazards import HAZARDS
+from kubeproof.conformance.systems.election.trace.progress import measure_leaderless_ms, measure_overlap_ms
+
+
+class Occurrence(NamedTuple):
+    """A finding in one test."""
+
+    finding: TraceFinding
+    trace: Trace
+
+
+def group_by_cause(tests: Iterable[CheckedTest]) -> dict[str, list[Occurrence]]:
+    """Return the occurrences of each cause and hazard. The gravest causes come first, and so does the best example of each."""
+    occurrences = [Occurrence(cast(TraceFinding, finding), trace) for trace, account in tests for finding in account.findings]
+    codes = {finding.code for finding, _ in occurrences}
+    groups: dict[str, list[Occurrence]] = {}
+    for occurrence in sorted(occurrences, key=_rank):
+        cause = CAUSES.get(occurrence.finding.code)
+        code = cause.general.id if cause and cause.general and cause.general.id in codes else occurrence.finding.code
+        groups.setdefault(code, []).append(occurrence)
+    for code, group in groups.items():
+        group.sort(key=lambda occurrence: occurrence.finding.code != code)
+    return groups
+
+
+def _rank(occurrence: Occurrence) -> tuple[bool, bool, int, str]:
+    """Two leaders are worse than none, and a short timeline is easier to follow."""
+    finding, trace = occurrence
+    return finding.property == LEADS, not measure_overlap_ms(trace), len(finding.evidence), trace.options.test
+
+
+def summarize_group(code: str, group: Sequence[Occurrence], options: Sequence[str], command: Sequence[str]) -> ElectorFinding:
+    """Return the finding of a cause, without files. `options` are those of the command that its replay needs."""
+    finding, trace = group[0]
+    cause = CAUSES.get(code)
+    properties = {other.property for other, _ in group}
+    test = trace.options.test
+    summary = ElectorFinding(
+        id=code,
+        title=cause.title if cause else HAZARDS[code].removesuffix("."),
+        properties=[name for name in GUARANTEES if name in properties] or sorted(properties),
+        guard=finding.guard,
+        tests=[*dict.fromkeys(other.options.test for _, other in group)],
+        message=finding.message,
+        timeline=[evidence.what for evidence in finding.evidence],
+        two_leaders_s=measure_overlap_ms(trace) / 1000,
+        no_leader_s=measure_leaderless_ms(trace) / 1000 if finding.property == LEADS else 0.0,
+        fix=cause.fix if cause else "",
+        replay=shlex.join(["kubeproof", "conform", "elector", *options, "--only", f"^{test}$", "--", *command]),
+        run=None,
+        report="",
+        report_file=None,
+    )
+    summary.report = _compose_report(summary, trace, cause.see if cause else "")
+    return summary
+
+
+def _compose_report(finding: ElectorFinding, trace: Trace, see: str) -> str:
+    timers = trace.options.timers
+    effect = finding.describe_effect()
+    others = ", ".join(finding.tests[1:])
+    paragraphs = [
+        f"# Leader election: {finding.title[0].lower()}{finding.title[1:]}",
+        "## What happens",
+        f"{finding.message}." + (f" The test has {effect}." if effect else ""),
+        f"`driver-1` runs this library on a {trace.options.lock}, with a lease duration of {timers.lease} s, a renew deadline of "
+        f"{timers.renew} s and a retry period of {timers.retry} s. `rival` is a candidate that follows the rules of client-go.",
+        _fence("text", finding.timeline),
+    ]
+    if finding.fix:
+        paragraphs += ["## What should happen", finding.fix + (f" For client-go, see {see}." if see else "")]
+    paragraphs += [
+        "## How to reproduce it",
+        "The driver is a small program that runs the elector, and prints when it starts and stops leading. No cluster is needed.",
+        _fence("sh", [finding.replay]),
+    ]
+    if others:
+        paragraphs.append(f"The same cause fails these tests: {others}.")
+    return "\n\n".join(paragraphs) + "\n"
+
+
+def _fence(language: str, lines: Sequence[str]) -> str:
+    """Return a block of code that no backticks in the driver's output can end."""
+    text = "\n".join(lines)
+    fence = "`" * max([3, *(len(run) + 1 for run in re.findall(r"`+", text))])
+    return f"{fence}{language}\n{text}\n{fence}"

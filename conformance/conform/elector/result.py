@@ -1,0 +1,140 @@
+"""The entry point of `kubeproof conform elector`: runs the tests on a real command, saves their Runs, and builds the result.
+
+Without `--out`, files are written only if the elector does not hold, since a test in real time may not go the same way again.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import re
+import tempfile
+import time
+from collections.abc import Callable, Collection, Sequence
+from contextlib import closing
+from datetime import UTC, datetime
+from functools import partial
+from pathlib import Path
+from typing import NamedTuple
+
+import psutil
+from msgspec.structs import asdict
+
+from kubeproof.conformance.conform.elector.campaign import Campaign, Setup
+from kubeproof.conformance.conform.elector.driver import Markers
+from kubeproof.conformance.conform.elector.findings import group_by_cause, summarize_group
+from kubeproof.conformance.conform.elector.pings import observe_pings
+from kubeproof.conformance.conform.elector.process import Launcher
+from kubeproof.conformance.operators.harness.environment import LOOPBACK
+from kubeproof.conformance.operators.harness.event_loop import EventLoop
+from kubeproof.conformance.run.decision import Account, decide
+from kubeproof.conformance.run.details.elector import ElectorDetails, ElectorFinding, ElectorTest
+from kubeproof.conformance.run.files import write_atomically
+from kubeproof.conformance.run.limits import Limits, available_processors
+from kubeproof.conformance.run.verdict import Result, Verdict
+from kubeproof.conformance.serve.credentials import generate_certificate
+from kubeproof.conformance.systems.election.trace.checking import list_hazardous
+from kubeproof.conformance.systems.election.trace.events import Timers, Trace, write_trace
+
+KIND = "conform"
+SPARE_BYTES = 1 << 30
+"""No further test starts while less memory is available."""
+
+
+class Plan(NamedTuple):
+    """What the user has asked for. `options` repeat it on the command line, without `only` and the command."""
+
+    command: Sequence[str]
+    timers: Timers
+    markers: Markers
+    only: re.Pattern[str] | None = None
+    forbidden: Collection[str] = ()
+    jobs: int | None = None
+    options: Sequence[str] = ()
+
+
+def check_elector(subject: str, plan: Plan, out: Path | None, limits: Limits, announce: Callable[[str], None]) -> Result:
+    """Test the driver that a command starts. Raises InvalidInput."""
+    started = time.monotonic()
+    loop = EventLoop()
+    identity = generate_certificate(LOOPBACK, datetime.now(UTC))
+    with closing(Launcher(plan.command, plan.timers, identity)) as launcher, asyncio.Runner(loop_factory=lambda: loop) as runner:
+        can_start = partial(_can_start, available_processors(), plan.jobs)
+        pings = partial(observe_pings, launcher)
+        setup = Setup(
+            plan.timers, plan.markers, launcher.launch, pings, can_start, time.time() - loop.time(), plan.only, plan.forbidden
+        )
+        campaign = Campaign(setup, limits, announce)
+        runner.run(campaign.run())
+    if loop.first_crash:
+        raise loop.first_crash
+    return build_result(subject, plan, campaign, out, time.monotonic() - started)
+
+
+def _can_start(processors: int, jobs: int | None, starting: int, running: int) -> bool:
+    if starting >= processors or (jobs is not None and running >= jobs):
+        return False
+    return psutil.virtual_memory().available > SPARE_BYTES
+
+
+def build_result(subject: str, plan: Plan, campaign: Campaign, out: Path | None, seconds: float) -> Result:
+    """Return the result of a campaign that has run."""
+    tests = [campaign.tests[name] for name in sorted(campaign.tests)]
+    groups = group_by_cause(tests)
+    account = Account(gaps=[*campaign.gaps])
+    for _, own in tests:
+        account.extend(Account(own.checked, [], own.gaps, own.outside))
+    account.findings += [finding for group in groups.values() for finding, _ in group]
+    account.outside = {name: reason for name, reason in account.outside.items() if name not in account.checked}
+    account.outside |= list_hazardous(account)
+    decision = decide(account)
+    if out is None and tests and decision.verdict is not Verdict.HOLDS:
+        out = Path(tempfile.mkdtemp(prefix="kubeproof-"))
+
+    results = {}
+    for trace, own in tests:
+        outcome = decide(own)
+        name = trace.options.test
+        results[name] = ElectorTest(name, outcome.verdict.value, outcome.explain(), _save_run(out, trace))
+    violations = []
+    hazards = []
+    for code, group in groups.items():
+        finding = summarize_group(code, group, plan.options, plan.command)
+        finding.run = results[finding.tests[0]].run
+        if group[0].finding.excuse:
+            hazards.append(finding)
+        else:
+            finding.report_file = _save_report(out, finding)
+            violations.append(finding)
+    details = ElectorDetails(
+        tests=len(tests),
+        lock=campaign.lock.kind if campaign.lock else None,
+        timers=asdict(plan.timers),
+        violations=violations,
+        hazards=hazards,
+        results=[*results.values()],
+        processor_s=round(time.process_time(), 1),
+    )
+    message = None
+    if decision.verdict is Verdict.HOLDS:
+        message = "the elector keeps each checked guarantee" + (" in the tests that --only selects" if plan.only else "")
+    elif decision.verdict is Verdict.UNKNOWN and len(decision.gaps) > 1:
+        message = f"{decision.gaps[0].reason}; {len(decision.gaps) - 1} more are undecided"
+    return decision.make_result(subject, KIND, details, message=message, seconds=seconds)
+
+
+def _save_run(folder: Path | None, trace: Trace) -> str | None:
+    if folder is None:
+        return None
+    path = str(folder / f"{trace.options.test}.ndjson")
+    with write_atomically(path) as file:
+        write_trace(file, trace)
+    return path
+
+
+def _save_report(folder: Path | None, finding: ElectorFinding) -> str | None:
+    if folder is None:
+        return None
+    path = str(folder / f"{finding.id}.md")
+    with write_atomically(path) as file:
+        file.write(finding.report.encode(errors="replace"))
+    return path

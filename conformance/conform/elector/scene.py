@@ -1,0 +1,102 @@
+"""The candidates of one test, and the phases of which the scripts are made: leading, stepping down, taking over."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable
+
+from kubeproof.conformance.conform.elector.driver import Driver, Launch, Markers
+from kubeproof.conformance.conform.elector.rival import Rival
+from kubeproof.conformance.conform.elector.testbed import Testbed, Unfinished
+from kubeproof.conformance.systems.election.trace.progress import EXITS_MAX, compute_patience_s
+
+SETTLING_S = 0.2
+"""The time for a process to read a response."""
+OVERTIME = 0.75
+"""A leader that should have stopped is watched for so many further lease durations."""
+
+
+class Scene:
+    """`driver` is the first copy of the driver, which has not started yet."""
+
+    def __init__(self, testbed: Testbed, launch: Launch, markers: Markers) -> None:
+        self.testbed = testbed
+        self.timers = testbed.timers
+        self.drivers: list[Driver] = []
+        self._rivals: list[Rival] = []
+        self._launch = launch
+        self._markers = markers
+        self.driver = self.add_driver()
+
+    def add_driver(self) -> Driver:
+        """Return a further copy of the driver."""
+        self.drivers.append(Driver(f"driver-{len(self.drivers) + 1}", self.testbed, self._launch, self._markers))
+        return self.drivers[-1]
+
+    def start_rival(self, skew_s: float = 0, stretch: int = 1) -> Rival:
+        """Start the reference as a candidate."""
+        self._rivals.append(Rival(self.testbed, skew_s, stretch))
+        return self._rivals[-1]
+
+    def close(self) -> None:
+        """End all candidates."""
+        for rival in self._rivals:
+            rival.crash()
+        for driver in self.drivers:
+            driver.close()
+
+    async def wait_for_progress(self, condition: Callable[[], object]) -> bool:
+        """Wait for a condition until a driver that is not leader violates `a_candidate_leads`. Return whether it holds."""
+        record = self.testbed.record
+        return await self.testbed.wait(condition, compute_patience_s(self.timers, record and record.duration_ms) + SETTLING_S)
+
+    async def elect(self, driver: Driver) -> None:
+        """Wait until a driver is leader. It is started again when it exits. Raises Unfinished."""
+        for _ in range(EXITS_MAX + 1):
+            if not driver.is_running:
+                await driver.start()
+            await self.wait_for_progress(lambda: driver.leads or not driver.is_running)
+            if driver.is_running:
+                break
+        if not driver.leads:
+            raise Unfinished(f"{driver.name} does not become leader")
+
+    async def lead(self) -> None:
+        """Let the first driver become leader, and return between two of its renewals. Raises Unfinished."""
+        driver = self.driver
+        await self.elect(driver)
+        await asyncio.sleep(self.timers.retry / 2)  # client-go renews a first time immediately.
+        if not await self.wait_for_renewal():
+            what = "does not renew the lock" if driver.leads else "steps down"
+            raise Unfinished(f"{driver.name} {what} although there is no fault")
+        await asyncio.sleep(SETTLING_S)
+
+    async def wait_for_renewal(self) -> bool:
+        """Wait until the first driver renews or steps down, or clearly should have. Return whether it has renewed as leader."""
+        driver = self.driver
+        timers = self.timers
+        renewals = driver.renewals
+        record = self.testbed.record
+        allowed_s = max(timers.retry + 2 * timers.renew, timers.lease, ((record and record.duration_ms) or 0) / 1000)
+        await self.testbed.wait(lambda: not driver.leads or driver.renewals > renewals, allowed_s + OVERTIME * timers.lease)
+        return driver.leads and driver.renewals > renewals
+
+    async def wait_for_rival(self, rival: Rival) -> None:
+        """Wait until a rival has taken over. Raises Unfinished."""
+        if not await self.wait_for_progress(lambda: rival.leads):
+            raise Unfinished("the rival does not become leader")
+
+    async def wait_for_release(self) -> None:
+        """Give the first driver the time to release the lock, and to exit."""
+        await self.testbed.wait(lambda: not self.driver.is_running, self.timers.retry + 1)
+
+    async def recover(self) -> None:
+        """End the faults and the rivals, and wait until the first driver is leader, unless it exits. Raises Unfinished."""
+        driver = self.driver
+        driver.heal()
+        if not driver.leads:
+            await self.wait_for_release()
+        for rival in self._rivals:
+            rival.stop()
+        if not driver.is_terminating:
+            await self.wait_for_progress(lambda: driver.leads or not driver.is_running)

@@ -1,0 +1,317 @@
+"""The tests of an elector (docs/reference/elector-tests.md). A script causes faults and waits; it decides nothing.
+
+Three *surveys* have no fault. The requests in their traces are the *points* at which further tests inject each fault.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections import Counter
+from collections.abc import Awaitable, Callable, Iterator, Sequence
+from functools import partial
+from signal import SIGCONT, SIGKILL, SIGSTOP, SIGTERM, Signals
+from typing import NamedTuple
+
+from kubeproof.conformance.conform.elector.locks import DURATION, TIMES
+from kubeproof.conformance.conform.elector.scene import SETTLING_S, Scene
+from kubeproof.conformance.conform.elector.testbed import Unfinished
+from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.systems.election.trace.events import ADMIN, READS, RIVAL, Event, Fault
+from kubeproof.conformance.systems.election.trace.progress import EXITS_MAX
+from kubeproof.impl.client.requests import Object
+from kubeproof.impl.client.times import micro_timestamp
+
+CREATE = "create"
+TAKEOVER = "takeover"
+RENEW = "renew"
+RELEASE = "release"
+ERRORS: tuple[Fault, ...] = ("refused", "409", "429", "500", "502", "lost")
+"""The faults that end a request immediately. A lost response is last, since that write changes the lock."""
+ONLY_OF_WRITES = ("409", "lost", "late-request")
+SHORT_LEASE_S = 2
+"""The duration in the record of a rival that has crashed, so that a takeover costs little time."""
+SKEW_S = 3600
+STRETCH = 4
+
+
+class Test(NamedTuple):
+    """`length` is roughly the number of lease durations that it takes at worst, so that the longest can start first."""
+
+    name: str
+    script: Callable[[Scene], Awaitable[None]]
+    length: int
+
+
+class Point(NamedTuple):
+    """A request in a phase: the first with its verb after so many `skips`."""
+
+    phase: str
+    verb: str
+    skips: int = 0
+
+    @property
+    def name(self) -> str:
+        return f"{self.phase}-{self.verb}" + (f"{self.skips + 1}" if self.skips else "")
+
+
+# ---- records that a driver finds
+
+
+def _make_spec(scene: Scene, holder: str, duration_s: int, skew_s: int = 0) -> Object:
+    times = dict.fromkeys(TIMES, micro_timestamp(scene.testbed.read_wall_clock() + skew_s))
+    return {"holderIdentity": holder, DURATION: duration_s, "leaseTransitions": 1, **times}
+
+
+def _leave_expiring_lock(scene: Scene) -> None:
+    scene.testbed.write(RIVAL, _make_spec(scene, RIVAL, SHORT_LEASE_S))
+
+
+def _leave_empty_lock(scene: Scene) -> None:
+    scene.testbed.write(ADMIN, {})
+
+
+def _leave_released_lock(scene: Scene) -> None:
+    scene.testbed.write(ADMIN, _make_spec(scene, "", 1))
+
+
+def _leave_lock_without_times(scene: Scene) -> None:
+    scene.testbed.write(RIVAL, {"holderIdentity": RIVAL, DURATION: SHORT_LEASE_S})
+
+
+def _leave_lock_of_the_future(scene: Scene) -> None:
+    scene.start_rival(SKEW_S).crash()
+
+
+async def _take_over(leave: Callable[[Scene], None], scene: Scene) -> None:
+    await scene.driver.start(partial(leave, scene))
+    await scene.elect(scene.driver)
+
+
+# ---- faults at one request
+
+
+async def _provoke(scene: Scene, point: Point, fault: Fault) -> None:
+    """Bring the driver to a point, and return when a fault has hit it there. Raises Unfinished."""
+    driver = scene.driver
+    for _ in range(EXITS_MAX + 1):
+        if point.phase in (RENEW, RELEASE):
+            if not driver.leads:
+                await scene.lead()
+            driver.inject(fault, point.verb, point.skips)
+            if point.phase == RELEASE:
+                driver.signal(SIGTERM)
+            await scene.wait_for_progress(lambda: not driver.has_trap or not driver.is_running)
+        else:
+            if driver.leads:  # It has got past the point in another way.
+                driver.signal(SIGKILL)
+            driver.inject(fault, point.verb, 0 if driver.is_running else point.skips)
+            if not driver.is_running:
+                await driver.start(scene.testbed.delete if point.phase == CREATE else partial(_leave_expiring_lock, scene))
+            await scene.wait_for_progress(lambda: not driver.has_trap or not driver.is_running or driver.leads)
+        if not driver.has_trap:
+            return
+        if driver.is_running and (point.phase in (RENEW, RELEASE) or not driver.leads):
+            break
+    raise Unfinished(f"{driver.name} does not send the {point.verb} at which the fault {fault} waits")
+
+
+async def _inject_errors(point: Point, faults: Sequence[Fault], scene: Scene) -> None:
+    """One process gets all faults in turn, since starting one may take seconds."""
+    driver = scene.driver
+    for fault in faults:
+        await _provoke(scene, point, fault)
+        if driver.leads and await scene.wait_for_renewal():
+            await asyncio.sleep(SETTLING_S)
+    if point.phase == RELEASE:
+        await scene.wait_for_release()
+    else:
+        await scene.elect(driver)
+
+
+async def _inject_hang(point: Point, scene: Scene) -> None:
+    await _provoke(scene, point, "hanging")
+    if scene.driver.leads:
+        scene.start_rival()
+        await scene.wait_for_renewal()
+    await scene.recover()
+
+
+async def _inject_delay(point: Point, fault: Fault, scene: Scene) -> None:
+    """The request or its response arrives when the rival has taken over."""
+    driver = scene.driver
+    await _provoke(scene, point, fault)
+    renewals = driver.renewals
+    rival = scene.start_rival()
+    await scene.wait_for_progress(lambda: rival.leads or driver.renewals > renewals)
+    if not rival.leads:  # It has tried again in time.
+        await asyncio.sleep(scene.timers.retry)
+        if fault == "late-response":
+            driver.deliver()
+            await scene.recover()
+            return
+        driver.signal(SIGKILL)
+        await scene.wait_for_rival(rival)
+    await asyncio.sleep(scene.timers.retry)
+    driver.deliver()
+    await scene.testbed.wait(lambda: driver.leads or not driver.is_running, scene.timers.retry)
+    await scene.wait_for_renewal()
+    await scene.recover()
+
+
+def list_fault_tests(points: Sequence[Point]) -> Iterator[Test]:
+    """Yield a test for each fault at each point."""
+    for point in points:
+        errors = [fault for fault in ERRORS if point.verb not in READS or fault not in ONLY_OF_WRITES]
+        length = {CREATE: 4, TAKEOVER: 5, RENEW: 3, RELEASE: 2}[point.phase]
+        if point.phase == RELEASE:  # A process releases only once.
+            yield from (Test(f"{point.name}-{fault}", partial(_inject_errors, point, [fault]), 0) for fault in errors)
+        else:
+            yield Test(f"{point.name}-errors", partial(_inject_errors, point, errors), length)
+        yield Test(f"{point.name}-hanging", partial(_inject_hang, point), length)
+        yield Test(f"{point.name}-late-response", partial(_inject_delay, point, "late-response"), length)
+        if point.verb not in READS:
+            yield Test(f"{point.name}-late-request", partial(_inject_delay, point, "late-request"), length)
+
+
+def find_points(survey: str, events: Sequence[Event]) -> list[Point]:
+    """Return the points in the trace of a survey."""
+    own = [event for event in events if event.is_of_driver]
+    start = next((index for index, event in enumerate(own) if event.action == "leading"), None)
+    if start is None:
+        return []
+    if survey == RELEASE:
+        after = next((own[index:] for index, event in enumerate(own) if event.args.signal == "SIGTERM"), [])
+        end = next((index for index, event in enumerate(after) if event.action == "write" and not event.holder), 0)
+        return _list_requests(RELEASE, after[:end])
+    points = _list_requests(survey, own[:start])
+    if survey == CREATE:
+        writes = [index for index, event in enumerate(own) if event.action == "write" and event.holder]
+        if len(writes) > 1:
+            points += _list_requests(RENEW, own[writes[-2] : writes[-1]])
+    return points
+
+
+def _list_requests(phase: str, events: Sequence[Event]) -> list[Point]:
+    """Reads repeat while a candidate waits, so only the first with each verb is a point."""
+    counts = Counter(event.args.verb for event in events if event.action == "request")
+    return [Point(phase, verb, skips) for verb, count in counts.items() for skips in range(1 if verb in READS else min(count, 2))]
+
+
+# ---- faults of a leader
+
+
+async def _terminate(scene: Scene) -> None:
+    await scene.lead()
+    scene.driver.signal(SIGTERM)
+    await scene.wait_for_renewal()
+    await scene.wait_for_release()
+
+
+async def _crash(scene: Scene) -> None:
+    await scene.lead()
+    first = scene.testbed.record
+    second = scene.add_driver()
+    await second.start()
+    await scene.testbed.wait(lambda: second.leads, scene.timers.compute_takeover_s())
+    record = scene.testbed.record
+    if second.renewals and first and record and record.holder == first.holder and scene.driver.name not in first.holder:
+        raise InvalidInput("COMMAND", None, f"expected each copy to use its ELECTOR_ID, got two with the identity {first.holder}")
+    if second.leads:
+        await scene.wait_for_renewal()
+    scene.driver.signal(SIGKILL)
+    await scene.elect(second)
+
+
+async def _cut_off(fault: Fault, scene: Scene, *, only_writes: bool = False) -> None:
+    await scene.lead()
+    scene.start_rival()
+    scene.driver.cut_off(fault, only_writes=only_writes)
+    await scene.wait_for_renewal()
+    await scene.recover()
+
+
+async def _pause(signals: Sequence[Signals], scene: Scene) -> None:
+    await scene.lead()
+    rival = scene.start_rival()
+    scene.driver.signal(SIGSTOP)
+    await scene.wait_for_rival(rival)
+    for number in signals:
+        scene.driver.signal(number)
+    await scene.wait_for_renewal()
+    await scene.recover()
+
+
+async def _delete_lock(scene: Scene) -> None:
+    await scene.lead()
+    scene.testbed.delete()
+    await scene.wait_for_renewal()
+    await scene.elect(scene.driver)
+
+
+async def _replace_lock(scene: Scene) -> None:
+    await scene.lead()
+    scene.testbed.delete()
+    scene.start_rival()
+    await scene.wait_for_renewal()
+    await scene.recover()
+
+
+# ---- rivals
+
+
+async def _follow(scene: Scene, skew_s: int = 0, stretch: int = 1) -> None:
+    driver = scene.driver
+    timers = scene.timers
+    await driver.start(partial(scene.start_rival, skew_s, stretch))
+    await scene.testbed.wait(lambda: driver.leads or not driver.is_running, timers.compute_takeover_s() + timers.retry)
+    if not driver.is_running:
+        raise Unfinished(f"{driver.name} exits while the rival is leader, with {driver.last_exit}")
+    if driver.leads:
+        await asyncio.sleep(timers.retry + timers.renew)
+    elif stretch == 1:
+        await scene.recover()
+
+
+async def _find_own_name(scene: Scene) -> None:
+    """A restarted pod finds its identity in an expired record, and the rival takes that before the pod's write arrives."""
+    scene.testbed.write(scene.driver.name, _make_spec(scene, scene.driver.name, 1))
+    await asyncio.sleep(1 + SETTLING_S)
+    driver = scene.driver
+    driver.cut_off("late-request", only_writes=True)
+    await driver.start()
+    await scene.wait_for_progress(lambda: driver.has_delayed or not driver.is_running)
+    await scene.wait_for_rival(scene.start_rival())
+    await asyncio.sleep(scene.timers.retry)
+    driver.heal()
+    driver.deliver()
+    await scene.testbed.wait(lambda: driver.leads, scene.timers.retry)
+    await scene.wait_for_renewal()
+
+
+SURVEY_LENGTH = 9
+"""Other tests wait for the surveys, which therefore count as the longest."""
+FIRST = Test(CREATE, Scene.lead, SURVEY_LENGTH)
+"""The survey that also finds the lock."""
+SURVEYS = (Test(TAKEOVER, partial(_take_over, _leave_expiring_lock), SURVEY_LENGTH), Test(RELEASE, _terminate, SURVEY_LENGTH))
+TESTS = (
+    Test("crash", _crash, 5),
+    Test("partition-silent", partial(_cut_off, "hanging"), 3),
+    Test("partition-refused", partial(_cut_off, "refused"), 3),
+    Test("outage-429", partial(_cut_off, "429"), 3),
+    Test("outage-500", partial(_cut_off, "500"), 3),
+    Test("writes-409", partial(_cut_off, "409", only_writes=True), 3),
+    Test("writes-500", partial(_cut_off, "500", only_writes=True), 3),
+    Test("writes-stalled", partial(_cut_off, "stalled", only_writes=True), 3),
+    Test("pause", partial(_pause, [SIGCONT]), 3),
+    Test("pause-sigterm", partial(_pause, [SIGTERM, SIGCONT]), 3),
+    Test("lock-deleted", _delete_lock, 4),
+    Test("lock-replaced", _replace_lock, 3),
+    Test("lock-empty", partial(_take_over, _leave_empty_lock), 4),
+    Test("lock-released", partial(_take_over, _leave_released_lock), 4),
+    Test("lock-without-times", partial(_take_over, _leave_lock_without_times), 4),
+    Test("lock-with-own-name", _find_own_name, 2),
+    Test("rival-renews", _follow, 5),
+    Test("rival-clock-behind", partial(_follow, skew_s=-SKEW_S), 4),
+    Test("rival-clock-ahead", partial(_take_over, _leave_lock_of_the_future), 4),
+    Test("rival-longer-lease", partial(_follow, stretch=STRETCH), 2),
+)

@@ -1,0 +1,70 @@
+"""Formats the result of `kubeproof conform elector`, for the terminal and the HTML page.
+
+A table has the verdict of each guarantee. Each cause follows once, with its timeline. A hazard gets only a sentence in the
+terminal, since every elector has some.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from kubeproof.conformance.report.hazards import tabulate_hazards
+from kubeproof.conformance.report.lines import abridge, detail, indent, keep_whole
+from kubeproof.conformance.report.opening import state_outcome
+from kubeproof.conformance.report.results import format_guard, format_heading, format_result
+from kubeproof.conformance.report.tables import tabulate
+from kubeproof.conformance.run.details.elector import ElectorDetails, ElectorFinding
+from kubeproof.conformance.run.verdict import Result, Verdict
+
+TESTS_SHOWN = 4
+
+
+def format_elector_result(result: Result) -> list[str]:
+    """Return the result for people."""
+    if not isinstance(result.details, ElectorDetails) or not result.details.tests:
+        return format_result(result)
+    return [*format_heading(result), *indent([state_outcome(result)]), *format_elector_findings(result.details)]
+
+
+def format_elector_findings(details: ElectorDetails) -> list[str]:
+    """Return the guarantees, the findings, the hazards and the tests."""
+    lines = ["", *_tabulate_guarantees(details)]
+    for violation in details.violations:
+        lines += ["", f"VIOLATED  {violation.id}: {violation.title}", *indent(_format_finding(violation))]
+    hazards = []
+    for hazard in details.hazards:
+        hazards += ["", f"hazard    {hazard.id}: {hazard.title}", *indent(_format_finding(hazard))]
+    lines += abridge(hazards, ["", *tabulate_hazards((hazard.id, f"{hazard.title}.") for hazard in details.hazards)])
+    rows = [(test.verdict, test.name, test.message) for test in details.results]
+    timers = ", ".join(f"{name} {seconds} s" for name, seconds in details.timers.items())
+    lines += detail(["", *tabulate([("verdict", "test", ""), *rows]), f"lock: {details.lock}; {timers}"], "test", len(rows))
+    return indent(lines, "")
+
+
+def _tabulate_guarantees(details: ElectorDetails) -> list[str]:
+    reasons = details.not_judged or {}
+    rows = [("verdict", "guarantee", "")]
+    for name, verdict in (details.properties or {}).items():
+        if verdict is Verdict.VIOLATED:
+            causes = [finding.id for finding in details.violations if name in finding.properties]
+            rows.append((verdict.upper(), name, ", ".join(causes)))
+        else:
+            rows.append((verdict.value, name, reasons.get(name, "")))
+    rows += [("-", name, f"not checked: {reason}") for name, reason in reasons.items() if name not in (details.properties or {})]
+    return tabulate(rows)
+
+
+def _format_finding(finding: ElectorFinding) -> Iterator[str]:
+    yield "; ".join(filter(None, (finding.message, finding.describe_effect())))
+    if finding.guard:
+        yield format_guard(finding.guard)
+    yield from finding.timeline
+    more = len(finding.tests) - TESTS_SHOWN
+    yield f"tests: {', '.join(finding.tests[:TESTS_SHOWN])}" + (f" and {more} more" if more > 0 else "")
+    if finding.fix:
+        yield f"fix: {finding.fix}"
+    yield keep_whole(f"replay: {finding.replay}")
+    if finding.run:
+        yield keep_whole(f"Run: {finding.run}")
+    if finding.report_file:
+        yield keep_whole(f"to file upstream: {finding.report_file}")

@@ -1,0 +1,81 @@
+"""The fields of a result of `kubeproof conform elector`, which tests an implementation of leader election."""
+
+from __future__ import annotations
+
+from msgspec import Struct
+
+from kubeproof.conformance.run.details.evidence import FailedGuard
+from kubeproof.conformance.run.verdict import Details
+
+
+class ElectorFinding(Struct):
+    """One cause or hazard, with the test that shows it best."""
+
+    id: str
+    """The id of the cause, or that of the hazard, which `--forbid` takes."""
+    title: str
+    """What is wrong in general."""
+    properties: list[str]
+    """The guarantees that it violates."""
+    guard: FailedGuard | None
+    """The guard of the specification that forbids the example; null if that has no leader, or follows a deletion."""
+    tests: list[str]
+    """All tests in which it has occurred, the example first."""
+    message: str
+    """What is wrong in the example."""
+    timeline: list[str]
+    """The events of the example, each with its time."""
+    two_leaders_s: float
+    """For how long the example has two leaders, until its test ends."""
+    no_leader_s: float
+    """For how long it has none, if it violates `a_candidate_leads`."""
+    fix: str
+    """What to change in the elector; empty for a hazard."""
+    replay: str
+    """The command that runs the example alone."""
+    run: str | None
+    """The path of the example's Run, if Runs were saved."""
+    report: str
+    """A text in Markdown for the maintainers of the elector."""
+    report_file: str | None
+    """The path of that text, if it was saved."""
+
+    def describe_effect(self) -> str:
+        """Return for how long the example has two leaders or none, or "" if it has neither."""
+        if self.two_leaders_s:
+            return f"two leaders for {self.two_leaders_s:.1f} s"
+        if self.no_leader_s:
+            return f"no leader for {self.no_leader_s:.1f} s"
+        return ""
+
+
+class ElectorTest(Struct):
+    """One test of an elector."""
+
+    name: str
+    """The name that `--only` matches."""
+    verdict: str
+    """`holds`, `violated` or `unknown`."""
+    message: str
+    """Why it does not hold."""
+    run: str | None
+    """The path of its Run, if Runs were saved."""
+
+
+class ElectorDetails(Details):
+    """The result of `kubeproof conform elector`."""
+
+    tests: int
+    """How many tests have run."""
+    lock: str | None
+    """The kind of the lock; null if the driver has acquired none."""
+    timers: dict[str, int]
+    """The seconds of `lease`, `renew` and `retry`."""
+    violations: list[ElectorFinding]
+    """One for each cause, and for each forbidden hazard."""
+    hazards: list[ElectorFinding]
+    """One for each other hazard that has occurred."""
+    results: list[ElectorTest]
+    """The tests, by name."""
+    processor_s: float
+    """The processor time of kubeproof itself."""
