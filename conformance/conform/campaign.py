@@ -15,6 +15,7 @@ from typing import NamedTuple
 
 from kubeproof.conformance.conform.components import Component, add_flags, get_batching_s
 from kubeproof.conformance.conform.configuration import adapt_configuration, find_configuration
+from kubeproof.conformance.conform.excuses.hazards.conditions import list_conditions
 from kubeproof.conformance.conform.excuses.hazards.general import HAZARDS
 from kubeproof.conformance.conform.excuses.hazards.scripts import HAZARDS_BY_SCRIPT
 from kubeproof.conformance.conform.excuses.hazards.shipped import HAZARDS_BY_PLAN
@@ -25,6 +26,7 @@ from kubeproof.conformance.conform.tester import PROPERTIES, ComponentTester
 from kubeproof.conformance.conform.versions import Unsupported, read_minor, require_features
 from kubeproof.conformance.operators.campaign import Campaign, is_starved
 from kubeproof.conformance.operators.effects import Effect, identify
+from kubeproof.conformance.operators.harness.faults import describe
 from kubeproof.conformance.operators.harness.inputs import ORDERS, Operator
 from kubeproof.conformance.operators.harness.record import Record, find_witness
 from kubeproof.conformance.operators.harness.replacement import NODE_LIFECYCLE, TAINT_EVICTION
@@ -34,6 +36,7 @@ from kubeproof.conformance.operators.oracles import list_triggered_faults
 from kubeproof.conformance.operators.plan import Plan
 from kubeproof.conformance.operators.tester import Comparison, Outcome
 from kubeproof.conformance.run.decision import Account
+from kubeproof.conformance.run.details.campaign import KnownHazard
 from kubeproof.conformance.run.findings import Excuse, accept
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import Limits
@@ -99,6 +102,21 @@ class ComponentCampaign(Campaign):
             if name in load_all_rules():
                 account.gaps.append(Gap(GapKind.UNREAD, f"{name} was not checked: {reason}", (name,)))
         return account
+
+    def list_hazards(self) -> Iterator[KnownHazard]:
+        """Yield the known hazards that have occurred, each with its simplest test."""
+        kinds = self.samples[0].kinds if self.samples else {}
+        for name, hazard in (self.hazards | self.expected).items():
+            if cases := self._list_cases_with_hazard(name):
+                yield KnownHazard(
+                    id=name,
+                    effect=hazard.effect,
+                    when=list_conditions(hazard) if isinstance(hazard, Excuse) else sorted(hazard.when),
+                    see=hazard.see,
+                    fault=", then ".join(describe(fault, kinds, self.operator.title) for fault in cases[0].faults) or None,
+                    faults=[*map(str, cases)],
+                    replay=shlex.join(self.build_replay_command(cases[0], name)),
+                )
 
     def _require_usable(self, outcome: Outcome) -> Outcome:
         record = outcome.record

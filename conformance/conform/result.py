@@ -1,27 +1,24 @@
 """The entry point of `kubeproof conform` for a controller manager or scheduler: runs one plan and builds its result.
 
-The campaign (campaign.py) and the base of the result are those of `kubeproof operator`. This module adds the known hazards of
-Kubernetes that have occurred, the differences from the reference, and a table of outcomes for each kind of fault. A property
-with a known hazard is never reported as holding, since Kubernetes does not guarantee it.
+The campaign (campaign.py) and the base of the result are those of `kubeproof operator`. This module adds the differences from
+the reference, and a table of outcomes for each kind of fault. A property with a known hazard is never reported as holding, since
+Kubernetes does not guarantee it.
 """
 
 from __future__ import annotations
 
 import os
-import shlex
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable
 from contextlib import suppress
 from dataclasses import replace
 
 from kubeproof.conformance.conform.campaign import ComponentCampaign, ComponentUnderTest, select_hazards
 from kubeproof.conformance.conform.components import Component, find_version
-from kubeproof.conformance.conform.excuses.hazards.conditions import list_conditions
 from kubeproof.conformance.conform.reference import choose_release
 from kubeproof.conformance.conform.scripts import make_script_plan
 from kubeproof.conformance.conform.versions import Unsupported
-from kubeproof.conformance.operators.harness.faults import describe
 from kubeproof.conformance.operators.harness.scripts import load_script
-from kubeproof.conformance.operators.ledger import DECIDED, Entry, Status
+from kubeproof.conformance.operators.ledger import DECIDED, Entry
 from kubeproof.conformance.operators.options import Options
 from kubeproof.conformance.operators.plan import Plan, read_plan
 from kubeproof.conformance.operators.result import run_campaign
@@ -29,14 +26,12 @@ from kubeproof.conformance.run.decision import report_gap
 from kubeproof.conformance.run.details.campaign import (
     ComponentDetails,
     FaultRow,
-    KnownHazard,
     ReferenceDifference,
 )
-from kubeproof.conformance.run.findings import Excuse
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.names import require_known, suggest_similar
-from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
+from kubeproof.conformance.run.verdict import InvalidInput, Result
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
 
 KIND = "conform"
@@ -50,20 +45,15 @@ def check_component(name: str, subject: ComponentUnderTest, options: Options, li
         result = run_campaign(campaign, KIND)
     except Unsupported as problem:
         return report_gap(name, KIND, Gap(GapKind.UNREAD, str(problem)))
-    hazards = [*_list_hazards(campaign)]
     details = ComponentDetails(
         component=subject.component.name,
         version=find_version(campaign.probe) if campaign.probe else None,
-        hazards=hazards,
         differences=_list_differences(campaign),
         table=_tabulate(campaign),
     )
     details |= result.details
     details.release = choose_release(campaign.operator.release, details.version or None).label
-    message = result.message
-    if result.verdict is Verdict.HOLDS and hazards:
-        message = f"apart from {format_count(len(hazards), 'known hazard')}, {message}"
-    return replace(result, subject=name, message=message, details=details)
+    return replace(result, subject=name, details=details)
 
 
 def require_hazards(names: Iterable[str], plans: Iterable[str], component: Component) -> None:
@@ -94,22 +84,6 @@ def _read(name: str, component: Component) -> Plan:
         if not component.can_replace(replaced):
             raise InvalidInput(plan.file, None, f"replaces: {replaced} is no part of {component.executable}")
     return plan._replace(replaces=plan.replaces or (component.executable,))
-
-
-def _list_hazards(campaign: ComponentCampaign) -> Iterator[KnownHazard]:
-    """Yield the known hazards that have occurred, each with its simplest test."""
-    kinds = campaign.samples[0].kinds if campaign.samples else {}
-    for name, hazard in (campaign.hazards | campaign.expected).items():
-        if cases := [entry.case for entry in campaign.ledger.list_with_status(Status.PASSED) if name in _get_hazards(entry)]:
-            yield KnownHazard(
-                id=name,
-                effect=hazard.effect,
-                when=list_conditions(hazard) if isinstance(hazard, Excuse) else sorted(hazard.when),
-                see=hazard.see,
-                fault=", then ".join(describe(fault, kinds, campaign.operator.title) for fault in cases[0].faults) or None,
-                faults=[*map(str, cases)],
-                replay=shlex.join(campaign.build_replay_command(cases[0], name)),
-            )
 
 
 def _get_hazards(entry: Entry) -> list[str]:

@@ -185,6 +185,7 @@ class Group(msgspec.Struct, frozen=True):
     log: list[str]
     replay: str
     related: list[Group] = []
+    advice: str = ""
 
 
 class Tested(Outcome, frozen=True, kw_only=True):

@@ -36,6 +36,7 @@ from kubeproof.conformance.operators.properties import IRREVERSIBLE, NEVER_CALLE
 from kubeproof.conformance.operators.reference import Reference
 from kubeproof.conformance.operators.tester import Outcome, Task, Tester
 from kubeproof.conformance.run.decision import Account
+from kubeproof.conformance.run.details.campaign import KnownHazard
 from kubeproof.conformance.run.findings import Finding
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import Limits, available_processors
@@ -63,8 +64,11 @@ TESTS_PER_PROCESSOR_MAX = 12
 def is_starved(record: Record) -> bool:
     """Whether the leader has exited because it could not renew its Lease, in the words of client-go and controller-runtime.
 
-    No fault delays a renewal, so the machine was too busy for the harness to respond, and the run says nothing of the operator.
+    Unless it is cut off, the machine was too busy for the harness to respond, and the run says nothing of the operator. Nor does
+    a run that has missed the expiry of the Lease, and then found no write.
     """
+    if record.cut:
+        return record.cut.is_overdue and not record.cut.list_late_writes(record.writes)
     if record.ending.reason not in ("exit", "no-start", "step-rejected"):  # A step may need its webhook.
         return False
     # A stack trace may follow the words. Earlier replicas do not count: a paused leader loses its Lease by design.
@@ -156,6 +160,13 @@ class Campaign(ABC):
     @abstractmethod
     def make_account(self) -> Account:
         """Return the checked properties, the excused findings and the gaps of this kind of campaign. result.py adds the rest."""
+
+    @abstractmethod
+    def list_hazards(self) -> Iterator[KnownHazard]:
+        """Yield the known hazards that have occurred, each with its simplest test."""
+
+    def _list_cases_with_hazard(self, property_: str) -> list[Case]:
+        return [entry.case for entry in self.ledger.entries.values() if entry.passed and property_ in entry.passed.hazards]
 
     def list_unserved_webhooks(self) -> list[Effect]:
         """Return a doubt for each webhook that nothing serves. One that fails only while the operator is down is served."""

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 from kubeproof.conformance.operators.campaign import Campaign
 from kubeproof.conformance.operators.effects import identify
-from kubeproof.conformance.operators.harness.inputs import ANY_NAME, AT_REQUESTS, AT_WRITES, Point
+from kubeproof.conformance.operators.harness.inputs import ANY_NAME, AT_REQUESTS, AT_WRITES, CUTS, Point
 from kubeproof.conformance.operators.ledger import DECIDED, REPLAYS, Entry, Status
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import LimitReached
@@ -58,7 +58,9 @@ def _find_slow_retry(campaign: Campaign) -> Iterator[Gap]:
 
 def _find_missed_faults(campaign: Campaign) -> Iterator[Gap]:
     ledger = campaign.ledger
-    if missed := [entry for entry in ledger.list_with_status(Status.NOT_REACHED) if not is_repetition(entry, campaign)]:
+    missed = [entry for entry in ledger.list_with_status(Status.NOT_REACHED) if not is_repetition(entry, campaign)]
+    # A cut that a busy machine has spoilt concerns one property, and leadership.py reports it.
+    if missed := [entry for entry in missed if not (entry.was_starved and entry.case.kinds in CUTS)]:
         tests = format_count(len(missed), "test")
         yield Gap(GapKind.FAILED_WORK, f"the faults of {tests} never reached their points, such as `{missed[0].case}`")
     selected = [entry for entry in ledger.entries.values() if entry.case.faults]

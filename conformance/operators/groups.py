@@ -13,6 +13,8 @@ from collections.abc import Iterable, Iterator, Sequence
 from heapq import merge
 from itertools import groupby
 
+from msgspec import UNSET
+
 from kubeproof.conformance.operators.effects import Effect, identify, list_differences, read_signature
 from kubeproof.conformance.operators.harness.faults import describe
 from kubeproof.conformance.operators.harness.inputs import NEEDING_REPAIR, Fault
@@ -106,6 +108,7 @@ def explain_group(members: Sequence[Entry], replay: str) -> FailureGroup:
         log=log if len(log) <= LOG_LINES else [*log[: LOG_LINES // 2], "...", *log[-LOG_LINES // 2 :]],
         timeline=[*_trim_around_fault(events)],
         replay=replay,
+        advice=finding.advice or UNSET,
     )
 
 

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Literal, NamedTuple, get_args
 
-from kubeproof.conformance.operators.harness.inputs import DETOURS, Fault, FaultKind
+from kubeproof.conformance.operators.harness.inputs import CUTS, DETOURS, Fault, FaultKind
 
 Condition = Literal["former-leader", "stale-cache", "restart", "stale-restart", "error", "stale-error", "always"]
 CONDITIONS: tuple[Condition, ...] = get_args(Condition)
@@ -25,7 +25,7 @@ CONDITIONS_BY_FAULT: Mapping[FaultKind, tuple[Condition, ...]] = {
     "touch": ("error",),
     "unavailable": ("error",),
     "forbidden": ("error",),
-    **dict.fromkeys((*DETOURS, "foreground"), ()),
+    **dict.fromkeys((*DETOURS, *CUTS, "foreground"), ()),
     "next-step": ("stale-cache",),  # The request was decided on a cache without that step.
     "lag": ("stale-cache",),
     "hold": ("stale-cache",),

@@ -12,21 +12,24 @@ from __future__ import annotations
 
 import re
 import shlex
-from collections.abc import Container, Mapping, Sequence
+from collections.abc import Container, Iterator, Mapping, Sequence
 
 from kubeproof.conformance.operators.campaign import Campaign, is_starved
 from kubeproof.conformance.operators.effects import Effect, list_differences
-from kubeproof.conformance.operators.harness.inputs import Order
+from kubeproof.conformance.operators.harness.faults import describe
+from kubeproof.conformance.operators.harness.inputs import CUTS, Order
 from kubeproof.conformance.operators.harness.record import Denied, Record
 from kubeproof.conformance.operators.health import list_doubts
+from kubeproof.conformance.operators.leadership import RELEASE_BEFORE_CANCEL, Cuts, account_for_cuts, plan_cuts
 from kubeproof.conformance.operators.ledger import Case, Failure, Pass, Status
 from kubeproof.conformance.operators.options import PATIENCE_S, Options
 from kubeproof.conformance.operators.oracles import Oracles
 from kubeproof.conformance.operators.plan import Plan
-from kubeproof.conformance.operators.properties import NEVER_ACTS, NO_DENIED_REQUEST, PROPERTIES
+from kubeproof.conformance.operators.properties import NEVER_ACTS, NO_DENIED_REQUEST, NO_WRITE_WITHOUT_LEASE, PROPERTIES
 from kubeproof.conformance.operators.reference import Reference
 from kubeproof.conformance.operators.tester import Outcome, Task, Tester
 from kubeproof.conformance.run.decision import Account
+from kubeproof.conformance.run.details.campaign import KnownHazard
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
@@ -66,7 +69,8 @@ class OperatorCampaign(Campaign):
         account = Account(outside=dict(self.unchecked_rules))
         if not self.operator.service_account:
             account.outside[NO_DENIED_REQUEST] = "without --service-account the operator may do everything"
-        names = [*PROPERTIES, *(invariant.name for invariant in self.plan.invariants), *sorted(self.checked_rules)]
+        properties = [name for name in PROPERTIES if name != NO_WRITE_WITHOUT_LEASE]
+        names = [*properties, *(invariant.name for invariant in self.plan.invariants), *sorted(self.checked_rules)]
         claimed = tuple(name for name in names if name not in account.outside)
         if self.ledger.list_with_status(Status.CONFIRMED):
             account.gaps.append(Gap(GapKind.STOPPED, "the search is incomplete: a test stops at its first violation", claimed))
@@ -74,23 +78,43 @@ class OperatorCampaign(Campaign):
             account.checked += claimed
         else:
             account.gaps.append(Gap(GapKind.STOPPED, "no test has passed", claimed))
+        cut_entries = [entry for entry in self.ledger.entries.values() if entry.case.kinds in CUTS]
+        account.extend(account_for_cuts(self._plan_cuts(), cut_entries))
         return account
+
+    def list_hazards(self) -> Iterator[KnownHazard]:
+        """Yield the only hazard of an operator, which it has from client-go, if that has occurred."""
+        if cases := self._list_cases_with_hazard(NO_WRITE_WITHOUT_LEASE):
+            [fault] = cases[0].faults
+            yield KnownHazard(
+                id=RELEASE_BEFORE_CANCEL.id,
+                effect=RELEASE_BEFORE_CANCEL.effect,
+                when=[fault.kind],
+                see=RELEASE_BEFORE_CANCEL.see,
+                fault=describe(fault, {}),
+                faults=[*map(str, cases)],
+                replay=shlex.join(self.build_replay_command(cases[0])),
+            )
 
     def list_doubts(self) -> list[Effect]:
         """Return the signs that the operator does not work without a fault, also those that the plan accepts."""
         return list_doubts(self.plan, self.reference, self.samples)
 
     def _list_cases(self, by_order: Mapping[Order, Sequence[Record]]) -> list[Case]:
-        """Omit the faults that join an ignored step with the previous one.
+        """Add the cuts, and omit the faults that join an ignored step with the previous one.
 
         The step may rightly have an effect if it comes earlier, as the suspension of a Job that has not yet finished.
         """
         ignored = {doubt.step for doubt in self.list_doubts() if doubt.property == NEVER_ACTS}
-        return [
+        cases = [
             case
             for case in super()._list_cases(by_order)
             if not any(fault.span > 1 and fault.step + 1 in ignored for fault in case.faults)
         ]
+        return [*cases, *(Case((fault,), self.orders[0]) for fault in self._plan_cuts().faults)]
+
+    def _plan_cuts(self) -> Cuts:
+        return plan_cuts(self.operator.steps, self.samples, has_selection=bool(self.options.only or self.options.replay))
 
     def _require_usable(self, outcome: Outcome) -> Outcome:
         idle = outcome.record.steps_without_effect
@@ -112,9 +136,11 @@ class OperatorCampaign(Campaign):
             findings += [
                 other for finding in findings if finding not in reported for other in oracles.find_hidden_status(finding)
             ]
-        findings, accepted = self._split_accepted(findings, outcome.record)
+        hazards = [finding.property for finding in findings if finding.excuse]
+        findings, accepted = self._split_accepted([finding for finding in findings if not finding.excuse], outcome.record)
         denied: Sequence[Denied] = outcome.record.denied
-        return findings, Pass(notes, accepted, denied, outcome.followers, is_event_refused=outcome.record.is_event_refused)
+        passed = Pass(notes, accepted, denied, outcome.followers, hazards, is_event_refused=outcome.record.is_event_refused)
+        return findings, passed
 
     def _spoils_tests(self, finding: Effect) -> bool:
         return finding.property != NO_DENIED_REQUEST

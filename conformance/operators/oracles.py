@@ -21,6 +21,7 @@ from kubeproof.conformance.operators.effects import Effect, identify, list_diffe
 from kubeproof.conformance.operators.harness.inputs import DETOURS, NEEDING_REPAIR, Fault, Step
 from kubeproof.conformance.operators.harness.points import make_stable_name
 from kubeproof.conformance.operators.harness.record import OPERATOR, WORKLOADS, Denied, Record
+from kubeproof.conformance.operators.leadership import find_late_writes
 from kubeproof.conformance.operators.masks import Difference, get_value
 from kubeproof.conformance.operators.observation import CREATED, DELETED, Observation
 from kubeproof.conformance.operators.reference import Reference
@@ -62,6 +63,7 @@ class Oracles(NamedTuple):
         run = Observation.of(record, reference.random_names, reference.literal, known)
         faults = list_triggered_faults(record)
         findings = [
+            *find_late_writes(record),
             *self._check_denials(record),
             *check_ending(record),
             *(make_invariant_finding(name, step) for name, step in broken.items()),
@@ -80,6 +82,8 @@ class Oracles(NamedTuple):
         if record.ending.reason == "step-rejected":
             step = record.ending.step
             findings.append(make_effect(properties.SAME_STATE, ["step", self.steps[step - 1].verb], record.ending.message, step))
+        if record.cut:  # The test has ended before its step has converged.
+            return findings, sorted(set(notes))
         if detour:  # It rightly makes the operator create, delete and generate more.
             wrong, harmless = self._check_detour(detour, record, run) if record.ending.reason == "completed" else ([], [])
             return [*findings, *wrong], sorted({*notes, *harmless})

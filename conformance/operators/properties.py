@@ -25,6 +25,7 @@ NO_EXTRA_CREATION = "no_extra_creation"
 NO_EXTRA_DELETION = "no_extra_deletion"
 NO_VALUE_REGENERATED = "no_value_regenerated"
 NO_DENIED_REQUEST = "no_denied_request"
+NO_WRITE_WITHOUT_LEASE = "no_write_without_lease"
 PROPERTIES = (
     NO_EXIT,
     CONVERGES,
@@ -34,6 +35,7 @@ PROPERTIES = (
     NO_EXTRA_DELETION,
     NO_VALUE_REGENERATED,
     NO_DENIED_REQUEST,
+    NO_WRITE_WITHOUT_LEASE,
 )
 IRREVERSIBLE = frozenset(PROPERTIES) - {CONVERGES, SAME_STATE}
 """The properties whose violations remain however long a test waits."""

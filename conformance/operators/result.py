@@ -107,6 +107,9 @@ def run_campaign(campaign: Campaign, kind: str) -> Result:
         )
     else:
         message = decision.explain() or f"{campaign.operator.title} withstands {covered}"
+    hazards = [*campaign.list_hazards()]
+    if decision.verdict is Verdict.HOLDS and hazards:
+        message = f"apart from {format_count(len(hazards), 'known hazard')}, {message}"
     entries = campaign.ledger.list_with_status(*DECIDED)
     details = CampaignDetails(
         release=campaign.operator.release.label,
@@ -118,6 +121,7 @@ def run_campaign(campaign: Campaign, kind: str) -> Result:
         coverage=dict(Counter(entry.case.kinds for entry in entries if entry.case.faults)),
         not_reached=[str(entry.case) for entry in campaign.ledger.list_with_status(Status.NOT_REACHED)],
         accepted=_list_accepted(entries),
+        hazards=hazards,
         denied=_list_denied(campaign),
         masks=campaign.reference.describe_masks(),
         notes=[*_list_notes(campaign, is_complete=decision.verdict is Verdict.HOLDS)],
@@ -269,7 +273,7 @@ def _list_notes(campaign: Campaign, *, is_complete: bool) -> Iterator[str]:
         yield "the plan has failed without a fault, but not in the first runs, which wait longer between its steps"
     yield from _list_untested(campaign)
     if samples and not any(record.elects_leader for record in samples):
-        yield f"`pause` and `freeze` do not apply: {campaign.operator.title} elects no leader"
+        yield f"the faults of a leader do not apply: {campaign.operator.title} elects none with a Lease"
     if samples and not any(record.stale_lists for record in samples):
         yield f"`stale-restart` does not apply: {campaign.operator.title} never lists with resourceVersion=0"
     yield from dict.fromkeys(warning for record in records for warning in record.warnings)

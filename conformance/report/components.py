@@ -6,15 +6,15 @@ fault, the known hazards (harmful behaviour that Kubernetes allows), and the dif
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 
 from msgspec import structs
 
 from kubeproof.conformance.report.hazards import tabulate_hazards
-from kubeproof.conformance.report.lines import INDENT, abridge, indent, keep_first, keep_whole
-from kubeproof.conformance.report.operators import count_tests, format_operator_result, label_lines
+from kubeproof.conformance.report.lines import abridge, indent, keep_first
+from kubeproof.conformance.report.operators import describe_hazard, format_operator_result, label_lines
 from kubeproof.conformance.report.tables import tabulate
-from kubeproof.conformance.run.details.campaign import ComponentDetails, FaultRow, KnownHazard
+from kubeproof.conformance.run.details.campaign import ComponentDetails, FaultRow
 from kubeproof.conformance.run.verdict import Result
 
 
@@ -26,7 +26,7 @@ def format_component_result(result: Result) -> list[str]:
         table = tabulate_faults(details.table)
         lines += tabulate(table, heads=1, right=range(1, len(table[0])))
         effects = tabulate_hazards((hazard.id, hazard.effect) for hazard in details.hazards)
-        examples = [line for hazard in details.hazards for line in _describe_hazard(hazard)]
+        examples = [line for hazard in details.hazards for line in describe_hazard(hazard)]
         lines += abridge(examples, effects, "replay command", len(details.hazards))
         lines += keep_first(
             label_lines("differs", [difference.message for difference in details.differences]), 1, "more difference"
@@ -37,12 +37,3 @@ def format_component_result(result: Result) -> list[str]:
 def tabulate_faults(rows: Sequence[FaultRow]) -> list[Sequence[str]]:
     """Return the heads of the table of faults, and then the cells of each row."""
     return [FaultRow.__struct_fields__, *([*map(str, structs.astuple(row))] for row in rows)]
-
-
-def _describe_hazard(hazard: KnownHazard) -> Iterator[str]:
-    example = f"such as if {hazard.fault}" if hazard.fault else "even without a fault"
-    yield f"hazard:   {hazard.id}: {hazard.effect}"
-    yield f"{INDENT}  {count_tests(hazard.faults)}, {example}"
-    if hazard.see:
-        yield f"{INDENT}  see {hazard.see}"
-    yield keep_whole(f"{INDENT}  {hazard.replay}")

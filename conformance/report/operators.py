@@ -9,10 +9,10 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
 
-from kubeproof.conformance.report.lines import abridge, detail, indent, keep_first, keep_whole
+from kubeproof.conformance.report.lines import INDENT, abridge, detail, indent, keep_first, keep_whole
 from kubeproof.conformance.report.opening import advise, format_release
 from kubeproof.conformance.report.results import format_result, format_unchecked, format_verdict, make_printable
-from kubeproof.conformance.run.details.campaign import CampaignDetails, CampaignEvent, ComponentDetails, FailureGroup
+from kubeproof.conformance.run.details.campaign import CampaignDetails, CampaignEvent, ComponentDetails, FailureGroup, KnownHazard
 from kubeproof.conformance.run.verdict import Result, Verdict
 
 WRITES_MAX = 14
@@ -43,6 +43,8 @@ def format_operator_result(result: Result) -> list[str]:
         lines += label_lines("covered", [details.covered])
     if result.verdict is Verdict.VIOLATED:  # Otherwise the gaps are the message.
         lines += label_lines("doubts", details.gaps)
+    if not isinstance(details, ComponentDetails):  # A component has many, which components.py tabulates.
+        lines += [line for hazard in details.hazards for line in describe_hazard(hazard)]
     denied = label_lines("denied", [request.message for request in details.denied])
     lines += keep_first(denied, 1, "more denied request") if result.verdict is Verdict.HOLDS else denied
     lines += keep_first(label_lines("accepted", [effect.message for effect in details.accepted]), 1, "more accepted effect")
@@ -75,6 +77,7 @@ def _format_group(group: FailureGroup) -> Iterator[str]:
         "also": _limit_width(group.also),
         "denied": [] if group.property == NO_DENIED_REQUEST else _limit_width(group.denied),
         "log": _limit_width(group.log if len(group.log) <= LOG_MAX else [*group.log[:3], "...", *group.log[-2:]]),
+        "advice": [group.advice] if group.advice else [],
         "file": [group.file] if group.file else [],
     }
     whole = parts | {"writes": _mark_events(events), "diff": group.diff, "also": group.also, "log": group.log}
@@ -90,6 +93,16 @@ def _label_parts(parts: Mapping[str, Sequence[str]]) -> list[str]:
 
 def _format_related(group: FailureGroup) -> list[str]:
     return _limit_width([f"{group.id}: {group.effect}", f"  {count_tests(group.faults)}, such as `{group.faults[0]}`"])
+
+
+def describe_hazard(hazard: KnownHazard) -> Iterator[str]:
+    """Yield the lines of a hazard that has occurred, with its simplest test."""
+    example = f"such as if {hazard.fault}" if hazard.fault else "even without a fault"
+    yield f"hazard:   {hazard.id}: {hazard.effect}"
+    yield f"{INDENT}  {count_tests(hazard.faults)}, {example}"
+    if hazard.see:
+        yield f"{INDENT}  see {hazard.see}"
+    yield keep_whole(f"{INDENT}  {hazard.replay}")
 
 
 def count_tests(names: Sequence[str]) -> str:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import get_args
 
 from kubeproof.conformance.operators.harness.faults import describe
-from kubeproof.conformance.operators.harness.inputs import AT_WRITES, Fault, FaultKind, Point
+from kubeproof.conformance.operators.harness.inputs import AT_WRITES, CUTS, Fault, FaultKind, Point
 from tools.manual.markdown import code, table
 
 KINDS = {"secrets": "Secret", "statefulsets.apps": "StatefulSet"}
@@ -19,6 +19,7 @@ EXAMPLES = (
     Fault("down", 2, span=2),
     Fault("stale-restart", 3, resource="secrets", changes=1),
     Fault("freeze", 2),
+    *(Fault(kind, 1) for kind in CUTS),
     Fault("fail-read", 2, WRITE._replace(verb="get")),
     Fault("next-step", 2, UPDATE),
     Fault("touch", 2, UPDATE),

@@ -7,6 +7,7 @@ crash or a failover brings the next one.
 - runner.py has the entry point, `Harness`. inputs.py defines what it takes, and record.py what it returns.
 - lock_step.py, idleness.py and endpoint.py control the timing. cluster.py is the cluster.
 - faults.py and races.py list the applicable faults, and events.py and children.py the everyday events.
+- overlap.py resumes a former leader, and partition.py cuts a leader off from its Lease.
 - deployment.py and process.py manage the replicas. in_process.py runs the reference's components in their place.
 - pod.py, namespaces.py, network.py and stubs.py give the process the files and the network of a pod.
 - container.py, volumes.py and certificates.py give it what the operator's own manifests specify.

@@ -20,6 +20,7 @@ from random import Random
 from typing import NamedTuple
 
 from kubeproof.conformance.operators.harness.inputs import Operator, Order
+from kubeproof.conformance.operators.harness.locks import read_election_record
 from kubeproof.conformance.operators.harness.record import USER, Key, RecordedWrite, State
 from kubeproof.conformance.operators.harness.replacement import NODE_RANGES, Replacement
 from kubeproof.conformance.operators.harness.rules import Rules
@@ -262,8 +263,7 @@ class Cluster:
                 change: Object = {"spec": {"holderIdentity": "", "renewTime": micro_timestamp(long_ago)}}
             else:
                 resource = Resource("/api/v1", key.resource)
-                text = self.locks[key]["metadata"]["annotations"][LEADER]
-                record = _parse_election_record(text) | {"holderIdentity": "", "renewTime": timestamp(long_ago)}
+                record = read_election_record(self.locks[key]) | {"holderIdentity": "", "renewTime": timestamp(long_ago)}
                 change = {"metadata": {"annotations": {LEADER: json.dumps(record)}}}
             self.read(merge(resource.path(key.namespace, key.name), change))
 
@@ -413,12 +413,3 @@ class Cluster:
 
 def _is_unscheduled(value: Object) -> bool:
     return value["kind"] == "Pod" and value["apiVersion"] == "v1" and not value["spec"].get("nodeName")
-
-
-def _parse_election_record(text: str) -> Object:
-    """Parse the LeaderElectionRecord in an annotation. A malformed one counts as empty."""
-    try:
-        record = json.loads(text)
-    except ValueError:
-        return {}
-    return record if isinstance(record, dict) else {}

@@ -17,6 +17,7 @@ from kubeproof.conformance.operators.harness.inputs import (
     ANY_NAME,
     AT_REQUESTS,
     AT_WRITES,
+    CUTS,
     DETOURS,
     ERRORS_S,
     THE_OPERATOR,
@@ -43,6 +44,8 @@ SENTENCES: dict[FaultKind, str] = {
     "pause": "the leader is paused while it {writes}, another replica takes over, and the write arrives a step later",
     "outage": "{title} is killed after it {writes}, and the cluster goes on without a leader for a time",
     "freeze": "the idle leader is paused before {steps}, another replica takes over, and the former leader resumes {moment}",
+    "lease-hangs": "{title}'s requests for its Lease get no response, and {steps} is taken when that has expired",
+    "lease-fails": "{title}'s requests for its Lease fail with 503, and {steps} is taken when that has expired",
     "hold": "{title}'s watch of {resource} stalls during {steps}",
     "expire": "{title}'s watches miss {steps}, and end with 410 Gone",
     "down": "{title} is down during {steps}",
@@ -134,7 +137,7 @@ def list_second_faults(operator: Operator, record: Record) -> list[Fault]:
     """Return the faults that can follow the one of a test, including those at the writes of the operator's recovery."""
     (first,) = record.test.faults
     (position,) = record.reached
-    if position is None or first.kind in DETOURS:
+    if position is None or first.kind in (*DETOURS, *CUTS):
         return []
     points = [write.point for write in record.writes[position:] if write.point]
     last = first.step + first.span - 1

@@ -37,6 +37,8 @@ FaultKind = Literal[
     "down",
     "stale-restart",
     "freeze",
+    "lease-hangs",
+    "lease-fails",
     "fail-read",
     "next-step",
     "touch",
@@ -66,6 +68,8 @@ EVENTS: tuple[FaultKind, ...] = (*DETOURS, "foreground", *LASTING_ERRORS)
 READS = ("get", "list")
 PAUSES: tuple[FaultKind, ...] = ("pause", "freeze")
 """The faults that leave a former leader."""
+CUTS: tuple[FaultKind, ...] = ("lease-hangs", "lease-fails")
+"""The faults that cut the leader off from its lock (partition.py). A test ends with their step, and has no other fault."""
 ANY_NAME = "*"
 THE_OPERATOR = "the operator"
 
@@ -209,6 +213,7 @@ class Fault(NamedTuple):
     - `upgrade` ends the older version after the write at its `point`, or without one once `step` has converged.
     - `freeze` pauses the idle leader before `step`. It resumes when the cluster has been idle `rest` times, or for 0 at the end
       of the step. Its watch of `resource` is the last to catch up.
+    - The kinds in CUTS start before `step`, which is taken when the leader's lock has expired.
     - `edit-child` and `delete-child` (of a `resource`) and `resync` follow `step`. `reuse-name`, `foreground` and
       `delete-namespace` take its place.
 

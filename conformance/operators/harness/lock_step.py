@@ -66,6 +66,8 @@ class LockStep:
         """What replicas have done with held watches, in writes."""
         self.expects_stale_restart = False
         """Whether a replica is still to start with a cache from any earlier time."""
+        self.intercept: Callable[[Call], bool] = lambda _: False
+        """Is told of each request when it arrives, and returns whether it takes care of the response."""
         self._errors_until = 0.0
         """Until this real time, each request gets the same error."""
         self._error: Response | None = None
@@ -95,15 +97,21 @@ class LockStep:
 
     def handle_arrival(self, replica: Replica, call: Call) -> None:
         """Note a new request. A background request is served immediately, outside of the lock step."""
-        if self._service.is_background(call) and not replica.is_paused:
+        if self.intercept(call):
             replica.endpoint.calls.remove(call)
-            outcome = self._service.start_request(replica, call, is_leader=replica is self.leader)
-            if isinstance(outcome.result, asyncio.Task):
-                outcome.result.add_done_callback(lambda task: None if task.cancelled() else call.respond(task.result()))
-            else:
-                self._respond(replica, call, outcome)
+        elif self._service.is_background(call) and not replica.is_paused:
+            replica.endpoint.calls.remove(call)
+            self.serve_background(replica, call)
         else:
             self._wake()
+
+    def serve_background(self, replica: Replica, call: Call) -> None:
+        """Serve a request that is no point of a fault, and breaks no silence."""
+        outcome = self._service.start_request(replica, call, is_leader=replica is self.leader)
+        if isinstance(outcome.result, asyncio.Task):
+            outcome.result.add_done_callback(lambda task: None if task.cancelled() else call.respond(task.result()))
+        else:
+            self._respond(replica, call, outcome)
 
     def disturb(self) -> None:
         """Note that a replica was started, resumed or sent something."""

@@ -23,6 +23,7 @@ from kubeproof.conformance.operators.harness.event_loop import EventLoop
 from kubeproof.conformance.operators.harness.events import compose_object
 from kubeproof.conformance.operators.harness.faults import describe, find_stale_position, is_scheduled
 from kubeproof.conformance.operators.harness.inputs import (
+    CUTS,
     DETOURS,
     ERRORS_S,
     LASTING_ERRORS,
@@ -34,6 +35,7 @@ from kubeproof.conformance.operators.harness.inputs import (
 from kubeproof.conformance.operators.harness.lock_step import SLICE_S, LockStep
 from kubeproof.conformance.operators.harness.log import Ended, Log
 from kubeproof.conformance.operators.harness.overlap import Frozen, run_former_leader
+from kubeproof.conformance.operators.harness.partition import Partition
 from kubeproof.conformance.operators.harness.points import Points
 from kubeproof.conformance.operators.harness.record import OPERATOR, OTHER_PARTY, USER, Ending, OnlineChecker, Record, State
 from kubeproof.conformance.operators.harness.replacement import CRON_JOBS, NODE_LIFECYCLE
@@ -138,6 +140,7 @@ class Execution:
         self._is_event_refused = False
         self._exits: list[Ending] = []
         self._restarted: State | None = None
+        self._partition: Partition | None = None
 
     async def run(self, choose: ChooseStep | None = None) -> None:
         """Run the test, and end all its processes."""
@@ -202,6 +205,8 @@ class Execution:
             exits=tuple(self._exits),
             served_webhooks=frozenset(self._deployment.webhooks.served),
             unserved_webhooks=self._deployment.webhooks.list_unserved(),
+            locks=tuple(self._service.held_locks.values()),
+            cut=self._partition.cut if self._partition else None,
         )
 
     # ---- steps
@@ -216,6 +221,9 @@ class Execution:
             self._start_next_step()
             if (index := self._find_due_fault(*DETOURS)) is not None:
                 await self._take_detour(index)
+                return
+            if (index := self._find_due_fault(*CUTS)) is not None:
+                await self._cut_off(index)
                 return
             if (index := self._find_due_fault("foreground")) is not None:
                 number = self._mark_reached(index).step
@@ -587,6 +595,31 @@ class Execution:
         self._pause(frozen.replica)
         await self._run_until_rest()
         self._frozen.append(frozen)
+
+    async def _cut_off(self, index: int) -> None:
+        """Cut the leader off from its lock, and take the present step when that has expired."""
+        if not any(lock.is_contested for lock in self._service.held_locks.values()):
+            return
+        error = None
+        if self._test.faults[index].kind == "lease-fails":
+            error = Response(ERRORS["unavailable"].code, ERRORS["unavailable"].status())
+        partition = Partition(self._cluster, self._service, self._lock_step, self._log, error)
+        await partition.start()
+        await self._deployment.is_starting()  # An exit before the cut ends the test as usual.
+        self._partition = partition
+        self._mark_reached(index)
+        await partition.await_expiry()
+        if not partition.has_exited:
+            problem = await self._take_step()
+            while not problem and self._is_joined:
+                self._start_next_step()
+                problem = await self._take_step()
+            if problem:  # The operator may have closed its webhook.
+                self._is_event_refused = not partition.has_exited
+            else:
+                await partition.observe_work(self._test.patience_s)
+        if partition.has_exited:
+            self._log.note("process", f"{self._log.title} has exited", self._lock_step.leader)
 
     async def _thaw(self, frozen: Frozen) -> None:
         """Let a frozen leader act on what it has missed, and end it."""

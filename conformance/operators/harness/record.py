@@ -15,6 +15,7 @@ from typing import Literal, NamedTuple, Protocol
 from kubeproof.conformance.operators.harness.inputs import THE_OPERATOR, OperatorTest, Point
 from kubeproof.conformance.run.findings import AnyFinding, Finding
 from kubeproof.conformance.run.gaps import Gap
+from kubeproof.conformance.systems.kubernetes.objects.sentences import format_object_name
 from kubeproof.conformance.systems.kubernetes.objects.writes import Served, Write
 from kubeproof.impl.apiserver.strategy import Object
 
@@ -147,6 +148,49 @@ class Webhook(NamedTuple):
     url: str
 
 
+class Lock(NamedTuple):
+    """A Lease or another lock that the operator has held from `step` on. `duration_s` is 0 if it has none."""
+
+    key: Key
+    kind: str
+    holder: str
+    duration_s: float
+    step: int
+
+    @property
+    def is_personal(self) -> bool:
+        """Whether it is named after its holder, so that each replica has its own."""
+        return self.key.name.endswith(self.holder)
+
+    @property
+    def is_contested(self) -> bool:
+        """Whether replicas compete for it when they start."""
+        return self.step == 0 and not self.is_personal
+
+    def __str__(self) -> str:
+        return format_object_name(self.kind, self.key.name, self.key.namespace)
+
+
+class Cut(NamedTuple):
+    """What a leader has done when it was cut off from its locks, of which `lock` lasts longest."""
+
+    lock: Lock
+    position: int | None = None
+    """The number of writes when the lock had expired and the operator had work. None if it has exited, or the step failed."""
+    active_s: float | None = None
+    """The time from its last renewal to its first write request after that."""
+    stops_after_release: bool = False
+    """Whether it was trying to release the lock at that moment, and has ended that attempt within the lock's duration."""
+    is_overdue: bool = False
+    """Whether the test has missed the moment of the expiry."""
+
+    def list_late_writes(self, writes: Sequence[RecordedWrite]) -> list[RecordedWrite]:
+        """Return the operator's writes, among those of its test, that a successor could have met."""
+        if self.position is None:
+            return []
+        return [write for write in writes[self.position :] if write.actor == OPERATOR]
+
+
 Reason = Literal["completed", "no-start", "exit", "no-convergence", "step-rejected", "invariant", "unexpected-state"]
 
 
@@ -251,6 +295,8 @@ class Record(NamedTuple):
     served_webhooks: frozenset[Webhook] = frozenset()
     unserved_webhooks: Mapping[Webhook, str] = {}
     """The webhooks of which no call has succeeded, or that a step has passed without a call, each with the reason."""
+    locks: tuple[Lock, ...] = ()
+    cut: Cut | None = None
 
     @property
     def violated_rules(self) -> dict[str, RuleFinding]:

@@ -16,9 +16,10 @@ from functools import partial
 from kubeproof.conformance.operators.harness.cluster import Cluster
 from kubeproof.conformance.operators.harness.endpoint import Call, Stream
 from kubeproof.conformance.operators.harness.inputs import Point
+from kubeproof.conformance.operators.harness.locks import read_lock
 from kubeproof.conformance.operators.harness.metrics import POD_METRICS, list_pod_metrics
 from kubeproof.conformance.operators.harness.points import Points
-from kubeproof.conformance.operators.harness.record import OPERATOR, Denied, Key, RecordedWrite
+from kubeproof.conformance.operators.harness.record import OPERATOR, Denied, Key, Lock, RecordedWrite
 from kubeproof.conformance.operators.harness.replica import CONNECTED, LEADS, Replica
 from kubeproof.conformance.operators.harness.server import (
     LEASES,
@@ -64,6 +65,10 @@ class Service:
         self._is_applied = is_applied
         self.locks: set[Key] = set()
         """The locks of the operator's leader election: those that it has taken before the first step."""
+        self.held_locks: dict[Key, Lock] = {}
+        """All locks that it has acquired, as it has last written them."""
+        self.renewed_at = 0.0
+        """The real time at which it has last written a contested one."""
         self.denied: dict[Denied, None] = {}
         self.stale_lists: dict[str, int] = {}
         self.watched_since: dict[str, int] = {}
@@ -160,6 +165,7 @@ class Service:
             if self._cluster.step == 0 or derive_object_key(write) in self.locks:
                 self.locks.add(derive_object_key(write))
                 replica.milestones.add(LEADS)
+            self._note_lock(write)
         elif outcome.point is None and not outcome.has_written and not only_updates_times(write.old, write.new):
             outcome.point = self._points.name_write(self._cluster.step, call.attributes.verb, call.attributes.subresource, write)
             outcome.fault = self._points.find_write_fault(outcome.point)
@@ -168,6 +174,14 @@ class Service:
         if write.creates:
             self._cluster.rules.note_failed_creation()
         return False
+
+    def _note_lock(self, write: Write) -> None:
+        key = derive_object_key(write)
+        earlier = self.held_locks.get(key)
+        if lock := read_lock(write, earlier.step if earlier else self._cluster.step):
+            self.held_locks[key] = lock
+            if lock.is_contested:
+                self.renewed_at = self._cluster.wall.read()
 
     def _admit_former_leader(self, write: Write) -> bool:
         if not is_lock(write):

@@ -57,6 +57,8 @@ class FailureGroup(Struct):
     """The events around the fault, and the last ones."""
     replay: str
     """The command that runs this test again."""
+    advice: str | UnsetType = UNSET
+    """What to change, if the property suggests that."""
     file: str | UnsetType = UNSET
     """With `--out`, the file with the whole timeline. With `--generate`, the file with its report."""
     found_after_seconds: float | UnsetType = UNSET
@@ -119,6 +121,25 @@ class DeniedRequest(Struct):
     """All of this in one line."""
 
 
+class KnownHazard(Struct):
+    """A violation that Kubernetes is known to allow, and that has occurred in a campaign."""
+
+    id: str
+    """Its id, which `--forbid` of `conform` takes."""
+    effect: str
+    """What happens."""
+    when: Sequence[str]
+    """The conditions under which it is expected, such as `stale-cache`."""
+    see: str | None
+    """A page or a report about it."""
+    fault: str | None
+    """The fault of the simplest test, in words; null if it needs none."""
+    faults: list[str]
+    """The names of the tests that have it."""
+    replay: str
+    """The command that runs the simplest test again."""
+
+
 class CampaignDetails(Details, kw_only=True):
     """The result of `kubeproof operator` for one plan."""
 
@@ -138,6 +159,8 @@ class CampaignDetails(Details, kw_only=True):
     """The tests whose fault never applied."""
     accepted: list[AcceptedEffect] = field(default_factory=list)
     """The accepted effects that have occurred."""
+    hazards: list[KnownHazard] = field(default_factory=list)
+    """The known hazards that have occurred."""
     denied: list[DeniedRequest] = field(default_factory=list)
     """The requests that RBAC has denied."""
     masks: list[str] = field(default_factory=list)
@@ -152,25 +175,6 @@ class CampaignDetails(Details, kw_only=True):
     """The confirmed groups, with their places in the plan."""
     release: str | UnsetType = UNSET
     """The release of Kubernetes that the reference has stood in for."""
-
-
-class KnownHazard(Struct):
-    """A violation that Kubernetes is known to allow, and that has occurred in a campaign."""
-
-    id: str
-    """Its id, which `--forbid` takes."""
-    effect: str
-    """What happens."""
-    when: Sequence[str]
-    """The conditions under which it is expected, such as `stale-cache`."""
-    see: str | None
-    """A page or a report about it."""
-    fault: str | None
-    """The fault of the simplest test, in words; null if it needs none."""
-    faults: list[str]
-    """The names of the tests that have it."""
-    replay: str
-    """The command that runs the simplest test again."""
 
 
 class ReferenceDifference(Struct):
@@ -208,8 +212,6 @@ class ComponentDetails(CampaignDetails, kw_only=True):
     """The tested component."""
     version: str | None = None
     """The version that it has logged."""
-    hazards: list[KnownHazard] = field(default_factory=list)
-    """The known hazards that have occurred."""
     differences: list[ReferenceDifference] = field(default_factory=list)
     """The differences from the reference. Those that change a verdict come first."""
     table: list[FaultRow] = field(default_factory=list)

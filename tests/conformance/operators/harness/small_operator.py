@@ -3,6 +3,13 @@
 Its arguments switch on features and planted bugs:
 
     elect            takes a Lease first
+    renews=S         takes a Lease for S seconds and renews it, and exits if it cannot within 70 % of them
+    annotates        with renews, its lock is a ConfigMap
+    idles            with renews, stops its work instead of exiting
+    releases[=S]     with renews, tries to release the lock before it exits, for S seconds or without a timeout
+    journal=FILE     with renews, appends its process id, `renews` or `writes`, and the time to a file
+    blocks           with renews, bug: a request for the lock has no timeout
+    persists         with renews, bug: ignores error responses to its renewals
     any-version      lists with resourceVersion=0
     port=N           listens on a port
     flock=FILE       exits if another process has locked the file
@@ -35,6 +42,7 @@ Its arguments switch on features and planted bugs:
 import base64
 import fcntl
 import http.client
+import itertools
 import json
 import os
 import re
@@ -48,6 +56,7 @@ OPTIONS = dict([*each.split("=", 1), ""][:2] for each in sys.argv[1:])
 WIDGETS = "/apis/demo.example/v1/namespaces/default/widgets"
 MAPS = "/api/v1/namespaces/default/configmaps"
 LEASES = "/apis/coordination.k8s.io/v1/namespaces/default/leases"
+LEADER = "control-plane.alpha.kubernetes.io/leader"
 
 with open(os.environ["KUBECONFIG"]) as file:
     CONFIG = dict(re.findall(r"(\S+): (\S+)", file.read()))
@@ -55,6 +64,8 @@ TLS = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
 TLS.load_verify_locations(cadata=base64.b64decode(CONFIG["certificate-authority-data"]).decode())
 caches, gone, changed, local = {}, [], threading.Event(), threading.local()
 done = {}
+renewals = itertools.count()
+stopped = threading.Event()
 
 
 def send(method, path, body=None):
@@ -66,11 +77,19 @@ def send(method, path, body=None):
     return local.connection.getresponse()
 
 
+def note(event):
+    if "journal" in OPTIONS:
+        with open(OPTIONS["journal"], "a") as journal:
+            journal.write(f"{os.getpid()} {event} {time.monotonic()}\n")
+
+
 def call(method, path, body=None):
     if "compute" in OPTIONS and method != "GET":
         end = time.thread_time() + 0.3
         while time.thread_time() < end:
             pass
+    if method != "GET":
+        note("writes")
     response = send(method, path, body)
     value = json.load(response)
     if response.status >= 500 or response.status == 403:
@@ -206,6 +225,47 @@ def elect():
         time.sleep(2)
 
 
+def write_lock(holder, timeout_s):
+    """Read the lock and write it, as most electors do. Return the status, or None after a timeout."""
+    record = {"holderIdentity": holder, "leaseDurationSeconds": int(OPTIONS["renews"]), "leaseTransitions": next(renewals)}
+    lock = {"metadata": {"name": "widgets"}, "spec": record}
+    collection = LEASES
+    if "annotates" in OPTIONS:
+        lock = {"metadata": {"name": "widgets", "annotations": {LEADER: json.dumps(record)}}}
+        collection = MAPS
+    local.connection = http.client.HTTPSConnection(CONFIG["server"].removeprefix("https://"), timeout=timeout_s, context=TLS)
+    try:
+        found = send("GET", f"{collection}/widgets")
+        found.read()
+        if found.status == 404:
+            return send("POST", collection, lock).status
+        return send("PATCH", f"{collection}/widgets", lock).status if found.status == 200 else found.status
+    except TimeoutError:
+        return None
+    finally:
+        local.connection.close()
+        del local.connection
+
+
+def renew():
+    deadline_s = 0.7 * int(OPTIONS["renews"])
+    renewed_at = time.monotonic()
+    while (remaining_s := renewed_at + deadline_s - time.monotonic()) > 0:
+        started = time.monotonic()
+        status = write_lock(os.environ["HOSTNAME"], None if "blocks" in OPTIONS else remaining_s)
+        if status == 200:
+            note("renews")
+        if status == 200 or (status and "persists" in OPTIONS):
+            renewed_at = started
+        time.sleep(0.3)
+    print("leader election lost", flush=True)
+    if "releases" in OPTIONS:
+        write_lock("", float(OPTIONS["releases"]) if OPTIONS["releases"] else None)
+    stopped.set()
+    if "idles" not in OPTIONS:
+        os._exit(1)
+
+
 def serve_webhook(listener):
     folder = os.path.join(os.environ["TMPDIR"], "k8s-webhook-server", "serving-certs")
     tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
@@ -250,7 +310,10 @@ def main():
         start(serve_webhook, socket.create_server(("127.0.0.1", int(OPTIONS["webhook"]))))
     if "tick" in OPTIONS:
         start(tick)
-    if "elect" in OPTIONS:
+    if "renews" in OPTIONS:
+        write_lock(os.environ["HOSTNAME"], None)
+        start(renew)
+    elif "elect" in OPTIONS:
         elect()
     if "keyed" in OPTIONS:
         await_key()
@@ -264,7 +327,7 @@ def main():
             time.sleep(0.05)
         changed.clear()
         try:
-            if len(caches) == 2:
+            if len(caches) == 2 and not stopped.is_set():
                 work()
         except ConnectionError:
             errors += 1
