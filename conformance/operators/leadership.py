@@ -33,7 +33,7 @@ RELEASE_BEFORE_CANCEL = Excuse[Record](
     "a leader keeps writing while it tries to release its expired Lease, as client-go does with ReleaseOnCancel",
     (NO_WRITE_WITHOUT_LEASE,),
     ALL_RELEASES,
-    lambda _, record: bool(record.cut and record.cut.stops_after_release),
+    lambda _, record: bool(record.cut and record.cut.is_releasing),
     "docs/findings/client-go-leader-election.md",
 )
 

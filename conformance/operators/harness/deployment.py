@@ -96,7 +96,9 @@ class Deployment:
         if self._network and isinstance(host, Pod):
             self._network.attach(host, name_host(number))
         listener = host.listen(LOOPBACK, 0)
-        endpoint = Endpoint(listener, token, streams, partial(self._handle_arrival, number), self._log.warn)
+        on_call = partial(self._handle_arrival, number)
+        has_hanging_requests = any(fault.kind == "lease-hangs" for fault in self._test.faults)
+        endpoint = Endpoint(listener, token, streams, on_call, self._log.warn, cancels_abandoned=has_hanging_requests)
         if self._network:
             self._network.name_api_server(host, listener.getsockname()[1])
         try:

@@ -14,7 +14,7 @@ from collections.abc import Callable
 
 from kubeproof.conformance.operators.harness.cluster import Cluster
 from kubeproof.conformance.operators.harness.endpoint import Call
-from kubeproof.conformance.operators.harness.load import RunQueueDelay
+from kubeproof.conformance.operators.harness.load import DelayMeter
 from kubeproof.conformance.operators.harness.lock_step import SLICE_S, LockStep
 from kubeproof.conformance.operators.harness.locks import read_lock
 from kubeproof.conformance.operators.harness.log import Log
@@ -46,8 +46,8 @@ class Partition:
         self._locks = [lock for lock in service.held_locks.values() if lock.is_contested]
         self._attempts: list[Call] = []
         """The requests for the locks since the cut."""
-        self._last_attempt = 0
-        """The index of the latest attempt at the first late write."""
+        self._decisive: int | None = None
+        """The index of the attempt that shows what the elector was doing at the first late write, if one was in flight."""
         self.cut = Cut(max(self._locks, key=lambda lock: lock.duration_s))
         """What has been observed so far."""
 
@@ -95,19 +95,21 @@ class Partition:
                 break
             else:
                 await lock_step.sleep(POLL_S)
-        if self.cut.list_late_writes(self._cluster.writes) and not self._error:
+        if self.cut.list_late_writes(self._cluster.writes):
             await self._follow_release()
 
     async def _wait(self, seconds: float, is_over: Callable[[], bool] = lambda: False, poll_s: float = POLL_S) -> None:
         """Serve the operator until it has had this much time, and has acted on the timers that are due by then."""
-        delay = RunQueueDelay(lambda: self._replica.process.pids)
+        meter = DelayMeter(self._cluster.wall.read)
+        meter.measure_s(self._replica.process.pids)
         end = self._cluster.wall.read() + seconds
         while True:
             now = self._cluster.wall.read()
             was_over = is_over()
             await self._lock_step.sleep(0)  # It makes the lock step look at the processes again.
             await self._lock_step.work()
-            remaining_s = end + delay.measure_s() - now
+            end += meter.measure_s(self._replica.process.pids)
+            remaining_s = end - now
             if was_over or remaining_s <= 0 or self.has_exited:
                 return
             await self._lock_step.sleep(min(remaining_s, poll_s))
@@ -148,29 +150,29 @@ class Partition:
         if self.cut.active_s is not None:
             return
         self.cut = self.cut._replace(active_s=self._measure_age_s())
-        if self._error or not self._attempts:
+        if self._error or not self._attempts or self._attempts[-1].response.done():
             return
-        self._last_attempt = len(self._attempts) - 1
+        self._decisive = len(self._attempts) - 1
         if self._attempts[-1].request.method == "GET":
+            self._decisive += 1
             self._lock_step.serve_background(self._replica, self._attempts[-1])
 
     # ---- a late release
 
     async def _follow_release(self) -> None:
-        """Find out whether the operator was active only while it tried to release its lock.
+        """Find out whether the operator has written while it tried to release its lock, with a deadline.
 
-        client-go gives that attempt a renew deadline, which is shorter than the lock's duration. Then the operator exits, or
-        is a candidate again.
+        client-go gives that attempt a renew deadline, which is shorter than the lock's duration. That the work ends
+        with it is left to `lease-fails`, in which the attempt takes no time.
         """
-        attempts = self._attempts
-        index = self._last_attempt
-        if attempts and attempts[index].request.method == "GET":
-            index += 1
-        if index >= len(attempts) or not self._is_release(attempts[index]):
+        if self._decisive is None or self._decisive >= len(self._attempts):
             return
-        self._log.note("process", f"{self._log.title} tries to release {self.cut.lock}, and is still active", self._replica)
-        await self._wait(self.cut.lock.duration_s, lambda: len(attempts) > index + 1)
-        self.cut = self.cut._replace(stops_after_release=self.has_exited or len(attempts) > index + 1)
+        attempt = self._attempts[self._decisive]
+        if not self._is_release(attempt):
+            return
+        self._log.note("process", f"{self._log.title} has meanwhile tried to release {self.cut.lock}", self._replica)
+        await self._wait(self.cut.lock.duration_s, attempt.response.cancelled)
+        self.cut = self.cut._replace(is_releasing=self.has_exited or attempt.response.cancelled())
 
     def _is_release(self, call: Call) -> bool:
         """Whether a request would leave the lock without a holder. The API server decodes it, and does not apply it."""

@@ -179,7 +179,7 @@ class Cut(NamedTuple):
     """The number of writes when the lock had expired and the operator had work. None if it has exited, or the step failed."""
     active_s: float | None = None
     """The time from its last renewal to its first write request after that."""
-    stops_after_release: bool = False
+    is_releasing: bool = False
     """Whether it was trying to release the lock at that moment, and has ended that attempt within the lock's duration."""
     is_overdue: bool = False
     """Whether the test has missed the moment of the expiry."""

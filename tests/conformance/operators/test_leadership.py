@@ -3,10 +3,7 @@
 from __future__ import annotations
 
 import json
-import os
 import re
-import subprocess
-import sys
 from collections import defaultdict
 from pathlib import Path
 
@@ -15,7 +12,6 @@ import pytest
 from kubeproof.conformance.operators import leadership
 from kubeproof.conformance.operators.campaign import is_starved
 from kubeproof.conformance.operators.harness.inputs import CUTS, Fault, OperatorTest, Point, Step
-from kubeproof.conformance.operators.harness.load import RunQueueDelay
 from kubeproof.conformance.operators.harness.record import OPERATOR, USER, Cut, Ending, Key, Lock, Record, RecordedWrite
 from kubeproof.conformance.operators.ledger import Case, Entry, Pass, Status
 from kubeproof.conformance.operators.options import Options
@@ -23,7 +19,6 @@ from kubeproof.conformance.operators.result import check_operator
 from kubeproof.conformance.report.operators import format_operator_result
 from kubeproof.conformance.run.decision import Account, decide
 from kubeproof.conformance.run.limits import Limits
-from tests.timing import wait_until
 
 widgets = pytest.importorskip("tests.conformance.operators.harness.widgets", exc_type=ImportError)
 partition = pytest.importorskip("kubeproof.conformance.operators.harness.partition", exc_type=ImportError)
@@ -90,9 +85,9 @@ def test_an_operator_stops_writing_before_its_lease_expires(run_campaign, tmp_pa
         assert "advice:   " + group.advice in "\n".join(format_operator_result(result))
 
 
-@pytest.mark.long
-def test_a_late_release_is_a_hazard(run_campaign, tmp_path):
-    result = run_campaign(f"releases={DURATION_S - 0.1}", only="^lease-hangs")
+@pytest.mark.parametrize("ending", [pytest.param("exits", marks=pytest.mark.long), pytest.param("idles", marks=pytest.mark.slow)])
+def test_a_late_release_is_a_hazard(run_campaign, tmp_path, ending):
+    result = run_campaign(f"releases={DURATION_S - 0.1} {ending}", only="^lease-hangs")
     assert result.verdict == "holds", result
     # On a busy machine the operator may have exited before it gets work.
     is_late = has_written_late(tmp_path / "journal")
@@ -213,9 +208,9 @@ def test_the_property_holds_only_if_both_tests_pass(status, passed, verdict):
 # ---- one test
 
 
-@pytest.mark.parametrize(("stops_after_release", "excuse"), [(False, None), (True, leadership.RELEASE_BEFORE_CANCEL)])
-def test_only_a_release_excuses_a_late_write(stops_after_release, excuse):
-    cut = Cut(LOCK, position=1, active_s=15.3, stops_after_release=stops_after_release)
+@pytest.mark.parametrize(("is_releasing", "excuse"), [(False, None), (True, leadership.RELEASE_BEFORE_CANCEL)])
+def test_only_a_release_excuses_a_late_write(is_releasing, excuse):
+    cut = Cut(LOCK, position=1, active_s=15.3, is_releasing=is_releasing)
     record = sample(*WORKS[:2])._replace(test=OperatorTest((Fault("lease-hangs", 1),)), cut=cut)
     [finding] = leadership.find_late_writes(record)
     assert finding.message == "the operator writes ConfigMap a-1 15.3 s after its last renewal, although Lease widgets lasts 15 s"
@@ -225,18 +220,3 @@ def test_only_a_release_excuses_a_late_write(stops_after_release, excuse):
 @pytest.mark.parametrize(("position", "is_void"), [(1, False), (2, True), (None, True)])
 def test_an_overdue_test_counts_only_with_a_late_write(position, is_void):
     assert is_starved(sample(*WORKS[:2])._replace(cut=Cut(LOCK, position, is_overdue=True))) == is_void
-
-
-@pytest.mark.long
-@pytest.mark.skipif(not Path("/proc/self/schedstat").exists(), reason="needs Linux's statistics of the scheduler")
-def test_a_process_that_shares_a_processor_is_delayed():
-    code = f"import os; os.sched_setaffinity(0, [{min(os.sched_getaffinity(0))}])\nwhile True: pass"
-    rivals = [subprocess.Popen([sys.executable, "-S", "-c", code]) for _ in range(2)]
-    try:
-        delay = RunQueueDelay(lambda: [rivals[0].pid])
-        wait_until(lambda: delay.measure_s() > 0.1)
-    finally:
-        for rival in rivals:
-            rival.kill()
-            rival.wait()
-    assert delay.measure_s() > 0.1, "the delay of a process is kept after its exit"
