@@ -152,7 +152,7 @@ class Campaign:
 
     def _enqueue(self, survey: Test, trace: Trace) -> None:
         """Add the tests that a survey makes possible."""
-        tests = [*scripts.list_fault_tests(scripts.find_points(survey.name, trace.events))]
+        tests = [*scripts.list_fault_tests(scripts.find_points(trace))]
         if survey is scripts.FIRST:
             self._pings = asyncio.ensure_future(self._setup.observe_pings())
             self._queue += scripts.SURVEYS

@@ -24,6 +24,8 @@ from kubeproof.conformance.serve.https import format_listener_url
 from kubeproof.conformance.systems.election.trace.events import Timers
 
 NAME = "kubeproof-lock"
+SIGNAL_CODES = 128
+"""A shell or a JVM adds the number of the signal that has ended it to this code."""
 
 
 class Seat(NamedTuple):
@@ -117,7 +119,7 @@ class DriverProcess:
         output = self._tree.read_last_output()
         if code < 0:
             return f"signal {-code}"
-        return f"code {code}: {output}" if code and output else f"code {code}"
+        return f"code {code}: {output}" if 0 < code < SIGNAL_CODES and output else f"code {code}"
 
     def measure_delay_s(self, *, is_paused: bool) -> float:
         self._tree.find_children()

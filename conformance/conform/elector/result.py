@@ -36,6 +36,7 @@ from kubeproof.conformance.systems.election.trace.checking import list_hazardous
 from kubeproof.conformance.systems.election.trace.events import Timers, Trace, write_trace
 
 KIND = "conform"
+HAZARD = "hazard"
 SPARE_BYTES = 1 << 30
 """No further test starts while less memory is available."""
 
@@ -92,9 +93,8 @@ def build_result(subject: str, plan: Plan, campaign: Campaign, out: Path | None,
 
     results = {}
     for trace, own in tests:
-        outcome = decide(own)
         name = trace.options.test
-        results[name] = ElectorTest(name, outcome.verdict.value, outcome.explain(), _save_run(out, trace))
+        results[name] = ElectorTest(name, *_state_outcome(own), _save_run(out, trace))
     violations = []
     hazards = []
     for code, group in groups.items():
@@ -120,6 +120,14 @@ def build_result(subject: str, plan: Plan, campaign: Campaign, out: Path | None,
     elif decision.verdict is Verdict.UNKNOWN and len(decision.gaps) > 1:
         message = f"{decision.gaps[0].reason}; {len(decision.gaps) - 1} more are undecided"
     return decision.make_result(subject, KIND, details, message=message, seconds=seconds)
+
+
+def _state_outcome(account: Account) -> tuple[str, str]:
+    """Return the verdict of one test, and its reason."""
+    decision = decide(account)
+    if account.findings and not decision.violations and not account.gaps:
+        return HAZARD, ", ".join(dict.fromkeys(finding.code for finding in account.findings))
+    return decision.verdict.value, decision.explain()
 
 
 def _save_run(folder: Path | None, trace: Trace) -> str | None:

@@ -93,9 +93,10 @@ class Scene:
     async def recover(self) -> None:
         """End the faults and the rivals, and wait until the first driver is leader, unless it exits. Raises Unfinished."""
         driver = self.driver
+        if driver.leads:
+            return
         driver.heal()
-        if not driver.leads:
-            await self.wait_for_release()
+        await self.wait_for_release()
         for rival in self._rivals:
             rival.stop()
         if not driver.is_terminating:

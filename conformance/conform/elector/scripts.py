@@ -16,7 +16,7 @@ from kubeproof.conformance.conform.elector.locks import DURATION, TIMES
 from kubeproof.conformance.conform.elector.scene import SETTLING_S, Scene
 from kubeproof.conformance.conform.elector.testbed import Unfinished
 from kubeproof.conformance.run.verdict import InvalidInput
-from kubeproof.conformance.systems.election.trace.events import ADMIN, READS, RIVAL, Event, Fault
+from kubeproof.conformance.systems.election.trace.events import ADMIN, READS, RIVAL, Event, Fault, Trace
 from kubeproof.conformance.systems.election.trace.progress import EXITS_MAX
 from kubeproof.impl.client.requests import Object
 from kubeproof.impl.client.times import micro_timestamp
@@ -63,6 +63,7 @@ def _make_spec(scene: Scene, holder: str, duration_s: int, skew_s: int = 0) -> O
 
 
 def _leave_expiring_lock(scene: Scene) -> None:
+    scene.testbed.delete()  # An earlier process of the driver may hold it.
     scene.testbed.write(RIVAL, _make_spec(scene, RIVAL, SHORT_LEASE_S))
 
 
@@ -173,21 +174,18 @@ def list_fault_tests(points: Sequence[Point]) -> Iterator[Test]:
             yield Test(f"{point.name}-late-request", partial(_inject_delay, point, "late-request"), length)
 
 
-def find_points(survey: str, events: Sequence[Event]) -> list[Point]:
+def find_points(survey: Trace) -> list[Point]:
     """Return the points in the trace of a survey."""
-    own = [event for event in events if event.is_of_driver]
-    start = next((index for index, event in enumerate(own) if event.action == "leading"), None)
-    if start is None:
-        return []
-    if survey == RELEASE:
-        after = next((own[index:] for index, event in enumerate(own) if event.args.signal == "SIGTERM"), [])
-        end = next((index for index, event in enumerate(after) if event.action == "write" and not event.holder), 0)
-        return _list_requests(RELEASE, after[:end])
-    points = _list_requests(survey, own[:start])
-    if survey == CREATE:
-        writes = [index for index, event in enumerate(own) if event.action == "write" and event.holder]
-        if len(writes) > 1:
-            points += _list_requests(RENEW, own[writes[-2] : writes[-1]])
+    phase = survey.options.test
+    own = [event for event in survey.events if event.is_of_driver]
+    if phase == RELEASE:
+        start = next((index for index, event in enumerate(own) if event.args.signal == "SIGTERM"), len(own))
+        releases = survey.list_releases()
+        return _list_requests(phase, own[start : own.index(releases[-1])]) if releases else []
+    writes = [index for index, event in enumerate(own) if event.holder]
+    points = _list_requests(phase, own[: writes[0]]) if writes else []
+    if phase == CREATE and len(writes) > 1:
+        points += _list_requests(RENEW, own[writes[-2] : writes[-1]])
     return points
 
 

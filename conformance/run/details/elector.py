@@ -42,7 +42,7 @@ class ElectorFinding(Struct):
 
     def describe_effect(self) -> str:
         """Return for how long the example has two leaders or none, or "" if it has neither."""
-        if self.two_leaders_s:
+        if round(self.two_leaders_s, 1):
             return f"two leaders for {self.two_leaders_s:.1f} s"
         if self.no_leader_s:
             return f"no leader for {self.no_leader_s:.1f} s"
@@ -55,9 +55,9 @@ class ElectorTest(Struct):
     name: str
     """The name that `--only` matches."""
     verdict: str
-    """`holds`, `violated` or `unknown`."""
+    """`holds`, `violated`, `unknown`, or `hazard` if it has only hazards."""
     message: str
-    """Why it does not hold."""
+    """Why it does not hold, or the ids of its hazards."""
     run: str | None
     """The path of its Run, if Runs were saved."""
 

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
-from kubeproof.conformance.systems.election.trace.events import Event, Exchange, Trace
+from kubeproof.conformance.systems.election.trace.events import Exchange, Trace
 from kubeproof.conformance.systems.election.trace.hazards import PROMPT_MS, Overrun
 from kubeproof.conformance.systems.election.trace.progress import Vacancy
 from kubeproof.conformance.systems.election.trace.steps import (
@@ -16,7 +16,6 @@ from kubeproof.conformance.systems.election.trace.steps import (
     FOREIGN_RELEASE,
     LATE_STOP,
     Rejection,
-    get_duration_ms,
 )
 
 UPSTREAM = "https://github.com/kubernetes"
@@ -59,7 +58,7 @@ RELEASES_EARLY = Cause(
     "release_during_work",
     "A leader releases the lock, and stays active",
     "End the work first, and then release the lock.",
-    f"{UPSTREAM}/client-go/issues/728",
+    f"{UPSTREAM}/kubernetes/pull/139991",
 )
 UNCONDITIONAL = Cause(
     "write_without_version",
@@ -91,8 +90,14 @@ OWN_DURATION = Cause(
     "own_duration",
     "A candidate waits for its own lease duration, and not for that in the record",
     "Wait for the leaseDurationSeconds that the holder has written.",
-    f"{UPSTREAM}/kubernetes/issues/114872",
+    f"{UPSTREAM}/kubernetes/pull/114872",
     STEALS,
+)
+SKIPS_WAIT = Cause(
+    "incomplete_record_taken",
+    "A candidate takes a held lock immediately if its record lacks a time",
+    "All fields of a Lease are optional. If it names a holder, wait for its duration.",
+    general=STEALS,
 )
 NEEDS_FIELDS = Cause(
     "fields_required",
@@ -109,7 +114,7 @@ CAUSES = {
     cause.id: cause
     for cause in (
         *(NO_DEADLINE, IGNORES_LOSS, STOPS_RENEWING, UNEARNED_START, RELEASES_EARLY, UNCONDITIONAL, STALE_RELEASE, STEALS),
-        *(TRUSTS_CLOCK, OWN_DURATION, NEVER_LEADS, NEEDS_FIELDS, GIVES_UP),
+        *(TRUSTS_CLOCK, OWN_DURATION, SKIPS_WAIT, NEVER_LEADS, NEEDS_FIELDS, GIVES_UP),
     )
 }
 
@@ -123,8 +128,10 @@ def explain_write(trace: Trace, rejection: Rejection) -> Cause:
     replaced = rejection.write
     assert replaced is not None
     now_ms = rejection.time_ms + PROMPT_MS
-    renew_time_ms = _get_renew_time_ms(replaced)
-    if renew_time_ms is not None and now_ms >= renew_time_ms + get_duration_ms(replaced):
+    renew_time_ms = replaced.args.record and replaced.args.record.renew_time_ms
+    if renew_time_ms is None:
+        return SKIPS_WAIT
+    if now_ms >= renew_time_ms + replaced.duration_ms:
         return TRUSTS_CLOCK
     if now_ms >= replaced.time_ms + 1000 * trace.options.timers.lease:
         return OWN_DURATION
@@ -172,7 +179,3 @@ def _is_idle(trace: Trace, actor: str, end_ms: int) -> bool:
     """Return whether a candidate has sent no request for a whole lease duration up to a time."""
     start_ms = end_ms - 1000 * trace.options.timers.lease
     return not any(start_ms <= exchange.request.time_ms <= end_ms for exchange in trace.list_exchanges(actor))
-
-
-def _get_renew_time_ms(write: Event) -> int | None:
-    return write.args.record.renew_time_ms if write.args.record else None

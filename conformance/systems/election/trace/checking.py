@@ -32,7 +32,6 @@ from kubeproof.conformance.systems.election.trace.steps import (
     UNWRITTEN_START,
     Rejection,
     find_rejections,
-    get_duration_ms,
 )
 from kubeproof.conformance.systems.election.trace.timeline import build_timeline, format_seconds
 
@@ -67,7 +66,10 @@ def check_trace(trace: Trace, forbidden: Collection[str], limits: Limits) -> Acc
     """Return the account of a trace with events. Each finding has its cause or hazard as `code`. Raises LimitReached."""
     account = _account_for_work(trace)
     for rejection in find_rejections(trace, limits):
-        if rejection.guard in OF_WRITES:
+        if rejection.actor == RIVAL:
+            reason = f"in the test {trace.options.test}, the machine has delayed the rival beyond its lease"
+            account.gaps.append(Gap(GapKind.UNSETTLED, reason))
+        elif rejection.guard in OF_WRITES:
             _check_write(trace, rejection, account)
         else:
             _check_work(trace, rejection, account)
@@ -121,13 +123,13 @@ def _check_write(trace: Trace, rejection: Rejection, account: Account) -> None:
     replaced = rejection.write
     assert replaced is not None
     age_ms = rejection.time_ms - replaced.time_ms
-    duration_ms = get_duration_ms(replaced)
+    duration_ms = replaced.duration_ms
     if rejection.guard == EARLY_TAKEOVER and age_ms >= duration_ms - RECORD_PRECISION_MS:
         return
     cause = causes.explain_write(trace, rejection)
-    is_takeover = trace.events[rejection.index].holder or rejection.guard == EARLY_TAKEOVER
+    is_takeover = rejection.guard == EARLY_TAKEOVER or not trace.events[rejection.index].releases(replaced)
     message = (
-        f"{rejection.actor} {'takes' if is_takeover else 'clears'} the {trace.options.lock} of {replaced.actor} "
+        f"{rejection.actor} {'takes' if is_takeover else 'releases'} the {trace.options.lock} of {replaced.actor} "
         f"{format_seconds(age_ms)} after its renewal, although it lasts {format_seconds(duration_ms)}"
     )
     finding = _make_finding(trace, rejection, LEADER_HOLDS if is_takeover else RELEASES_OWN, message, cause)
@@ -143,7 +145,7 @@ def _check_work(trace: Trace, rejection: Rejection, account: Account) -> None:
     finding = _make_finding(trace, rejection, name, _describe_overrun(trace, rejection, overrun), cause)
     expiry = None
     if rejection.write and rejection.guard != EARLY_RELEASE:
-        expiry = rejection.write.time_ms + get_duration_ms(rejection.write), rejection.actor
+        expiry = rejection.write.time_ms + rejection.write.duration_ms, rejection.actor
     finding = finding._replace(evidence=build_timeline(trace, overrun.end_ms, expiry))
     excess_ms = overrun.end_ms - OUTPUT_MS - overrun.allowed_ms
     since_ms = rejection.write.time_ms if rejection.write else 0
@@ -155,7 +157,7 @@ def _check_work(trace: Trace, rejection: Rejection, account: Account) -> None:
         account.findings.append(_excuse(finding, overrun.hazard))
     elif overrun.hazard and excess_ms <= 0:
         account.findings.append(_excuse(finding._replace(property=ONE_WORKER), overrun.hazard))
-    elif excess_ms <= delay_ms or rejection.actor == RIVAL:
+    elif excess_ms <= delay_ms:
         account.gaps.append(_report_delay(trace, finding, delay_ms, (name, ONE_LEADER)))
     elif is_saved_by_pings(trace, pending, overrun.allowed_ms):
         account.findings.append(_excuse(finding._replace(property=ONE_WORKER), hazards.NEEDS_PINGS))

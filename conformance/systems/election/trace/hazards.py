@@ -11,7 +11,7 @@ from math import inf
 from typing import NamedTuple
 
 from kubeproof.conformance.systems.election.trace.events import Exchange, Trace
-from kubeproof.conformance.systems.election.trace.steps import EARLY_RELEASE, Rejection, get_duration_ms
+from kubeproof.conformance.systems.election.trace.steps import EARLY_RELEASE, Rejection
 
 PAUSED = "paused_leader"
 DELAYED = "delayed_response"
@@ -49,7 +49,8 @@ def measure_overrun(trace: Trace, rejection: Rejection) -> Overrun:
     end_ms = trace.events[-1].time_ms
     is_open = True
     for event in trace.events[rejection.index :]:
-        is_renewal = event.holder and (rejection.write is None or event.holder == rejection.write.holder)
+        write = rejection.write
+        is_renewal = event.holder and (write is None or (event.holder == write.holder and not event.releases(write)))
         if event.actor == rejection.actor and (event.ends_work or is_renewal):
             end_ms = event.time_ms
             is_open = False
@@ -77,7 +78,7 @@ def _allow_expiry(trace: Trace, rejection: Rejection) -> tuple[float, str]:
         return allowed_ms, hazard
     timers = trace.options.timers
     longest_ms = 1000 * (timers.retry + 2 * timers.renew)
-    grace_ms = max(longest_ms, get_duration_ms(write))
+    grace_ms = max(longest_ms, write.duration_ms)
     for event in trace.events:
         if event.actor != rejection.actor or not write.time_ms <= event.time_ms <= allowed_ms:
             continue
@@ -85,7 +86,7 @@ def _allow_expiry(trace: Trace, rejection: Rejection) -> tuple[float, str]:
             if event.time_ms > write.time_ms + PROMPT_MS:
                 allowed_ms = max(allowed_ms, event.time_ms + grace_ms)
                 hazard = DELAYED
-            elif longest_ms >= 1000 * timers.lease and get_duration_ms(write) >= 1000 * timers.lease:
+            elif longest_ms >= 1000 * timers.lease and write.duration_ms >= 1000 * timers.lease:
                 allowed_ms = max(allowed_ms, event.time_ms + longest_ms)
                 hazard = UNSAFE_TIMERS
         elif event.args.signal == "SIGSTOP":

@@ -98,11 +98,6 @@ def _rank_guard(guard: FailedGuard) -> int:
     return GUARDS.index(guard) if guard in GUARDS else len(GUARDS)
 
 
-def get_duration_ms(write: Event) -> int:
-    """Return how long others wait after a write. client-go does not wait for a record without a duration."""
-    return max((write.args.record and write.args.record.duration_ms) or 0, 1)
-
-
 class _Translation:
     """The `moves` of a trace, and the elements and constants that they need."""
 
@@ -128,7 +123,7 @@ class _Translation:
     def _declare(self, event: Event) -> None:
         """Give an actor an element for each duration that it writes, since every element has to read from the start."""
         if event.action == "write" and event.holder:
-            self._durations[_name_element(event)] = get_duration_ms(event)
+            self._durations[_name_element(event)] = event.duration_ms
         if event.action in ("write", "leading") and event.actor not in self._candidates:
             self._candidates[event.actor] = _Candidate(event.actor)
             self._durations[event.actor] = 1
@@ -220,15 +215,15 @@ class _Translation:
     def _take_write(self, candidate: _Candidate, event: Event) -> None:
         replaced = self._latest
         is_foreign = replaced is not None and replaced.actor != event.actor
-        if event.holder:
+        if replaced and event.releases(replaced):
+            self._add_move(event.actor, self._clear(candidate, event, replaced), replaced)
+            self._latest = None
+        elif event.holder:
             owner = self._owners.setdefault(event.holder, event.actor)
             if owner != event.actor and replaced and replaced.holder == event.holder:
                 return  # It has only touched the record of another candidate.
             self._add_move(event.actor, self._hold(candidate, event, is_foreign=is_foreign), replaced)
             self._latest = event
-        elif replaced:
-            self._add_move(event.actor, self._clear(candidate, event, replaced), replaced)
-            self._latest = None
 
     def _hold(self, candidate: _Candidate, event: Event, *, is_foreign: bool) -> Iterator[Step]:
         name = _name_element(event)
@@ -244,13 +239,13 @@ class _Translation:
         else:
             yield Step("elector_renewed", candidate.response)
             yield Step("elector_retry", {"n": name})
-        candidate.expiry_ms = self._now + get_duration_ms(event)
+        candidate.expiry_ms = self._now + event.duration_ms
         candidate.write = event
 
     def _clear(self, candidate: _Candidate, event: Event, replaced: Event) -> Iterator[Step]:
         is_foreign = replaced.actor != event.actor
         is_stale = is_foreign and not event.args.is_current
-        has_expired = self._now >= replaced.time_ms + get_duration_ms(replaced)
+        has_expired = self._now >= replaced.time_ms + replaced.duration_ms
         if is_foreign and (has_expired or not candidate.write):
             yield from self._acquire(candidate.name, is_stale=is_stale)
             is_stale = False
@@ -283,4 +278,4 @@ class _Translation:
 
 
 def _name_element(write: Event) -> str:
-    return f"{write.actor} for {get_duration_ms(write)} ms"
+    return f"{write.actor} for {write.duration_ms} ms"

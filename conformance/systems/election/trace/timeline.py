@@ -61,14 +61,14 @@ def build_timeline(trace: Trace, end_ms: int, expiry: tuple[int, str] | None = N
 
 def _describe_events(trace: Trace) -> Iterator[tuple[int, Event, str]]:
     """Yield the events that matter, each with its index and its sentence."""
-    previous = Record()
+    previous = None
     requests: dict[tuple[str, int | None], Event] = {}
     for index, event in enumerate(trace.events):
         if event.action == "request":
             requests[event.actor, event.args.request] = event
         if event.action == "write":
             text = _describe_write(event, previous, trace.options.lock)
-            previous = event.args.record or Record()
+            previous = event
         elif event.action in ("request", "response", "abandon"):
             text = _describe_exchange(event, requests[event.actor, event.args.request])
         else:
@@ -77,16 +77,16 @@ def _describe_events(trace: Trace) -> Iterator[tuple[int, Event, str]]:
             yield index, event, text
 
 
-def _describe_write(write: Event, previous: Record, lock: str) -> str:
+def _describe_write(write: Event, previous: Event | None, lock: str) -> str:
     actor = write.actor
     record = write.args.record
     if record is None:
         return f"{actor} deletes the {lock}"
+    if previous and write.releases(previous):
+        return f"{actor} releases the {lock}" + ("" if previous.actor == actor else f" of {previous.actor}")
     if not record.holder:
-        if previous.holder:
-            return f"{actor} clears the holder of the {lock}"
         return f"{actor} writes a {lock} without {'any field' if record == Record() else 'a holder'}"
-    if record.holder == previous.holder:
+    if previous and record.holder == previous.holder:
         return f"{actor} renews the {lock}"
     text = f"{actor} acquires the {lock} "
     text += "without a duration" if record.duration_ms is None else f"for {format_seconds(record.duration_ms)}"
