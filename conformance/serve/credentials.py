@@ -54,10 +54,11 @@ def generate_certificate(address: str, now: datetime, hosts: Sequence[str] = ())
         .not_valid_before(now - SKEW)
         .not_valid_after(now + VALID)
         .add_extension(names, critical=False)
-        .add_extension(x509.BasicConstraints(ca=True, path_length=0), critical=True)
+        # rustls, and so kube-rs, rejects a server whose own certificate is that of a CA (CaUsedAsEndEntity).
+        .add_extension(x509.BasicConstraints(ca=False, path_length=None), critical=True)
         .add_extension(
             x509.KeyUsage(
-                digital_signature=True, key_cert_sign=True, crl_sign=False, encipher_only=False, decipher_only=False, **usage
+                digital_signature=True, key_cert_sign=False, crl_sign=False, encipher_only=False, decipher_only=False, **usage
             ),
             critical=True,
         )
