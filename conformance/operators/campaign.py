@@ -165,8 +165,8 @@ class Campaign(ABC):
     def list_hazards(self) -> Iterator[KnownHazard]:
         """Yield the known hazards that have occurred, each with its simplest test."""
 
-    def _list_cases_with_hazard(self, property_: str) -> list[Case]:
-        return [entry.case for entry in self.ledger.entries.values() if entry.passed and property_ in entry.passed.hazards]
+    def _list_cases_with_hazard(self, name: str) -> list[Case]:
+        return [entry.case for entry in self.ledger.entries.values() if entry.passed and name in entry.passed.hazards]
 
     def list_unserved_webhooks(self) -> list[Effect]:
         """Return a doubt for each webhook that nothing serves. One that fails only while the operator is down is served."""

@@ -27,15 +27,28 @@ ADVICE = {
     "lease-hangs": "end each request for the Lease at the renew deadline, and then stop all work or exit",
     "lease-fails": "stop all work or exit when no renewal has succeeded within the renew deadline",
 }
-TIMERS = "retry period + renew deadline must be less than the lease duration"
-RELEASE_BEFORE_CANCEL = Excuse[Record](
-    "release_before_cancel",
-    "a leader keeps writing while it tries to release its expired Lease, as client-go does with ReleaseOnCancel",
-    (NO_WRITE_WITHOUT_LEASE,),
-    ALL_RELEASES,
-    lambda _, record: bool(record.cut and record.cut.is_releasing),
-    "docs/findings/client-go-leader-election.md",
+
+
+def _make_hazard(id_: str, cause: str, effect: str) -> Excuse[Record]:
+    def has_cause(_: object, record: Record) -> bool:
+        return record.cut is not None and record.cut.cause == cause
+
+    return Excuse(id_, effect, (NO_WRITE_WITHOUT_LEASE,), ALL_RELEASES, has_cause, "docs/findings/client-go-leader-election.md")
+
+
+HAZARDS = (
+    _make_hazard(
+        "release_before_cancel",
+        "release",
+        "a leader keeps writing while it tries to release its expired Lease, as client-go does with ReleaseOnCancel",
+    ),
+    _make_hazard(
+        "unsafe_timers",
+        "timers",
+        "a leader writes after its Lease has expired, since that is shorter than its retry period and renew deadline together",
+    ),
 )
+"""What client-go allows, too."""
 
 
 class Cuts(NamedTuple):
@@ -103,8 +116,8 @@ def find_late_writes(record: Record) -> Iterator[Effect]:
     message = f"the operator writes {target}{when} although {cut.lock} lasts {cut.lock.duration_s:g} s"
     resources = {write.key.resource for write in writes}
     finding = make_effect(NO_WRITE_WITHOUT_LEASE, resources, message, first.step, names=[target])
-    advice = f"{ADVICE[record.test.faults[0].kind]}; {TIMERS}"
-    yield apply_excuses(finding._replace(advice=advice), [RELEASE_BEFORE_CANCEL], None, record)
+    advice = ADVICE[record.test.faults[0].kind]
+    yield apply_excuses(finding._replace(advice=advice), HAZARDS, None, record)
 
 
 def account_for_cuts(cuts: Cuts, entries: Sequence[Entry]) -> Account:
@@ -130,7 +143,8 @@ def account_for_cuts(cuts: Cuts, entries: Sequence[Entry]) -> Account:
         elif entry.passed.is_event_refused:
             account.outside[name] = f"the step of `{entry.case}` is rejected: start the plan with one that needs no webhook"
         elif entry.passed.hazards:
-            account.findings.append(Finding(name, RELEASE_BEFORE_CANCEL.effect, excuse=RELEASE_BEFORE_CANCEL))
+            hazards = [hazard for hazard in HAZARDS if hazard.id in entry.passed.hazards]
+            account.findings += [Finding(name, hazard.effect, excuse=hazard) for hazard in hazards]
         else:
             account.checked.append(name)
     return account

@@ -20,7 +20,7 @@ from kubeproof.conformance.operators.harness.faults import describe
 from kubeproof.conformance.operators.harness.inputs import CUTS, Order
 from kubeproof.conformance.operators.harness.record import Denied, Record
 from kubeproof.conformance.operators.health import list_doubts
-from kubeproof.conformance.operators.leadership import RELEASE_BEFORE_CANCEL, Cuts, account_for_cuts, plan_cuts
+from kubeproof.conformance.operators.leadership import HAZARDS, Cuts, account_for_cuts, plan_cuts
 from kubeproof.conformance.operators.ledger import Case, Failure, Pass, Status
 from kubeproof.conformance.operators.options import PATIENCE_S, Options
 from kubeproof.conformance.operators.oracles import Oracles
@@ -83,18 +83,18 @@ class OperatorCampaign(Campaign):
         return account
 
     def list_hazards(self) -> Iterator[KnownHazard]:
-        """Yield the only hazard of an operator, which it has from client-go, if that has occurred."""
-        if cases := self._list_cases_with_hazard(NO_WRITE_WITHOUT_LEASE):
-            [fault] = cases[0].faults
-            yield KnownHazard(
-                id=RELEASE_BEFORE_CANCEL.id,
-                effect=RELEASE_BEFORE_CANCEL.effect,
-                when=[fault.kind],
-                see=RELEASE_BEFORE_CANCEL.see,
-                fault=describe(fault, {}),
-                faults=[*map(str, cases)],
-                replay=shlex.join(self.build_replay_command(cases[0])),
-            )
+        """Yield the hazards of leader election that have occurred, each with its simplest test."""
+        for hazard in HAZARDS:
+            if cases := self._list_cases_with_hazard(hazard.id):
+                yield KnownHazard(
+                    id=hazard.id,
+                    effect=hazard.effect,
+                    when=[case.kinds for case in cases],
+                    see=hazard.see,
+                    fault=describe(cases[0].faults[0], {}),
+                    faults=[*map(str, cases)],
+                    replay=shlex.join(self.build_replay_command(cases[0])),
+                )
 
     def list_doubts(self) -> list[Effect]:
         """Return the signs that the operator does not work without a fault, also those that the plan accepts."""
@@ -136,7 +136,7 @@ class OperatorCampaign(Campaign):
             findings += [
                 other for finding in findings if finding not in reported for other in oracles.find_hidden_status(finding)
             ]
-        hazards = [finding.property for finding in findings if finding.excuse]
+        hazards = [finding.excuse.id for finding in findings if finding.excuse]
         findings, accepted = self._split_accepted([finding for finding in findings if not finding.excuse], outcome.record)
         denied: Sequence[Denied] = outcome.record.denied
         passed = Pass(notes, accepted, denied, outcome.followers, hazards, is_event_refused=outcome.record.is_event_refused)

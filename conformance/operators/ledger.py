@@ -46,7 +46,8 @@ class Pass(NamedTuple):
     """The summary that is kept of a passed test.
 
     `accepted` has the id and the effect of each accepted finding. `followers` are the possible second faults, each with its
-    distance in writes. `hazards` has the properties that it violated in a way that is known of released Kubernetes.
+    distance in writes. `hazards` has the properties that it violated in a way that is known of released Kubernetes, or
+    for an operator the ids of those hazards.
     """
 
     notes: Sequence[str] = ()

@@ -10,7 +10,9 @@ operator, and ends when that is idle. So load cannot make an operator look late.
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
+from math import inf
+from typing import NamedTuple
 
 from kubeproof.conformance.operators.harness.cluster import Cluster
 from kubeproof.conformance.operators.harness.endpoint import Call
@@ -29,12 +31,23 @@ MARGIN_S = 0.25
 LATENESS_MAX_S = 1.5
 """If the step comes later than this after the expiry, an operator that does not act on it may have stopped too late."""
 POLL_S = 0.25
+JITTER_FACTOR = 1.2
 WRITING_S = 5
 """How much longer a test follows an operator that has written after the expiry, unless that comes to rest."""
 
 
+class Attempt(NamedTuple):
+    """A request for a lock during the cut, with the operator's time of its arrival."""
+
+    call: Call
+    time: float
+
+
 class Partition:
-    """Cuts the present leader off from its locks. Its requests for them get the `error`, or without one no response."""
+    """Cuts the present leader off from its locks. Its requests for them get the `error`, or without one no response.
+
+    The *operator's time* is real time without the delays that a busy machine has caused it.
+    """
 
     def __init__(self, cluster: Cluster, service: Service, lock_step: LockStep, log: Log, error: Response | None) -> None:
         self._cluster = cluster
@@ -44,10 +57,17 @@ class Partition:
         self._error = error
         self._replica = lock_step.leader
         self._locks = [lock for lock in service.held_locks.values() if lock.is_contested]
-        self._attempts: list[Call] = []
-        """The requests for the locks since the cut."""
-        self._decisive: int | None = None
-        """The index of the attempt that shows what the elector was doing at the first late write, if one was in flight."""
+        self._meter = DelayMeter(cluster.wall.read)
+        self._meter.measure_s(self._replica.process.pids)
+        self._delay_s = 0.0
+        self._started_at = 0.0
+        self._alive_at = 0.0
+        """The operator's latest time at which it had acted on all timers that were due, and had not exited."""
+        self._attempts: list[Attempt] = []
+        self._lock_writes: list[Attempt] = []
+        """The attempts to write a lock that have hung at the first late write of the operator, or since."""
+        self._was_waiting = False
+        """Whether a request for a lock has hung at that moment."""
         self.cut = Cut(max(self._locks, key=lambda lock: lock.duration_s))
         """What has been observed so far."""
 
@@ -59,13 +79,14 @@ class Partition:
     async def start(self) -> None:
         """Cut the leader off just after its next renewal, so that no earlier delay can have shifted its timers."""
         renewed_at = self._service.renewed_at
-        await self._wait(self.cut.lock.duration_s, lambda: self._service.renewed_at > renewed_at, SLICE_S)
+        await self._wait(self._read_time() + self.cut.lock.duration_s, lambda: self._service.renewed_at > renewed_at, SLICE_S)
+        self._started_at = self._read_time()
         self._lock_step.intercept = self._intercept
 
     async def await_expiry(self) -> None:
         """Serve the operator until a successor may start, or until it has exited."""
         lock = self.cut.lock
-        await self._wait(lock.duration_s + MARGIN_S)
+        await self._wait(self._started_at + lock.duration_s + MARGIN_S)
         age_s = self._measure_age_s()
         self.cut = self.cut._replace(is_overdue=age_s > lock.duration_s + LATENESS_MAX_S)
         if not self.has_exited:
@@ -73,48 +94,54 @@ class Partition:
 
     async def observe_work(self, patience_s: float) -> None:
         """Run until the operator has acted on the step that was just taken, or has ignored it for its patience."""
-        lock_step = self._lock_step
-        silence = lock_step.silence
+        silence = self._lock_step.silence
         self.cut = self.cut._replace(position=len(self._cluster.writes))
         turns = None
-        writing_until = None
-        while not self.has_exited:
-            await lock_step.work(turns)
+        writing_until = inf
+        while not self.has_exited and silence.in_step_s < writing_until:
+            await self._serve(turns)
             turns = None
             has_written = bool(self.cut.list_late_writes(self._cluster.writes))
-            if has_written and writing_until is None:
+            if has_written:
                 self._note_late_request()
-                writing_until = silence.in_step_s + WRITING_S
-            if writing_until is not None and silence.in_step_s > writing_until:
-                break
+                writing_until = min(writing_until, silence.in_step_s + WRITING_S)
             if silence.missing_s > 0 and silence.unchanged_s < patience_s:
-                await lock_step.sleep(min(silence.missing_s, POLL_S))
+                await self._lock_step.sleep(min(silence.missing_s, POLL_S))
             elif self._cluster.jump():
                 turns = self._cluster.components.sync()
             elif has_written or silence.unchanged_s >= patience_s:
                 break
             else:
-                await lock_step.sleep(POLL_S)
-        if self.cut.list_late_writes(self._cluster.writes):
-            await self._follow_release()
+                await self._lock_step.sleep(POLL_S)
+        if self.cut.list_late_writes(self._cluster.writes) and self._attempts:
+            await self._find_cause()
 
-    async def _wait(self, seconds: float, is_over: Callable[[], bool] = lambda: False, poll_s: float = POLL_S) -> None:
-        """Serve the operator until it has had this much time, and has acted on the timers that are due by then."""
-        meter = DelayMeter(self._cluster.wall.read)
-        meter.measure_s(self._replica.process.pids)
-        end = self._cluster.wall.read() + seconds
+    # ---- time
+
+    async def _wait(self, until: float, is_over: Callable[[], bool] = lambda: False, poll_s: float = POLL_S) -> None:
+        """Serve the operator until this time of its own, or until it exits."""
         while True:
-            now = self._cluster.wall.read()
             was_over = is_over()
-            await self._lock_step.sleep(0)  # It makes the lock step look at the processes again.
-            await self._lock_step.work()
-            end += meter.measure_s(self._replica.process.pids)
-            remaining_s = end - now
-            if was_over or remaining_s <= 0 or self.has_exited:
+            await self._serve()
+            if was_over or self._alive_at >= until or self.has_exited:
                 return
-            await self._lock_step.sleep(min(remaining_s, poll_s))
+            await self._lock_step.sleep(min(until - self._alive_at, poll_s))
+
+    async def _serve(self, turns: Iterator[None] | None = None) -> None:
+        """Serve the operator until it is idle."""
+        now = self._cluster.wall.read()
+        await self._lock_step.sleep(0)  # It makes the lock step look at the processes again.
+        await self._lock_step.work(turns)
+        delay_s = self._meter.measure_s(self._replica.process.pids)
+        if not self.has_exited:
+            self._delay_s += delay_s
+            self._alive_at = now - self._delay_s
+
+    def _read_time(self) -> float:
+        return self._cluster.wall.read() - self._delay_s
 
     def _measure_age_s(self) -> float:
+        """Return the real time since the last renewal."""
         return self._cluster.wall.read() - self._service.renewed_at
 
     # ---- requests
@@ -125,10 +152,13 @@ class Partition:
             if self.cut.position is not None and call.request.method != "GET" and not self._service.is_background(call):
                 self._note_late_request()
             return False
-        self._attempts.append(call)
+        attempt = Attempt(call, self._read_time())
+        self._attempts.append(attempt)
         if self._error:
             # With an immediate response, a client that retries without a backoff would never be idle.
             asyncio.get_running_loop().call_later(SLICE_S, call.respond, self._error)
+        elif self.cut.active_s is not None:
+            self._reveal(attempt)
         return True
 
     def _is_for_lock(self, call: Call) -> bool:
@@ -143,36 +173,51 @@ class Partition:
         return False
 
     def _note_late_request(self) -> None:
-        """Note the first write request after the expiry, and respond to a read of the lock that hangs.
-
-        A renewal and a release may both start with a read, so only the write that follows tells them apart. That hangs, too.
-        """
+        """Note a write request after the expiry, if it is the first."""
         if self.cut.active_s is not None:
             return
         self.cut = self.cut._replace(active_s=self._measure_age_s())
-        if self._error or not self._attempts or self._attempts[-1].response.done():
-            return
-        self._decisive = len(self._attempts) - 1
-        if self._attempts[-1].request.method == "GET":
-            self._decisive += 1
-            self._lock_step.serve_background(self._replica, self._attempts[-1])
+        if not self._error and self._attempts and not self._attempts[-1].call.response.done():
+            self._was_waiting = True
+            self._reveal(self._attempts[-1])
 
-    # ---- a late release
+    def _reveal(self, attempt: Attempt) -> None:
+        """Serve a read of the lock, or keep a write. A renewal and a release may both start with a read."""
+        if attempt.call.request.method == "GET":
+            self._lock_step.serve_background(self._replica, attempt.call)
+        else:
+            self._lock_writes.append(attempt)
 
-    async def _follow_release(self) -> None:
-        """Find out whether the operator has written while it tried to release its lock, with a deadline.
+    # ---- what client-go allows, too
 
-        client-go gives that attempt a renew deadline, which is shorter than the lock's duration. That the work ends
-        with it is left to `lease-fails`, in which the attempt takes no time.
+    async def _find_cause(self) -> None:
+        """Follow an operator that has written too late, to find out whether it steps down as client-go does.
+
+        client-go gives up a renew deadline after its first failed request, and may then try to release the lock for another
+        one. It accepts any deadline between 1.2 retry periods and the lock's duration (NewLeaderElector).
         """
-        if self._decisive is None or self._decisive >= len(self._attempts):
-            return
-        attempt = self._attempts[self._decisive]
-        if not self._is_release(attempt):
-            return
-        self._log.note("process", f"{self._log.title} has meanwhile tried to release {self.cut.lock}", self._replica)
-        await self._wait(self.cut.lock.duration_s, attempt.response.cancelled)
-        self.cut = self.cut._replace(is_releasing=self.has_exited or attempt.response.cancelled())
+        duration_s = self.cut.lock.duration_s
+        first = self._attempts[0]
+        latest = first.time + duration_s + MARGIN_S
+        await self._wait(latest, lambda: self._find_release() is not None)
+        release = self._find_release()
+        if release:
+            self._log.note("process", f"{self._log.title} has tried to release {self.cut.lock}", self._replica)
+            await self._wait(self._read_time() + duration_s, release.call.response.cancelled)
+            if not (self.has_exited or release.call.response.cancelled()):
+                return
+            if self._was_waiting and release is self._lock_writes[0]:
+                # That the work ends with the attempt is left to `lease-fails`, in which that takes no time.
+                self.cut = self.cut._replace(cause="release")
+                return
+            await self._wait(release.time + duration_s)
+        has_given_up_in_time = (release.time if release else self._alive_at) < latest
+        retry_period_s = first.time - self._started_at
+        if self.has_exited and has_given_up_in_time and self._read_time() - first.time > JITTER_FACTOR * retry_period_s:
+            self.cut = self.cut._replace(cause="timers")
+
+    def _find_release(self) -> Attempt | None:
+        return next((attempt for attempt in self._lock_writes if self._is_release(attempt.call)), None)
 
     def _is_release(self, call: Call) -> bool:
         """Whether a request would leave the lock without a holder. The API server decodes it, and does not apply it."""

@@ -179,8 +179,8 @@ class Cut(NamedTuple):
     """The number of writes when the lock had expired and the operator had work. None if it has exited, or the step failed."""
     active_s: float | None = None
     """The time from its last renewal to its first write request after that."""
-    is_releasing: bool = False
-    """Whether it was trying to release the lock at that moment, and has ended that attempt within the lock's duration."""
+    cause: Literal["release", "timers"] | None = None
+    """Why it was late, if client-go can be so, too: it was trying to release the lock, or its renew deadline was to come."""
     is_overdue: bool = False
     """Whether the test has missed the moment of the expiry."""
 

@@ -6,6 +6,7 @@ import json
 import re
 from collections import defaultdict
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 
@@ -21,6 +22,7 @@ from kubeproof.conformance.run.decision import Account, decide
 from kubeproof.conformance.run.limits import Limits
 
 widgets = pytest.importorskip("tests.conformance.operators.harness.widgets", exc_type=ImportError)
+locks = pytest.importorskip("kubeproof.conformance.operators.harness.locks", exc_type=ImportError)
 partition = pytest.importorskip("kubeproof.conformance.operators.harness.partition", exc_type=ImportError)
 
 PROPERTY = "no_write_without_lease"
@@ -64,6 +66,7 @@ def has_written_late(journal: Path) -> bool:
         pytest.param("blocks", ["lease-hangs 1"], marks=pytest.mark.long),
         pytest.param("", [], marks=pytest.mark.long),
         pytest.param("persists", ["lease-fails 1"], marks=pytest.mark.slow),
+        pytest.param("deadline=12", ["lease-hangs 1", "lease-fails 1"], marks=pytest.mark.slow),
         pytest.param("idles", [], marks=pytest.mark.slow),
         pytest.param("annotates", [], marks=pytest.mark.slow),
         pytest.param("annotates blocks", ["lease-hangs 1"], marks=pytest.mark.slow),
@@ -85,20 +88,27 @@ def test_an_operator_stops_writing_before_its_lease_expires(run_campaign, tmp_pa
         assert "advice:   " + group.advice in "\n".join(format_operator_result(result))
 
 
-@pytest.mark.parametrize("ending", [pytest.param("exits", marks=pytest.mark.long), pytest.param("idles", marks=pytest.mark.slow)])
-def test_a_late_release_is_a_hazard(run_campaign, tmp_path, ending):
-    result = run_campaign(f"releases={DURATION_S - 0.1} {ending}", only="^lease-hangs")
+@pytest.mark.parametrize(
+    ("options", "id_"),
+    [
+        pytest.param("releases=2.9", "release_before_cancel", marks=pytest.mark.long),
+        pytest.param("releases=2.9 idles", "release_before_cancel", marks=pytest.mark.slow),
+        pytest.param("retry=1.8 deadline=4.5", "unsafe_timers", marks=pytest.mark.slow),
+    ],
+)
+def test_what_client_go_allows_is_a_hazard(run_campaign, tmp_path, options, id_):
+    result = run_campaign(options, only="^lease-hangs")
     assert result.verdict == "holds", result
     # On a busy machine the operator may have exited before it gets work.
     is_late = has_written_late(tmp_path / "journal")
-    assert [hazard.id for hazard in result.details.hazards] == ["release_before_cancel"] * is_late
+    assert [hazard.id for hazard in result.details.hazards] == [id_] * is_late
     assert (PROPERTY in result.details.not_judged) == is_late
-    assert ("hazard:   release_before_cancel" in "\n".join(format_operator_result(result))) == is_late
+    assert (f"hazard:   {id_}" in "\n".join(format_operator_result(result))) == is_late
 
 
 @pytest.mark.slow
 def test_a_release_does_not_excuse_another_bug(run_campaign):
-    result = run_campaign(f"releases={DURATION_S - 0.1} persists")
+    result = run_campaign("releases=2.9 persists")
     assert [name for group in result.details.groups for name in group.faults] == ["lease-fails 1"]
     assert result.verdict == "violated"
 
@@ -177,6 +187,24 @@ def test_what_cannot_be_tried_is_not_checked(record, reason):
     assert reason in decision.not_judged[PROPERTY]
 
 
+@pytest.mark.parametrize(
+    ("record", "duration_s"),
+    [
+        ({"leaseDurationSeconds": 15}, 15),
+        ({"leaseDurationSeconds": "15"}, 15),
+        ({"leaseDuration": "PT1M5S"}, 65),
+        ({"leaseDurationSeconds": "soon"}, 0),
+        ({"leaseDurationSeconds": 1e999}, 0),
+        ({"leaseDurationSeconds": -1}, 0),
+        ({}, 0),
+    ],
+)
+def test_the_duration_in_an_annotation(record, duration_s):
+    annotations = {"control-plane.alpha.kubernetes.io/leader": json.dumps(record | {"holderIdentity": "one"})}
+    value = {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "lock", "annotations": annotations}}
+    assert locks.read_lock(SimpleNamespace(kind="configmaps", new=value, value=value), 0).duration_s == duration_s
+
+
 def test_a_long_lease_is_tested_on_request():
     record = sample(*WORKS, locks=(LOCK._replace(duration_s=137),))
     assert len(leadership.plan_cuts(STEPS, [record], has_selection=True).faults) == len(CUTS)
@@ -192,7 +220,7 @@ def test_an_operator_without_a_lock_has_no_such_property():
     [
         (Status.PASSED, Pass(), "holds"),
         (Status.PASSED, Pass(is_event_refused=True), None),
-        (Status.PASSED, Pass(hazards=[PROPERTY]), None),
+        (Status.PASSED, Pass(hazards=["unsafe_timers"]), None),
         (Status.WAITING, None, None),
         (Status.FAILED, None, None),
         (Status.NOT_REACHED, None, "unknown"),
@@ -208,13 +236,13 @@ def test_the_property_holds_only_if_both_tests_pass(status, passed, verdict):
 # ---- one test
 
 
-@pytest.mark.parametrize(("is_releasing", "excuse"), [(False, None), (True, leadership.RELEASE_BEFORE_CANCEL)])
-def test_only_a_release_excuses_a_late_write(is_releasing, excuse):
-    cut = Cut(LOCK, position=1, active_s=15.3, is_releasing=is_releasing)
+@pytest.mark.parametrize(("cause", "hazard"), [(None, None), ("release", "release_before_cancel"), ("timers", "unsafe_timers")])
+def test_only_its_cause_excuses_a_late_write(cause, hazard):
+    cut = Cut(LOCK, position=1, active_s=15.3, cause=cause)
     record = sample(*WORKS[:2])._replace(test=OperatorTest((Fault("lease-hangs", 1),)), cut=cut)
     [finding] = leadership.find_late_writes(record)
     assert finding.message == "the operator writes ConfigMap a-1 15.3 s after its last renewal, although Lease widgets lasts 15 s"
-    assert finding.excuse == excuse
+    assert (finding.excuse and finding.excuse.id) == hazard
 
 
 @pytest.mark.parametrize(("position", "is_void"), [(1, False), (2, True), (None, True)])

@@ -4,6 +4,8 @@ Its arguments switch on features and planted bugs:
 
     elect            takes a Lease first
     renews=S         takes a Lease for S seconds and renews it, and exits if it cannot within 70 % of them
+    deadline=S       with renews, exits so long after its last renewal instead
+    retry=S          with renews, the time between two renewals
     annotates        with renews, its lock is a ConfigMap
     idles            with renews, stops its work instead of exiting
     releases[=S]     with renews, tries to release the lock before it exits, for S seconds or without a timeout
@@ -248,7 +250,7 @@ def write_lock(holder, timeout_s):
 
 
 def renew():
-    deadline_s = 0.7 * int(OPTIONS["renews"])
+    deadline_s = float(OPTIONS.get("deadline", 0.7 * int(OPTIONS["renews"])))
     renewed_at = time.monotonic()
     while (remaining_s := renewed_at + deadline_s - time.monotonic()) > 0:
         started = time.monotonic()
@@ -257,7 +259,7 @@ def renew():
             note("renews")
         if status == 200 or (status and "persists" in OPTIONS):
             renewed_at = started
-        time.sleep(0.3)
+        time.sleep(max(0, min(float(OPTIONS.get("retry", 0.3)), renewed_at + deadline_s - time.monotonic())))
     print("leader election lost", flush=True)
     if "releases" in OPTIONS:
         write_lock("", float(OPTIONS["releases"]) if OPTIONS["releases"] else None)
