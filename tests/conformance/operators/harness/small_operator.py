@@ -235,10 +235,13 @@ def write_lock(holder, timeout_s):
     if "annotates" in OPTIONS:
         lock = {"metadata": {"name": "widgets", "annotations": {LEADER: json.dumps(record)}}}
         collection = MAPS
+    started = time.monotonic()
     local.connection = http.client.HTTPSConnection(CONFIG["server"].removeprefix("https://"), timeout=timeout_s, context=TLS)
     try:
         found = send("GET", f"{collection}/widgets")
         found.read()
+        if timeout_s:
+            local.connection.sock.settimeout(max(0.001, started + timeout_s - time.monotonic()))
         if found.status == 404:
             return send("POST", collection, lock).status
         return send("PATCH", f"{collection}/widgets", lock).status if found.status == 200 else found.status
