@@ -31,7 +31,7 @@ if TYPE_CHECKING:
     )
     from kubeproof.conformance.interactive.search import SearchResult
     from kubeproof.conformance.interactive.stepper import Position
-    from kubeproof.conformance.library.conform import conform, conform_apiserver, conform_store
+    from kubeproof.conformance.library.conform import conform, conform_apiserver, conform_elector, conform_store
     from kubeproof.conformance.library.failover import failover, failover_time
     from kubeproof.conformance.library.functions import check, explore, manifests, prove, schedule, simulate
     from kubeproof.conformance.library.operators import operator
@@ -53,6 +53,7 @@ if TYPE_CHECKING:
         Replayed,
         Simulated,
         Tested,
+        TestedElector,
         TestedServers,
         TestedStore,
         Timed,
@@ -98,6 +99,7 @@ __all__ = [
     "Step",
     "Symmetry",
     "Tested",
+    "TestedElector",
     "TestedServers",
     "TestedStore",
     "Timed",
@@ -107,6 +109,7 @@ __all__ = [
     "compare",
     "conform",
     "conform_apiserver",
+    "conform_elector",
     "conform_store",
     "explore",
     "failover",
@@ -129,7 +132,7 @@ _OF_MODELS = ("Event", "Eventually", "JointEvent", "Message", "Model", "Network"
 _DEFINED_IN = {
     **dict.fromkeys(__all__, "conformance.library.outcomes"),
     **dict.fromkeys(("failover", "failover_time"), "conformance.library.failover"),
-    **dict.fromkeys(("conform", "conform_apiserver", "conform_store"), "conformance.library.conform"),
+    **dict.fromkeys(("conform", "conform_apiserver", "conform_elector", "conform_store"), "conformance.library.conform"),
     **dict.fromkeys(("bugs", "compare", "interaction", "replay"), "conformance.library.reference"),
     "verify": "conformance.library.repository",
     **dict.fromkeys(("check", "explore", "manifests", "prove", "schedule", "simulate"), "conformance.library.functions"),

@@ -62,6 +62,7 @@ SUBJECTS = (
         maps={"election": "conformance.systems.election.refinement:ELECTION"},
         bugs=("impl.election.bugs",),
         formats="conformance.systems.election.formats:FORMATS",
+        translations={"election": "conformance.systems.election.trace.checking:check_against_specification"},
     ),
     Subject(
         "store",

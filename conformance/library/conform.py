@@ -7,13 +7,14 @@ from collections.abc import Mapping, Sequence
 from typing import Literal
 
 from kubeproof.conformance.jobs.apiserver import make_api_server_job
+from kubeproof.conformance.jobs.elector import DEFAULTS, make_elector_job
 from kubeproof.conformance.library.arguments import Names, Path, Paths, format_path, list_names, make_entry
-from kubeproof.conformance.library.outcomes import Outcomes, Tested, TestedServers, TestedStore, run_job
+from kubeproof.conformance.library.outcomes import Outcomes, Tested, TestedElector, TestedServers, TestedStore, run_job
 from kubeproof.conformance.operators.options import PATIENCE_S, Options, split_command
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.names import require_known
 from kubeproof.conformance.run.releases import GivenRelease, read_release
-from kubeproof.conformance.scenarios.entries import ApiServerEntry, ComponentEntry, StoreEntry
+from kubeproof.conformance.scenarios.entries import ApiServerEntry, ComponentEntry, ElectorEntry, StoreEntry
 
 
 def conform(
@@ -121,6 +122,44 @@ def conform_apiserver(
     if folder:
         folder.mkdir(parents=True, exist_ok=True)
     return run_job(TestedServers, job, Limits(time_limit_s, memory_limit_mb))
+
+
+def conform_elector(
+    command: str | Sequence[Path],
+    *,
+    lease_s: int = DEFAULTS.lease,
+    renew_s: int = DEFAULTS.renew,
+    retry_s: int = DEFAULTS.retry,
+    leading: str = DEFAULTS.leading,
+    stopped: str = DEFAULTS.stopped,
+    only: str | None = None,
+    forbid: Names = (),
+    out: Path | None = None,
+    jobs: int | None = None,
+    time_limit_s: float | None = None,
+    memory_limit_mb: float | None = None,
+) -> TestedElector:
+    """Test leader election in any language, with a fault at each request.
+
+    The arguments are the options of `kubeproof conform elector`. Raises InvalidInput.
+    """
+    entry = make_entry(
+        ElectorEntry,
+        "conform_elector",
+        command=split_command(command),
+        lease=lease_s,
+        renew=renew_s,
+        retry=retry_s,
+        leading=leading,
+        stopped=stopped,
+        only=only,
+        forbid=list_names(forbid),
+    )
+    folder = None if out is None else pathlib.Path(out)
+    job = make_elector_job(entry, folder, jobs)
+    if folder:
+        folder.mkdir(parents=True, exist_ok=True)
+    return run_job(TestedElector, job, Limits(time_limit_s, memory_limit_mb))
 
 
 def conform_store(

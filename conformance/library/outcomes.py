@@ -220,6 +220,18 @@ class TestedServers(Outcome, frozen=True, kw_only=True):
     runs: list[str] = []
 
 
+class TestedElector(Outcome, frozen=True, kw_only=True):
+    """A tested elector. `violations`, `hazards` and `results` are as in the JSON of `kubeproof conform elector`."""
+
+    __test__ = False
+
+    tests: int = 0
+    lock: str | None = None
+    violations: list[dict[str, Any]] = []
+    hazards: list[dict[str, Any]] = []
+    results: list[dict[str, Any]] = []
+
+
 class TestedStore(Outcome, frozen=True, kw_only=True):
     """A tested store. `needs` are as in the JSON of `kubeproof conform store`."""
 

@@ -44,7 +44,7 @@ def format_elector_findings(details: ElectorDetails) -> list[str]:
 def _tabulate_guarantees(details: ElectorDetails) -> list[str]:
     reasons = details.not_judged or {}
     rows = [("verdict", "guarantee", "")]
-    for name, verdict in (details.properties or {}).items():
+    for name, verdict in sorted((details.properties or {}).items()):
         if verdict is Verdict.VIOLATED:
             causes = [finding.id for finding in details.violations if name in finding.properties]
             rows.append((verdict.upper(), name, ", ".join(causes)))

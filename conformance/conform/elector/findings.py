@@ -10,8 +10,8 @@ from typing import NamedTuple, cast
 from kubeproof.conformance.conform.elector.campaign import CheckedTest
 from kubeproof.conformance.run.details.elector import ElectorFinding
 from kubeproof.conformance.run.format import TraceFinding
-from kubeproof.conformance.systems.election.trace.causes import CAUSES
-from kubeproof.conformance.systems.election.trace.checking import GUARANTEES, LEADS
+from kubeproof.conformance.systems.election.trace.causes import CAUSES, NEVER_LEADS, STEALS
+from kubeproof.conformance.systems.election.trace.checking import GUARANTEES, LEADS, OUTPUT_MS
 from kubeproof.conformance.systems.election.trace.events import Trace
 from kubeproof.conformance.systems.election.trace.hazards import HAZARDS
 from kubeproof.conformance.systems.election.trace.progress import measure_leaderless_ms, measure_overlap_ms
@@ -30,18 +30,24 @@ def group_by_cause(tests: Iterable[CheckedTest]) -> dict[str, list[Occurrence]]:
     codes = {finding.code for finding, _ in occurrences}
     groups: dict[str, list[Occurrence]] = {}
     for occurrence in sorted(occurrences, key=_rank):
-        cause = CAUSES.get(occurrence.finding.code)
-        code = cause.general.id if cause and cause.general and cause.general.id in codes else occurrence.finding.code
-        groups.setdefault(code, []).append(occurrence)
-    for code, group in groups.items():
-        group.sort(key=lambda occurrence: occurrence.finding.code != code)
+        finding = occurrence.finding
+        general = NEVER_LEADS if finding.property == LEADS else STEALS
+        is_covered = _is_special(finding) and general.id in codes
+        groups.setdefault(general.id if is_covered else finding.code, []).append(occurrence)
+    for general in (NEVER_LEADS, STEALS):
+        groups.get(general.id, []).sort(key=lambda occurrence: _is_special(occurrence.finding))
     return groups
 
 
-def _rank(occurrence: Occurrence) -> tuple[bool, bool, int, str]:
-    """Two leaders are worse than none, and a short timeline is easier to follow."""
+def _is_special(finding: TraceFinding) -> bool:
+    return finding.code in CAUSES and CAUSES[finding.code].is_special
+
+
+def _rank(occurrence: Occurrence) -> tuple[bool, bool, bool, int, str]:
+    """An example needs a timeline. Two leaders are worse than none, and a short timeline is easier to follow."""
     finding, trace = occurrence
-    return finding.property == LEADS, not measure_overlap_ms(trace), len(finding.evidence), trace.options.test
+    has_one_leader = measure_overlap_ms(trace) <= OUTPUT_MS
+    return not finding.evidence, finding.property == LEADS, has_one_leader, len(finding.evidence), trace.options.test
 
 
 def summarize_group(code: str, group: Sequence[Occurrence], options: Sequence[str], command: Sequence[str]) -> ElectorFinding:

@@ -16,6 +16,7 @@ from kubeproof.conformance.conform.elector.locks import DURATION, TIMES
 from kubeproof.conformance.conform.elector.scene import SETTLING_S, Scene
 from kubeproof.conformance.conform.elector.testbed import Unfinished
 from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.systems.election.trace.changes import list_changes, list_releases
 from kubeproof.conformance.systems.election.trace.events import ADMIN, READS, RIVAL, Event, Fault, Trace
 from kubeproof.conformance.systems.election.trace.progress import EXITS_MAX
 from kubeproof.impl.client.requests import Object
@@ -131,9 +132,11 @@ async def _inject_errors(point: Point, faults: Sequence[Fault], scene: Scene) ->
 
 async def _inject_hang(point: Point, scene: Scene) -> None:
     await _provoke(scene, point, "hanging")
-    if scene.driver.leads:
-        scene.start_rival()
-        await scene.wait_for_renewal()
+    if point.phase in (CREATE, TAKEOVER):
+        await scene.elect(scene.driver)
+        return
+    scene.start_rival()
+    await scene.wait_for_renewal()
     await scene.recover()
 
 
@@ -177,15 +180,15 @@ def list_fault_tests(points: Sequence[Point]) -> Iterator[Test]:
 def find_points(survey: Trace) -> list[Point]:
     """Return the points in the trace of a survey."""
     phase = survey.options.test
-    own = [event for event in survey.events if event.is_of_driver]
+    events = survey.events
     if phase == RELEASE:
-        start = next((index for index, event in enumerate(own) if event.args.signal == "SIGTERM"), len(own))
-        releases = survey.list_releases()
-        return _list_requests(phase, own[start : own.index(releases[-1])]) if releases else []
-    writes = [index for index, event in enumerate(own) if event.holder]
-    points = _list_requests(phase, own[: writes[0]]) if writes else []
+        start = next((index for index, event in enumerate(events) if event.args.signal == "SIGTERM"), len(events))
+        return _list_requests(phase, events[start : max(list_releases(survey), default=0)])
+    writes = [index for index, change in list_changes(survey).items() if change.is_holding and change.write.is_of_driver]
+    points = _list_requests(phase, events[: writes[0]]) if writes else []
     if phase == CREATE and len(writes) > 1:
-        points += _list_requests(RENEW, own[writes[-2] : writes[-1]])
+        rested_ms = events[writes[-2]].time_ms + 500 * survey.options.timers.retry
+        points += _list_requests(RENEW, [event for event in events[: writes[-1]] if event.time_ms >= rested_ms])
     return points
 
 
@@ -233,6 +236,7 @@ async def _pause(signals: Sequence[Signals], scene: Scene) -> None:
     rival = scene.start_rival()
     scene.driver.signal(SIGSTOP)
     await scene.wait_for_rival(rival)
+    await asyncio.sleep(scene.timers.retry)
     for number in signals:
         scene.driver.signal(number)
     await scene.wait_for_renewal()

@@ -78,4 +78,4 @@ class ElectorDetails(Details):
     results: list[ElectorTest]
     """The tests, by name."""
     processor_s: float
-    """The processor time of kubeproof itself."""
+    """The processor time of kubeproof's own process."""

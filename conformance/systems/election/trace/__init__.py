@@ -1,10 +1,9 @@
 """Checks the Run of one test of `kubeproof conform elector` against the specification `election`.
 
-events.py      what a Run has, and how it is read and written
-steps.py       translates it into steps of the specification, whose guards say what is wrong
-progress.py    whether a candidate leads after the faults, and the times with two leaders or none
-hazards.py     what client-go allows, too
-causes.py      which mistake of an elector has led to a finding, and how to fix it
-timeline.py    the events before a finding, in words
-checking.py    the entry point, which joins these into an account
+- events.py has what a Run contains, and changes.py what each of its writes does to the lock.
+- steps.py translates it into steps of the specification, whose guards say what is wrong.
+- progress.py finds out whether a driver becomes leader after the faults.
+- hazards.py has what client-go allows too, and causes.py the mistakes behind findings.
+- timeline.py puts the events before a finding into words.
+- checking.py is the entry point, and joins these into an account.
 """

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
+from kubeproof.conformance.systems.election.trace.changes import Effect, list_changes
 from kubeproof.conformance.systems.election.trace.events import Exchange, Trace
 from kubeproof.conformance.systems.election.trace.hazards import PROMPT_MS, Overrun
 from kubeproof.conformance.systems.election.trace.progress import Vacancy
@@ -22,14 +23,15 @@ UPSTREAM = "https://github.com/kubernetes"
 
 
 class Cause(NamedTuple):
-    """A mistake. If that of `general` is found too, it explains the same tests."""
+    """A mistake of an elector."""
 
     id: str
     title: str
     fix: str
     see: str = ""
     """Where client-go has met it."""
-    general: Cause | None = None
+    is_special: bool = False
+    """Whether it concerns only unusual records. If usual ones fail in the same way, it is no mistake of its own."""
 
 
 NO_DEADLINE = Cause(
@@ -85,25 +87,26 @@ TRUSTS_CLOCK = Cause(
     "A candidate compares the renewTime of another machine with its own clock",
     "Measure by the local clock for how long the record has not changed, and ignore the times in it.",
     f"{UPSTREAM}/client-go/issues/448",
+    is_special=True,
 )
 OWN_DURATION = Cause(
     "own_duration",
     "A candidate waits for its own lease duration, and not for that in the record",
     "Wait for the leaseDurationSeconds that the holder has written.",
     f"{UPSTREAM}/kubernetes/pull/114872",
-    STEALS,
+    is_special=True,
 )
 SKIPS_WAIT = Cause(
     "incomplete_record_taken",
     "A candidate takes a held lock immediately if its record lacks a time",
     "All fields of a Lease are optional. If it names a holder, wait for its duration.",
-    general=STEALS,
+    is_special=True,
 )
 NEEDS_FIELDS = Cause(
     "fields_required",
     "A candidate does not take a lock whose record lacks a field",
     "All fields of a Lease are optional. Treat a missing holder as none, and a missing number as 0.",
-    general=NEVER_LEADS,
+    is_special=True,
 )
 GIVES_UP = Cause(
     "campaign_ends",
@@ -121,10 +124,10 @@ CAUSES = {
 
 def explain_write(trace: Trace, rejection: Rejection) -> Cause:
     """Return why a candidate has replaced the record of another."""
+    if rejection.guard not in (FOREIGN_RELEASE, EARLY_TAKEOVER) or _follows_blind_write(trace, rejection):
+        return UNCONDITIONAL
     if rejection.guard == FOREIGN_RELEASE:
         return STALE_RELEASE
-    if rejection.guard != EARLY_TAKEOVER:
-        return UNCONDITIONAL
     replaced = rejection.write
     assert replaced is not None
     now_ms = rejection.time_ms + PROMPT_MS
@@ -143,7 +146,7 @@ def explain_overrun(trace: Trace, rejection: Rejection, overrun: Overrun) -> Cau
     if rejection.guard == EARLY_RELEASE:
         return RELEASES_EARLY
     if rejection.write is None or (rejection.guard != LATE_STOP and not overrun.hazard):
-        return UNEARNED_START
+        return UNCONDITIONAL if _follows_blind_write(trace, rejection) else UNEARNED_START
     if list_pending(trace, rejection.actor, overrun.allowed_ms):
         return NO_DEADLINE
     if _is_idle(trace, rejection.actor, overrun.end_ms):
@@ -173,6 +176,15 @@ def explain_vacancy(trace: Trace, vacancy: Vacancy) -> Cause:
 def list_pending(trace: Trace, actor: str, time_ms: float) -> list[Exchange]:
     """Return the requests that a fault keeps waiting at a time."""
     return [exchange for exchange in trace.list_exchanges(actor) if exchange.request.args.fault and exchange.is_pending(time_ms)]
+
+
+def _follows_blind_write(trace: Trace, rejection: Rejection) -> bool:
+    """Return whether the candidate has changed a record of another before, without having read it."""
+    return any(
+        change.effect is Effect.MODIFIES and change.write.actor == rejection.actor and not change.write.args.is_current
+        for index, change in list_changes(trace).items()
+        if index < rejection.index
+    )
 
 
 def _is_idle(trace: Trace, actor: str, end_ms: int) -> bool:

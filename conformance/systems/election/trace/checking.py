@@ -6,15 +6,19 @@ a gap.
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator
+from collections.abc import Collection, Iterator, Sequence
 from math import inf
+from typing import cast
 
 from kubeproof.conformance.run.decision import Account
+from kubeproof.conformance.run.details.evidence import Evidence
 from kubeproof.conformance.run.findings import ALL_RELEASES, Excuse, Finding
-from kubeproof.conformance.run.format import CheckedTrace, TraceFinding
+from kubeproof.conformance.run.format import CheckedTrace, Recording, TraceFinding
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.election.trace import causes, hazards
+from kubeproof.conformance.systems.election.trace.changes import list_changes, list_releases
 from kubeproof.conformance.systems.election.trace.events import ADMIN, RIVAL, Trace, read_trace
 from kubeproof.conformance.systems.election.trace.hazards import HAZARDS, Overrun, is_saved_by_pings, measure_overrun
 from kubeproof.conformance.systems.election.trace.progress import (
@@ -34,6 +38,7 @@ from kubeproof.conformance.systems.election.trace.steps import (
     find_rejections,
 )
 from kubeproof.conformance.systems.election.trace.timeline import build_timeline, format_seconds
+from kubeproof.conformance.validation.translation import CheckLog
 
 ONE_LEADER = "one_guarded_leader"
 LEADER_HOLDS = "guarded_leader_holds"
@@ -58,8 +63,20 @@ def check_run(path: str, blocks: Iterator[bytes], limits: Limits) -> CheckedTrac
     if not trace.events:
         return CheckedTrace(0, Account())
     account = check_trace(trace, (), limits)
-    remarks = [f"hazard {finding.excuse.id}: {finding.message}" for finding in account.findings if finding.excuse]
+    remarks = []
+    for index, finding in enumerate(account.findings):
+        remarks.append(f"hazard {finding.code}: {finding.message}" if finding.excuse else f"cause: {finding.code}")
+        if finding.step is not None:  # `check` takes the first evidence for the place of a violation.
+            timeline = [item for item in cast(TraceFinding, finding).evidence if item.line != finding.step]
+            account.findings[index] = finding._replace(evidence=[Evidence(path, finding.step, finding.message), *timeline])
     return CheckedTrace(len(trace.events), account, remarks=remarks)
+
+
+def check_against_specification(_format: str, inputs: Sequence[Recording], limits: Limits, _check_log: CheckLog) -> CheckedTrace:
+    """Check a Run for `check --spec election`, which is what `check` does anyway. Raises InvalidInput and LimitReached."""
+    if len(inputs) > 1:
+        raise InvalidInput(inputs[1].path, None, "expected one Run of an elector at a time, since each test has its own lock")
+    return check_run(*inputs[0], limits)
 
 
 def check_trace(trace: Trace, forbidden: Collection[str], limits: Limits) -> Account:
@@ -78,7 +95,7 @@ def check_trace(trace: Trace, forbidden: Collection[str], limits: Limits) -> Acc
         _check_vacancy(trace, vacancy, account)
     for index, finding in enumerate(account.findings):
         if finding.excuse and finding.excuse.id in forbidden:
-            account.findings[index] = finding._replace(excuse=None, advice=finding.excuse.effect)
+            account.findings[index] = finding._replace(excuse=None)
     account.outside |= list_hazardous(account)
     last = trace.events[-1]
     if last.action != "end":
@@ -103,7 +120,7 @@ def _account_for_work(trace: Trace) -> Account:
     leaders = {event.actor for event in trace.events if event.action == "leading"}
     has_led = any(event.action == "leading" for event in own)
     has_competed = any(leaders - {event.actor} for event in own if event.action == "request")
-    has_released = bool(trace.list_releases())
+    has_released = bool(list_releases(trace))
     account = Account()
     for name, is_checked, lack in (
         (ONE_LEADER, has_competed, "no other candidate becomes leader"),
@@ -127,18 +144,17 @@ def _check_write(trace: Trace, rejection: Rejection, account: Account) -> None:
     if rejection.guard == EARLY_TAKEOVER and age_ms >= duration_ms - RECORD_PRECISION_MS:
         return
     cause = causes.explain_write(trace, rejection)
-    is_takeover = rejection.guard == EARLY_TAKEOVER or not trace.events[rejection.index].releases(replaced)
-    message = (
-        f"{rejection.actor} {'takes' if is_takeover else 'releases'} the {trace.options.lock} of {replaced.actor} "
-        f"{format_seconds(age_ms)} after its renewal, although it lasts {format_seconds(duration_ms)}"
-    )
+    is_takeover = rejection.guard == EARLY_TAKEOVER or list_changes(trace)[rejection.index].is_holding
+    deed = f"{rejection.actor} {'takes' if is_takeover else 'releases'} the {trace.options.lock} of {replaced.actor}"
+    age = format_seconds(age_ms) if age_ms >= OUTPUT_MS else "immediately"
+    message = f"{deed} {age} after its renewal, although it lasts {format_seconds(duration_ms)}"
     finding = _make_finding(trace, rejection, LEADER_HOLDS if is_takeover else RELEASES_OWN, message, cause)
     account.findings.append(finding._replace(evidence=build_timeline(trace, rejection.time_ms + REMAINDER_MS)))
 
 
 def _check_work(trace: Trace, rejection: Rejection, account: Account) -> None:
     overrun = measure_overrun(trace, rejection)
-    if rejection.guard == LATE_STOP and overrun.end_ms - overrun.start_ms <= OUTPUT_MS:
+    if rejection.guard == LATE_STOP and overrun.end_ms - rejection.time_ms <= OUTPUT_MS:
         return
     name = RELEASES_LAST if rejection.guard == EARLY_RELEASE else LEADER_HOLDS
     cause = causes.explain_overrun(trace, rejection, overrun)
@@ -146,7 +162,7 @@ def _check_work(trace: Trace, rejection: Rejection, account: Account) -> None:
     expiry = None
     if rejection.write and rejection.guard != EARLY_RELEASE:
         expiry = rejection.write.time_ms + rejection.write.duration_ms, rejection.actor
-    finding = finding._replace(evidence=build_timeline(trace, overrun.end_ms, expiry))
+    finding = finding._replace(step=trace.locate(overrun.end), evidence=build_timeline(trace, overrun.end_ms, expiry))
     excess_ms = overrun.end_ms - OUTPUT_MS - overrun.allowed_ms
     since_ms = rejection.write.time_ms if rejection.write else 0
     delay_ms = measure_delay_ms(trace, rejection.actor, since_ms, overrun.end_ms)
@@ -167,7 +183,9 @@ def _check_work(trace: Trace, rejection: Rejection, account: Account) -> None:
 
 def _describe_overrun(trace: Trace, rejection: Rejection, overrun: Overrun) -> str:
     lock = trace.options.lock
-    duration = ("at least " if overrun.is_open else "") + format_seconds(overrun.end_ms - overrun.start_ms)
+    duration = format_seconds(overrun.end_ms - rejection.time_ms)
+    if trace.events[overrun.end].actor != rejection.actor:  # The test has ended first.
+        duration = f"at least {duration}"
     if rejection.guard == EARLY_RELEASE:
         return f"{rejection.actor} acts as leader for {duration} after it has released the {lock}"
     if rejection.guard == LATE_STOP:
@@ -182,7 +200,7 @@ def _check_overlap(trace: Trace, account: Account) -> None:
         return
     message = f"two candidates act as leader for {format_seconds(overlap_ms)}"
     if reason := next((finding for finding in account.findings if finding.excuse is None), None):
-        account.findings.append(reason._replace(property=ONE_LEADER, message=message))
+        account.findings.append(reason._replace(property=ONE_LEADER, message=message, step=None, evidence=(), guard=None))
     elif any(event.action == "write" and event.actor == ADMIN and event.args.record is None for event in trace.events):
         message = f"{RIVAL} acquires a new {trace.options.lock} while the holder of the deleted one acts as leader"
         finding: TraceFinding = Finding(ONE_WORKER, message, evidence=build_timeline(trace, trace.events[-1].time_ms))
@@ -197,11 +215,9 @@ def _check_vacancy(trace: Trace, vacancy: Vacancy, account: Account) -> None:
     if vacancy.exit:
         message = f"{vacancy.actor} exits {EXITS_MAX} times without a fault, and never becomes leader"
     else:
-        message = (
-            f"{vacancy.actor} is not leader {format_seconds(end_ms - vacancy.since_ms)} after the last fault, nor is another"
-        )
-    finding: TraceFinding = Finding(LEADS, message, cause.id, (vacancy.actor,), evidence=build_timeline(trace, end_ms))
-    finding = finding._replace(advice=cause.fix)
+        message = f"{vacancy.actor} has not become leader {format_seconds(end_ms - vacancy.since_ms)} after the last fault"
+    line = trace.locate(len(trace.events) - 1)
+    finding: TraceFinding = Finding(LEADS, message, cause.id, (vacancy.actor,), line, build_timeline(trace, end_ms))
     delay_ms = measure_delay_ms(trace, vacancy.actor, vacancy.since_ms, end_ms)
     if vacancy.excess_ms <= delay_ms:
         account.gaps.append(_report_delay(trace, finding, delay_ms, (LEADS,)))
@@ -212,8 +228,7 @@ def _check_vacancy(trace: Trace, vacancy: Vacancy, account: Account) -> None:
 
 
 def _make_finding(trace: Trace, rejection: Rejection, name: str, message: str, cause: causes.Cause) -> TraceFinding:
-    line = trace.locate(rejection.index) if rejection.guard != LATE_STOP else None
-    return Finding(name, message, cause.id, (rejection.actor,), line, guard=rejection.guard, advice=cause.fix)
+    return Finding(name, message, cause.id, (rejection.actor,), trace.locate(rejection.index), guard=rejection.guard)
 
 
 def _excuse(finding: TraceFinding, hazard: str) -> TraceFinding:

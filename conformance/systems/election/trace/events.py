@@ -7,7 +7,6 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from fractions import Fraction
-from itertools import pairwise
 from typing import Annotated, Literal, NamedTuple
 
 import msgspec
@@ -27,8 +26,6 @@ HARNESS = "kubeproof"
 FIRST_LINE = 2
 """The line of the first event, after the header."""
 SECONDS_MAX = 3600
-RELEASED_MS = 1000
-"""The duration in a released record."""
 
 Milliseconds = Annotated[int, Meta(ge=0, le=2**53)]
 Seconds = Annotated[int, Meta(ge=1, le=SECONDS_MAX)]
@@ -123,12 +120,6 @@ class Event(Struct, frozen=True, forbid_unknown_fields=True, omit_defaults=True,
         """How long others wait after a write. client-go does not wait for a record without a duration."""
         return max((self.args.record and self.args.record.duration_ms) or 0, 1)
 
-    def releases(self, previous: Event) -> bool:
-        """Return whether a write frees the lock that the previous one holds. fabric8 only shortens the duration."""
-        if self.holder == previous.holder:
-            return bool(self.holder) and self.duration_ms <= RELEASED_MS < previous.duration_ms
-        return not self.holder
-
 
 class Exchange(NamedTuple):
     """A request, with the response, the `abandon` or the exit that has ended it, and the change that it has made."""
@@ -158,15 +149,6 @@ class Trace(NamedTuple):
     def locate(self, index: int) -> int:
         """Return the line of an event."""
         return self.lines[index] if self.lines else index + FIRST_LINE
-
-    def list_releases(self) -> list[Event]:
-        """Return the writes by which a driver has released its own lock."""
-        writes = [event for event in self.events if event.action == "write"]
-        return [
-            write
-            for previous, write in pairwise(writes)
-            if write.is_of_driver and previous.actor == write.actor and write.releases(previous)
-        ]
 
     def list_exchanges(self, actor: str) -> list[Exchange]:
         """Return the requests of a candidate."""

@@ -10,6 +10,7 @@ from __future__ import annotations
 from math import inf
 from typing import NamedTuple
 
+from kubeproof.conformance.systems.election.trace.changes import list_changes
 from kubeproof.conformance.systems.election.trace.events import Exchange, Trace
 from kubeproof.conformance.systems.election.trace.steps import EARLY_RELEASE, Rejection
 
@@ -36,28 +37,25 @@ PROMPT_MS = 1000
 class Overrun(NamedTuple):
     """The time in which a candidate acts as leader without a valid lock. A `hazard` may allow that up to `allowed_ms`."""
 
-    start_ms: int
+    end: int
+    """The index of the event that ends it, or that of the last event."""
     end_ms: int
-    is_open: bool
-    """Whether the trace ends first."""
     allowed_ms: float
     hazard: str
 
 
 def measure_overrun(trace: Trace, rejection: Rejection) -> Overrun:
     """Return the overrun that starts with a rejection."""
-    end_ms = trace.events[-1].time_ms
-    is_open = True
-    for event in trace.events[rejection.index :]:
-        write = rejection.write
-        is_renewal = event.holder and (write is None or (event.holder == write.holder and not event.releases(write)))
-        if event.actor == rejection.actor and (event.ends_work or is_renewal):
-            end_ms = event.time_ms
-            is_open = False
+    changes = list_changes(trace)
+    end = len(trace.events) - 1
+    for index in range(rejection.index, len(trace.events)):
+        event = trace.events[index]
+        if event.actor == rejection.actor and (event.ends_work or (index in changes and changes[index].is_holding)):
+            end = index
             break
     if rejection.guard == EARLY_RELEASE:
-        return Overrun(rejection.time_ms, end_ms, is_open, _allow_release(trace, rejection), RELEASES_FIRST)
-    return Overrun(rejection.time_ms, end_ms, is_open, *_allow_expiry(trace, rejection))
+        return Overrun(end, trace.events[end].time_ms, _allow_release(trace, rejection), RELEASES_FIRST)
+    return Overrun(end, trace.events[end].time_ms, *_allow_expiry(trace, rejection))
 
 
 def _allow_release(trace: Trace, rejection: Rejection) -> float:

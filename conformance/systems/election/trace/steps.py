@@ -19,6 +19,7 @@ from typing import NamedTuple
 
 from kubeproof.conformance.run.details.evidence import FailedGuard
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.systems.election.trace.changes import Change, Effect, list_changes
 from kubeproof.conformance.systems.election.trace.events import ADMIN, Event, Trace
 from kubeproof.conformance.validation.events import Header, Step
 from kubeproof.conformance.validation.interpreter import Interpreter
@@ -108,11 +109,8 @@ class _Translation:
         """The sender of each request, the version that it overwrites, and whether it names no holder."""
         self._passages: set[int] = set()
         self._candidates: dict[str, _Candidate] = {}
-        self._owners: dict[str, str] = {}
-        """The actor that has first written each identity."""
+        self._changes = list_changes(trace)
         self._version = 0
-        self._latest: Event | None = None
-        """The write that has made the current record, if that names a holder."""
         self._now = 0
         self._index = 0
         for event in trace.events:
@@ -161,7 +159,7 @@ class _Translation:
         if candidate is None:
             return
         if event.action == "write":
-            self._take_write(candidate, event)
+            self._take_write(candidate, self._changes[self._index])
         elif event.action == "leading":
             self._take_start(candidate, event)
         elif event.ends_work:
@@ -212,41 +210,35 @@ class _Translation:
 
     # ---- writes
 
-    def _take_write(self, candidate: _Candidate, event: Event) -> None:
-        replaced = self._latest
-        is_foreign = replaced is not None and replaced.actor != event.actor
-        if replaced and event.releases(replaced):
-            self._add_move(event.actor, self._clear(candidate, event, replaced), replaced)
-            self._latest = None
-        elif event.holder:
-            owner = self._owners.setdefault(event.holder, event.actor)
-            if owner != event.actor and replaced and replaced.holder == event.holder:
-                return  # It has only touched the record of another candidate.
-            self._add_move(event.actor, self._hold(candidate, event, is_foreign=is_foreign), replaced)
-            self._latest = event
+    def _take_write(self, candidate: _Candidate, change: Change) -> None:
+        if change.is_holding:
+            self._add_move(change.write.actor, self._hold(candidate, change), change.replaced)
+        elif change.effect is Effect.RELEASES:
+            self._add_move(change.write.actor, self._clear(candidate, change), change.replaced)
 
-    def _hold(self, candidate: _Candidate, event: Event, *, is_foreign: bool) -> Iterator[Step]:
-        name = _name_element(event)
+    def _hold(self, candidate: _Candidate, change: Change) -> Iterator[Step]:
+        write = change.write
+        name = _name_element(write)
         if name != candidate.name:  # It hands the lock over to its element with the new duration.
             yield from self._stop(candidate)
-            if self._latest and not is_foreign:
+            if change.replaced and not change.is_foreign:
                 yield from self._release(candidate.name, is_stale=False)
             candidate.name = name
-        request = yield from self._acquire(name, is_stale=is_foreign and not event.args.is_current)
+        request = yield from self._acquire(name, is_stale=change.is_foreign and not write.args.is_current)
         candidate.response = {"n": name, "r": request, "w": self._version}
         if candidate.expiry_ms is None:
             yield Step("elector_acquired", candidate.response)
         else:
             yield Step("elector_renewed", candidate.response)
             yield Step("elector_retry", {"n": name})
-        candidate.expiry_ms = self._now + event.duration_ms
-        candidate.write = event
+        candidate.expiry_ms = self._now + write.duration_ms
+        candidate.write = write
 
-    def _clear(self, candidate: _Candidate, event: Event, replaced: Event) -> Iterator[Step]:
-        is_foreign = replaced.actor != event.actor
-        is_stale = is_foreign and not event.args.is_current
-        has_expired = self._now >= replaced.time_ms + replaced.duration_ms
-        if is_foreign and (has_expired or not candidate.write):
+    def _clear(self, candidate: _Candidate, change: Change) -> Iterator[Step]:
+        assert change.replaced is not None
+        is_stale = change.is_foreign and not change.write.args.is_current
+        has_expired = self._now >= change.replaced.time_ms + change.replaced.duration_ms
+        if change.is_foreign and (has_expired or not candidate.write):
             yield from self._acquire(candidate.name, is_stale=is_stale)
             is_stale = False
         if not candidate.leads:

@@ -6,6 +6,7 @@ from collections import Counter
 from collections.abc import Iterator
 
 from kubeproof.conformance.run.details.evidence import Evidence
+from kubeproof.conformance.systems.election.trace.changes import Change, Effect, list_changes
 from kubeproof.conformance.systems.election.trace.events import Event, Fault, Record, Trace
 from kubeproof.conformance.systems.election.trace.hazards import PROMPT_MS
 
@@ -61,14 +62,13 @@ def build_timeline(trace: Trace, end_ms: int, expiry: tuple[int, str] | None = N
 
 def _describe_events(trace: Trace) -> Iterator[tuple[int, Event, str]]:
     """Yield the events that matter, each with its index and its sentence."""
-    previous = None
+    changes = list_changes(trace)
     requests: dict[tuple[str, int | None], Event] = {}
     for index, event in enumerate(trace.events):
         if event.action == "request":
             requests[event.actor, event.args.request] = event
         if event.action == "write":
-            text = _describe_write(event, previous, trace.options.lock)
-            previous = event
+            text = _describe_write(changes[index], trace.options.lock)
         elif event.action in ("request", "response", "abandon"):
             text = _describe_exchange(event, requests[event.actor, event.args.request])
         else:
@@ -77,17 +77,16 @@ def _describe_events(trace: Trace) -> Iterator[tuple[int, Event, str]]:
             yield index, event, text
 
 
-def _describe_write(write: Event, previous: Event | None, lock: str) -> str:
+def _describe_write(change: Change, lock: str) -> str:
+    write, effect, replaced = change
     actor = write.actor
     record = write.args.record
     if record is None:
         return f"{actor} deletes the {lock}"
-    if previous and write.releases(previous):
-        return f"{actor} releases the {lock}" + ("" if previous.actor == actor else f" of {previous.actor}")
-    if not record.holder:
+    if effect is Effect.STAYS_FREE:
         return f"{actor} writes a {lock} without {'any field' if record == Record() else 'a holder'}"
-    if previous and record.holder == previous.holder:
-        return f"{actor} renews the {lock}"
+    if effect is not Effect.ACQUIRES:
+        return f"{actor} {effect.value} the {lock}" + (f" of {replaced.actor}" if replaced and change.is_foreign else "")
     text = f"{actor} acquires the {lock} "
     text += "without a duration" if record.duration_ms is None else f"for {format_seconds(record.duration_ms)}"
     if record.renew_time_ms is None:
@@ -122,7 +121,7 @@ def _describe_other(event: Event) -> str:
     if event.action == "exit":
         return f"{actor} exits" + (f" with {arguments.text}" if arguments.text else "")
     if event.action == "outage":
-        return f"from now on, all {'writes' if arguments.only_writes else 'requests'} of {actor} fail"
+        return f"an outage starts for all {'writes' if arguments.only_writes else 'requests'} of {actor}"
     if event.action == "heal":
-        return f"{actor} reaches the API server again"
+        return "the outage ends"
     return "the test ends" if event.action == "end" else ""
