@@ -44,7 +44,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.incidents import formats
 from kubeproof.impl.release import MIXED, Release
 
 REPLAY = "replay"
-RECORDED_SYSTEMS = ("apiserver", "etcd", "kubernetes")
+RECORDED_SYSTEMS = ("apiserver", "etcd", "kubernetes", "elector")
 ONLY_CHECKED = "a recording of live clients cannot be repeated, so it was checked as by `kubeproof check`"
 NO_MAPPING = "every event is as recorded, but only `kubeproof explore --refines` checks the steps against a custom mapping"
 

@@ -15,7 +15,7 @@ from msgspec.structs import replace
 
 from kubeproof.conformance.conform.elector import scripts
 from kubeproof.conformance.conform.elector.driver import DELAY_MIN_S, Launch, Markers
-from kubeproof.conformance.conform.elector.locks import Lock
+from kubeproof.conformance.conform.elector.locks import LockFormat
 from kubeproof.conformance.conform.elector.scene import Scene
 from kubeproof.conformance.conform.elector.scripts import Test
 from kubeproof.conformance.conform.elector.testbed import Testbed, Unfinished
@@ -58,14 +58,13 @@ class Campaign:
     def __init__(self, setup: Setup, limits: Limits, announce: Callable[[str], None]) -> None:
         self.tests: dict[str, CheckedTest] = {}
         self.gaps: list[Gap] = []
-        self.lock: Lock | None = None
+        self.lock: LockFormat | None = None
         self._setup = setup
         self._limits = limits
         self._announce = announce
         self._queue: list[Test] = []
         self._running: dict[asyncio.Task[Trace], tuple[Test, Scene]] = {}
         self._pings: asyncio.Future[Pings | None] | None = None
-        self._selected = 0
 
     async def run(self) -> None:
         """Run all tests, until a limit is reached. Raises InvalidInput if the command is no driver."""
@@ -83,7 +82,7 @@ class Campaign:
             await asyncio.gather(*tasks, return_exceptions=True)
             await asyncio.sleep(TICK_S)  # The requests that still hang end when their connections have closed.
         only = self._setup.only
-        if only and not self._selected and not self.gaps and not only.search(scripts.FIRST.name):
+        if only and not self.gaps and not any(map(self._is_selected, self.tests)):
             raise InvalidInput("--only", None, f"expected a pattern that matches the name of a test, got {only.pattern!r}")
 
     async def _supervise(self) -> None:
@@ -148,6 +147,9 @@ class Campaign:
             self.gaps.append(Gap(GapKind.STOPPED, "the other tests need a driver that acquires a lock"))
         elif test is scripts.FIRST or test in scripts.SURVEYS:
             self._enqueue(test, trace)
+        else:
+            injected = {event.args.fault for event in trace.events}
+            self._queue += [part for fault, part in test.parts.items() if fault not in injected]
         self._queue.sort(key=lambda waiting: -waiting.length)
 
     def _enqueue(self, survey: Test, trace: Trace) -> None:
@@ -157,10 +159,14 @@ class Campaign:
             self._pings = asyncio.ensure_future(self._setup.observe_pings())
             self._queue += scripts.SURVEYS
             tests += scripts.TESTS
-        only = self._setup.only
-        selected = [test for test in tests if only is None or only.search(test.name)]
-        self._selected += len(selected) + bool(only and only.search(survey.name))
-        self._queue += selected
+        for test in tests:
+            if self._is_selected(test.name):
+                self._queue.append(test)
+            else:
+                self._queue += [part for part in test.parts.values() if self._is_selected(part.name)]
+
+    def _is_selected(self, name: str) -> bool:
+        return self._setup.only is None or bool(self._setup.only.search(name))
 
     def _list_suspects(self) -> list[str]:
         """Return the tests whose violations the driver's pings may excuse."""

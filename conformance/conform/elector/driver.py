@@ -186,6 +186,10 @@ class Driver:
         """Let a fault hit one request for the lock: the next with this verb, after so many of them."""
         self._trap = _Trap(fault, verb, skips)
 
+    def disarm(self) -> None:
+        """Withdraw the fault that waits for a request, if there is one."""
+        self._trap = None
+
     def deliver(self) -> None:
         """Let the delayed requests and responses arrive."""
         while self._delayed:

@@ -7,13 +7,12 @@ sample that the driver has written. Either way, the rest of the harness gets the
 from __future__ import annotations
 
 import json
-import re
 from contextlib import suppress
 from datetime import datetime
 from typing import Any, NamedTuple
 
+from kubeproof.conformance.operators.harness.locks import ISO_DURATION, read_election_record, read_seconds
 from kubeproof.conformance.operators.harness.server import LEADER
-from kubeproof.conformance.systems.kubernetes.objects.fields import at
 from kubeproof.impl.client.requests import CONFIG_MAPS, ENDPOINTS, LEASES, Object, Resource
 from kubeproof.impl.client.times import micro_timestamp, seconds, timestamp
 
@@ -22,11 +21,10 @@ DURATION = "leaseDurationSeconds"
 TIMES = ("acquireTime", "renewTime")
 SYNONYMS = {"leaseDuration": DURATION, "leaderTransitions": "leaseTransitions"}
 """The fields of annotations that a Lease names differently. fabric8 writes the first."""
-ISO_DURATION = re.compile(r"PT(?:(\d+)H)?(?:(\d+)M)?(?:([\d.]+)S)?")
 
 
-class Lock(NamedTuple):
-    """Where the lock is. `sample` is a record as the driver writes it."""
+class LockFormat(NamedTuple):
+    """Where the lock is, and how its record is written. `sample` is one of the driver."""
 
     kind: str
     namespace: str
@@ -55,44 +53,28 @@ class Lock(NamedTuple):
         return value | {"metadata": value["metadata"] | {"annotations": annotations}}
 
 
-def recognise_lock(value: object) -> Lock | None:
+def recognise_lock(value: object) -> LockFormat | None:
     """Return the lock that a written object is, if it names a holder."""
     if not isinstance(value, dict) or value.get("kind") not in RESOURCES or not read_spec(value).get("holderIdentity"):
         return None
-    return Lock(value["kind"], value["metadata"]["namespace"], value["metadata"]["name"], _read_record(value))
+    return LockFormat(value["kind"], value["metadata"]["namespace"], value["metadata"]["name"], read_election_record(value))
 
 
 def read_spec(value: Object) -> Object:
     """Return the record of a lock as the `spec` of a Lease, without the fields that cannot be read."""
     spec: Object = {}
-    for field, content in _read_record(value).items():
+    for field, content in read_election_record(value).items():
         name = SYNONYMS.get(field, field)
         with suppress(ValueError, TypeError, OverflowError, OSError):
             if name in TIMES:
                 spec[name] = micro_timestamp(content if isinstance(content, int | float) else seconds(content))
             elif name == DURATION:
-                spec[name] = max(_read_seconds(content), 0)
+                spec[name] = max(read_seconds(content), 0)
             elif name == "leaseTransitions":
                 spec[name] = int(content)
             elif name == "holderIdentity" and content:
                 spec[name] = str(content)
     return spec
-
-
-def _read_record(value: Object) -> Object:
-    record = value.get("spec")
-    if value["kind"] != "Lease":
-        record = None
-        with suppress(ValueError, RecursionError):
-            record = json.loads(at(value, "metadata", "annotations", LEADER) or "")
-    return record if isinstance(record, dict) else {}
-
-
-def _read_seconds(content: Any) -> int:
-    if isinstance(content, str) and (parts := ISO_DURATION.fullmatch(content)):
-        hours, minutes, rest = (float(part or 0) for part in parts.groups())
-        return int(3600 * hours + 60 * minutes + rest)
-    return int(float(content))
 
 
 def _imitate(name: str, content: Any, example: object) -> object:

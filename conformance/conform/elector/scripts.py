@@ -1,13 +1,13 @@
 """The tests of an elector (docs/reference/elector-tests.md). A script causes faults and waits; it decides nothing.
 
-Three *surveys* have no fault. The requests in their traces are the *points* at which further tests inject each fault.
+Four *surveys* have no fault. The requests in their traces are the *points* at which further tests inject each fault.
 """
 
 from __future__ import annotations
 
 import asyncio
 from collections import Counter
-from collections.abc import Awaitable, Callable, Iterator, Sequence
+from collections.abc import Awaitable, Callable, Iterator, Mapping, Sequence
 from functools import partial
 from signal import SIGCONT, SIGKILL, SIGSTOP, SIGTERM, Signals
 from typing import NamedTuple
@@ -18,7 +18,6 @@ from kubeproof.conformance.conform.elector.testbed import Unfinished
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.election.trace.changes import list_changes, list_releases
 from kubeproof.conformance.systems.election.trace.events import ADMIN, READS, RIVAL, Event, Fault, Trace
-from kubeproof.conformance.systems.election.trace.progress import EXITS_MAX
 from kubeproof.impl.client.requests import Object
 from kubeproof.impl.client.times import micro_timestamp
 
@@ -41,6 +40,8 @@ class Test(NamedTuple):
     name: str
     script: Callable[[Scene], Awaitable[None]]
     length: int
+    parts: Mapping[Fault, Test] = {}
+    """For a test of several faults, a test of each one alone. Those run that it has not come to."""
 
 
 class Point(NamedTuple):
@@ -64,7 +65,6 @@ def _make_spec(scene: Scene, holder: str, duration_s: int, skew_s: int = 0) -> O
 
 
 def _leave_expiring_lock(scene: Scene) -> None:
-    scene.testbed.delete()  # An earlier process of the driver may hold it.
     scene.testbed.write(RIVAL, _make_spec(scene, RIVAL, SHORT_LEASE_S))
 
 
@@ -93,50 +93,48 @@ async def _take_over(leave: Callable[[Scene], None], scene: Scene) -> None:
 
 
 async def _provoke(scene: Scene, point: Point, fault: Fault) -> None:
-    """Bring the driver to a point, and return when a fault has hit it there. Raises Unfinished."""
+    """Start the driver, and return when a fault has hit it at a point. Raises Unfinished."""
     driver = scene.driver
-    for _ in range(EXITS_MAX + 1):
-        if point.phase in (RENEW, RELEASE):
-            if not driver.leads:
-                await scene.lead()
-            driver.inject(fault, point.verb, point.skips)
-            if point.phase == RELEASE:
-                driver.signal(SIGTERM)
-            await scene.wait_for_progress(lambda: not driver.has_trap or not driver.is_running)
-        else:
-            if driver.leads:  # It has got past the point in another way.
-                driver.signal(SIGKILL)
-            driver.inject(fault, point.verb, 0 if driver.is_running else point.skips)
-            if not driver.is_running:
-                await driver.start(scene.testbed.delete if point.phase == CREATE else partial(_leave_expiring_lock, scene))
-            await scene.wait_for_progress(lambda: not driver.has_trap or not driver.is_running or driver.leads)
-        if not driver.has_trap:
-            return
-        if driver.is_running and (point.phase in (RENEW, RELEASE) or not driver.leads):
-            break
-    raise Unfinished(f"{driver.name} does not send the {point.verb} at which the fault {fault} waits")
+    if point.phase in (RENEW, RELEASE):
+        await scene.lead()
+    driver.inject(fault, point.verb, point.skips)
+    if point.phase == RELEASE:
+        driver.signal(SIGTERM)
+    elif point.phase != RENEW:
+        await driver.start(partial(_leave_expiring_lock, scene) if point.phase == TAKEOVER else None)
+    await scene.wait_for_progress(lambda: not driver.has_trap or not driver.is_running)
+    if driver.has_trap:
+        raise Unfinished(f"{driver.name} does not send the {point.verb} at which the fault {fault} waits")
 
 
 async def _inject_errors(point: Point, faults: Sequence[Fault], scene: Scene) -> None:
-    """One process gets all faults in turn, since starting one may take seconds."""
+    """Starting a process may take seconds. So one gets the faults in turn, for as long as it promptly returns to the point."""
     driver = scene.driver
-    for fault in faults:
-        await _provoke(scene, point, fault)
-        if driver.leads and await scene.wait_for_renewal():
+
+    def has_left() -> bool:
+        return not driver.is_running or driver.leads != (point.phase == RENEW)
+
+    await _provoke(scene, point, faults[0])
+    for fault in faults[1:]:
+        if point.phase == RENEW:
+            if not await scene.wait_for_renewal():
+                break
             await asyncio.sleep(SETTLING_S)
-    if point.phase == RELEASE:
-        await scene.wait_for_release()
-    else:
-        await scene.elect(driver)
+        driver.inject(fault, point.verb, point.skips)
+        timeout_s = scene.timers.renew + scene.timers.retry
+        await scene.testbed.wait(lambda: not driver.has_trap or has_left(), timeout_s)
+        if driver.has_trap:
+            break
+    driver.disarm()
+    await scene.wait_for_renewal()
+    await scene.recover()
 
 
 async def _inject_hang(point: Point, scene: Scene) -> None:
     await _provoke(scene, point, "hanging")
-    if point.phase in (CREATE, TAKEOVER):
-        await scene.elect(scene.driver)
-        return
-    scene.start_rival()
-    await scene.wait_for_renewal()
+    if scene.driver.leads:
+        scene.start_rival()
+        await scene.wait_for_renewal()
     await scene.recover()
 
 
@@ -167,10 +165,11 @@ def list_fault_tests(points: Sequence[Point]) -> Iterator[Test]:
     for point in points:
         errors = [fault for fault in ERRORS if point.verb not in READS or fault not in ONLY_OF_WRITES]
         length = {CREATE: 4, TAKEOVER: 5, RENEW: 3, RELEASE: 2}[point.phase]
+        parts = {fault: Test(f"{point.name}-{fault}", partial(_inject_errors, point, [fault]), length - 1) for fault in errors}
         if point.phase == RELEASE:  # A process releases only once.
-            yield from (Test(f"{point.name}-{fault}", partial(_inject_errors, point, [fault]), 0) for fault in errors)
+            yield from parts.values()
         else:
-            yield Test(f"{point.name}-errors", partial(_inject_errors, point, errors), length)
+            yield Test(f"{point.name}-errors", partial(_inject_errors, point, errors), length, parts)
         yield Test(f"{point.name}-hanging", partial(_inject_hang, point), length)
         yield Test(f"{point.name}-late-response", partial(_inject_delay, point, "late-response"), length)
         if point.verb not in READS:
@@ -178,18 +177,19 @@ def list_fault_tests(points: Sequence[Point]) -> Iterator[Test]:
 
 
 def find_points(survey: Trace) -> list[Point]:
-    """Return the points in the trace of a survey."""
+    """Return the points in the trace of a survey. An unfinished one has none, and is a gap or a violation."""
     phase = survey.options.test
     events = survey.events
     if phase == RELEASE:
         start = next((index for index, event in enumerate(events) if event.args.signal == "SIGTERM"), len(events))
         return _list_requests(phase, events[start : max(list_releases(survey), default=0)])
     writes = [index for index, change in list_changes(survey).items() if change.is_holding and change.write.is_of_driver]
-    points = _list_requests(phase, events[: writes[0]]) if writes else []
-    if phase == CREATE and len(writes) > 1:
-        rested_ms = events[writes[-2]].time_ms + 500 * survey.options.timers.retry
-        points += _list_requests(RENEW, [event for event in events[: writes[-1]] if event.time_ms >= rested_ms])
-    return points
+    if not writes or events[-1].args.text:
+        return []
+    if phase != RENEW:
+        return _list_requests(phase, events[: writes[0]])
+    since_ms = events[writes[-1]].time_ms - 500 * survey.options.timers.retry
+    return _list_requests(phase, [event for event in events if event.time_ms >= since_ms])
 
 
 def _list_requests(phase: str, events: Sequence[Event]) -> list[Point]:
@@ -198,7 +198,17 @@ def _list_requests(phase: str, events: Sequence[Event]) -> list[Point]:
     return [Point(phase, verb, skips) for verb, count in counts.items() for skips in range(1 if verb in READS else min(count, 2))]
 
 
-# ---- faults of a leader
+# ---- leaders
+
+
+async def _create(scene: Scene) -> None:
+    await scene.elect(scene.driver)
+
+
+async def _renew(scene: Scene) -> None:
+    """The first renewal may coincide with requests that are sent only once, such as a watch."""
+    await scene.lead()
+    await scene.wait_for_renewal()
 
 
 async def _terminate(scene: Scene) -> None:
@@ -292,9 +302,13 @@ async def _find_own_name(scene: Scene) -> None:
 
 SURVEY_LENGTH = 9
 """Other tests wait for the surveys, which therefore count as the longest."""
-FIRST = Test(CREATE, Scene.lead, SURVEY_LENGTH)
+FIRST = Test(CREATE, _create, SURVEY_LENGTH)
 """The survey that also finds the lock."""
-SURVEYS = (Test(TAKEOVER, partial(_take_over, _leave_expiring_lock), SURVEY_LENGTH), Test(RELEASE, _terminate, SURVEY_LENGTH))
+SURVEYS = (
+    Test(RENEW, _renew, SURVEY_LENGTH),
+    Test(TAKEOVER, partial(_take_over, _leave_expiring_lock), SURVEY_LENGTH),
+    Test(RELEASE, _terminate, SURVEY_LENGTH),
+)
 TESTS = (
     Test("crash", _crash, 5),
     Test("partition-silent", partial(_cut_off, "hanging"), 3),

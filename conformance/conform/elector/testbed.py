@@ -10,7 +10,7 @@ from collections.abc import Callable
 from random import Random
 from typing import Any
 
-from kubeproof.conformance.conform.elector.locks import DURATION, RESOURCES, Lock, read_spec, recognise_lock
+from kubeproof.conformance.conform.elector.locks import DURATION, RESOURCES, LockFormat, read_spec, recognise_lock
 from kubeproof.conformance.systems.election.trace.events import ADMIN, Action, Arguments, Event, Record, Timers
 from kubeproof.conformance.systems.kubernetes.host.libraries import LIBRARIES
 from kubeproof.impl.apiserver.alone import Alone
@@ -30,7 +30,7 @@ class Testbed:
 
     __test__ = False
 
-    def __init__(self, timers: Timers, epoch: float, lock: Lock | None) -> None:
+    def __init__(self, timers: Timers, epoch: float, lock: LockFormat | None) -> None:
         self.timers = timers
         self.lock = lock
         self.events: list[Event] = []
@@ -99,9 +99,9 @@ class Testbed:
         return self.serve(actor, requests.replace(self.lock.path, value))
 
     def delete(self) -> None:
-        """Delete the lock, if it exists."""
-        if self.lock is not None:
-            self.serve(ADMIN, requests.delete_by_name(self.lock.path))
+        """Delete the lock."""
+        assert self.lock is not None
+        self.serve(ADMIN, requests.delete_by_name(self.lock.path))
 
     def _note_change(self, actor: str, arguments: dict[str, Any]) -> None:
         if self.lock is None:

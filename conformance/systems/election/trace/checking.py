@@ -124,7 +124,7 @@ def _account_for_work(trace: Trace) -> Account:
     account = Account()
     for name, is_checked, lack in (
         (ONE_LEADER, has_competed, "no other candidate becomes leader"),
-        (LEADER_HOLDS, has_led or has_competed, "no candidate becomes leader"),
+        (LEADER_HOLDS, has_led or any(event.action == "request" for event in own), "the driver sends no request"),
         (RELEASES_OWN, has_released, "the driver does not release the lock"),
         (RELEASES_LAST, has_released, "the driver does not release the lock"),
         (LEADS, has_led, "the driver has no opportunity to become leader"),
