@@ -6,7 +6,7 @@ RUN := .venv/bin/python -m
 # Tests start many programs, which would compile the same modules again and again.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: ci help setup verify verify-full adapters test-adapters explore-full test test-long test-slice test-slow test-wheel test-fast test-lowest test-newest test-ray test-site check docs site benchmark mutants lock clean
+.PHONY: ci help setup verify verify-full adapters test-adapters explore-full test test-long test-slice test-slow test-wheel test-fast test-lowest test-newest test-ray test-electors test-site check docs site benchmark mutants lock clean
 
 help:  ## list the targets
 	@grep -E '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 16
@@ -58,7 +58,7 @@ PYTEST := $(RUN) pytest -q --durations=15 --maxprocesses=8
 test: compiled  ## run the default tests, of every command and engine (minutes; tests/README.md)
 	$(PYTEST) -n auto
 
-LONG_TARGETS := pytest-long check verify-full test-ray test-newest test-site
+LONG_TARGETS := pytest-long check verify-full test-ray test-electors test-newest test-site
 SKIPPED_TARGET = $(shell command -v $(NEWEST_PYTHON) > /dev/null || echo test-newest)
 
 test-long: compiled test-adapters  ## run the other tests, with all checks, the newest Python, the main job, and ray
@@ -117,13 +117,17 @@ test-newest: setup  ## run the quick tests on the newest supported Python (NEWES
 	$(NEWEST)/bin/python -m pip --disable-pip-version-check install -q --no-deps --no-build-isolation -e .
 	$(NEWEST)/bin/python -m pytest -q $(FAST)
 
-.venv/ray .venv/site: .venv/%: requirements-%.txt | setup
+.venv/ray .venv/electors .venv/site: .venv/%: requirements-%.txt | setup
 	rm -rf $@
 	$(RUN) pip --disable-pip-version-check install -q --no-compile --require-hashes --target $@ -r $<
 
 # ray takes 270 MB, and contributors rarely need it.
 test-ray: compiled .venv/ray  ## run the tests that need a ray cluster, with one on this machine
 	PYTHONPATH=.venv/ray $(RUN) pytest -q -m 'not slow' tests/conformance/workers/test_cluster.py
+
+# The client is kept apart, since kopf would use it in the tests of operators.
+test-electors: .venv/electors  ## test the elector of the official Python client
+	PYTHONPATH=.venv/electors $(RUN) pytest -q -m '' tests/conformance/conform/elector/test_official_client.py
 
 check: setup  ## format, lint, types
 	$(RUN) ruff format --check .
@@ -154,6 +158,7 @@ LOCK := uv pip compile -q --universal --generate-hashes --no-annotate --no-heade
 lock:  ## pin requirements anew (needs uv)
 	$(LOCK) --group dev pyproject.toml -o requirements.txt
 	sed -n 's/^scale = \["\(.*\)"\]/\1/p' pyproject.toml | $(LOCK) -c requirements.txt - -o requirements-ray.txt
+	$(LOCK) --group electors -c requirements.txt -o requirements-electors.txt
 	$(LOCK) --group site -c requirements.txt -o requirements-site.txt
 
 clean:  ## remove what the other targets made

@@ -269,6 +269,12 @@ def make_conform_apiserver(folder, servers: ExitStack):
     return Input(f"conform apiserver {context} --resource configmaps --no-races --seconds 0 --seed 1")
 
 
+@declare
+def make_conform_elector(*_):
+    driver = sys.executable, str(ROOT / "tests/conformance/conform/elector/planted.py"), "impatient"
+    return Input("conform elector --only '^takeover$' --lease 4 --renew 2 --retry 1", component=driver)
+
+
 def plant_wrong_count(url):
     from tests.conformance.conform.store_faults import CountOfPage
 

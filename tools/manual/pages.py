@@ -7,6 +7,8 @@ from collections.abc import Callable, Mapping
 from functools import cache, partial
 from pathlib import Path
 
+from kubeproof.conformance.systems.election.trace.causes import CAUSES
+from kubeproof.conformance.systems.election.trace.hazards import HAZARDS as OF_ELECTORS
 from kubeproof.conformance.systems.kubernetes.logs.facts.properties import EXPLAINED, OF_TESTS
 from kubeproof.conformance.systems.kubernetes.logs.facts.properties import PROPERTIES as OF_LOGS
 from kubeproof.impl.apiserver.registry.kinds import KINDS
@@ -65,6 +67,9 @@ TABLES: dict[str, dict[str, Callable[[], str]]] = {
     "releases.md": {"behaviours": releases.tabulate_behaviours, "earlier-behaviours": releases.tabulate_earlier_behaviours},
     "reference/bugs.md": {"bugs": bugs.all_bugs},
     "reference/commands.md": {"commands": commands.sections},
+    "reference/elector-tests.md": {
+        "causes": partial(table, ("id", "cause", "fix"), [(code(cause.id), cause.title, cause.fix) for cause in CAUSES.values()])
+    },
     "reference/language.md": {"language": language.sections},
     "reference/packages.md": {folder: partial(packages.list_tree, folder) for folder in packages.FOLDERS},
     "reference/properties.md": {system: partial(scenarios.properties, system) for system in EXPLORED}
@@ -80,6 +85,7 @@ TABLES: dict[str, dict[str, Callable[[], str]]] = {
     "reference/hazards.md": {
         "failovers": ids.tabulate_failover_hazards,
         "others": ids.tabulate_other_hazards,
+        "electors": _glossary(("hazard", "what happens"), OF_ELECTORS),
         "real hazards": ids.tabulate_real_hazards,
         "real bugs": ids.tabulate_real_bugs,
     },

@@ -9,7 +9,7 @@ from __future__ import annotations
 import asyncio
 import re
 from collections.abc import Awaitable, Callable, Collection
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 from msgspec.structs import replace
 
@@ -76,7 +76,9 @@ class Campaign:
             self.gaps.append(Gap(GapKind.LIMIT, f"{limit}, with {len(self._queue) + len(self._running)} tests to go"))
             self._withhold_blame()
         finally:
-            tasks = [*self._running, *filter(None, [self._pings])]
+            tasks: list[asyncio.Future[Any]] = [*self._running]
+            if self._pings:
+                tasks.append(self._pings)
             for task in tasks:
                 task.cancel()
             await asyncio.gather(*tasks, return_exceptions=True)
@@ -200,7 +202,7 @@ class Campaign:
 def _require_driver(trace: Trace, markers: Markers) -> None:
     """Raise InvalidInput if the first test shows that the command does not follow the protocol."""
     actions = {event.action for event in trace.events if event.is_of_driver}
-    durations = [event.args.record.duration_ms or 0 for event in trace.events if event.holder and event.args.record]
+    durations = [event.duration_ms for event in trace.events if event.holder]
     problem = ""
     if "request" not in actions:
         problem = f"expected a driver that elects a leader, but {trace.events[-1].args.text}"

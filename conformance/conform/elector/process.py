@@ -111,8 +111,6 @@ class DriverProcess:
         self._tree.signal(number)
 
     def describe_exit(self) -> str | None:
-        if self._endpoint.error:
-            raise self._endpoint.error
         if not self._tree.has_exited():
             return None
         code = self._tree.exit_code or 0
@@ -128,3 +126,5 @@ class DriverProcess:
     def close(self) -> None:
         with defer_signals():
             self._cleanup.close()
+        if self._endpoint.error:
+            asyncio.get_running_loop().call_exception_handler({"exception": self._endpoint.error})

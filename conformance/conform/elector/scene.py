@@ -47,8 +47,7 @@ class Scene:
 
     async def wait_for_progress(self, condition: Callable[[], object]) -> bool:
         """Wait for a condition until a driver that is not leader violates `a_candidate_leads`. Return whether it holds."""
-        record = self.testbed.record
-        return await self.testbed.wait(condition, compute_patience_s(self.timers, record and record.duration_ms) + SETTLING_S)
+        return await self.testbed.wait(condition, compute_patience_s(self.timers, self.testbed.duration_ms) + SETTLING_S)
 
     async def elect(self, driver: Driver) -> None:
         """Wait until a driver is leader. It is started again when it exits. Raises Unfinished."""
@@ -76,8 +75,7 @@ class Scene:
         driver = self.driver
         timers = self.timers
         renewals = driver.renewals
-        record = self.testbed.record
-        allowed_s = max(timers.retry + 2 * timers.renew, timers.lease, ((record and record.duration_ms) or 0) / 1000)
+        allowed_s = max(timers.retry + 2 * timers.renew, timers.lease, self.testbed.duration_ms / 1000)
         await self.testbed.wait(lambda: not driver.leads or driver.renewals > renewals, allowed_s + OVERTIME * timers.lease)
         return driver.leads and driver.renewals > renewals
 

@@ -47,6 +47,11 @@ class Testbed:
         self._has_changed = asyncio.Event()
         self._server = Alone(self.read_timestamp, Random(0), libraries=LIBRARIES)
 
+    @property
+    def duration_ms(self) -> int:
+        """The duration in the present record, or 0."""
+        return (self.record or Record()).duration_ms or 0
+
     def read_wall_clock(self) -> float:
         """Return the seconds since 1970."""
         return self._epoch + self._loop.time()

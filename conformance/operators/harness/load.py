@@ -40,7 +40,7 @@ class DelayMeter:
 
 
 def _read_states(pids: Collection[int]) -> set[str]:
-    states = set()
+    states: set[str] = set()
     for pid in pids:
         with suppress(psutil.Error):
             states.add(psutil.Process(pid).status())

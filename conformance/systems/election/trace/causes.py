@@ -130,8 +130,9 @@ def explain_write(trace: Trace, rejection: Rejection) -> Cause:
         return STALE_RELEASE
     replaced = rejection.write
     assert replaced is not None
+    assert replaced.args.record is not None
     now_ms = rejection.time_ms + PROMPT_MS
-    renew_time_ms = replaced.args.record and replaced.args.record.renew_time_ms
+    renew_time_ms = replaced.args.record.renew_time_ms
     if renew_time_ms is None:
         return SKIPS_WAIT
     if now_ms >= renew_time_ms + replaced.duration_ms:
@@ -183,7 +184,7 @@ def _follows_blind_write(trace: Trace, rejection: Rejection) -> bool:
     return any(
         change.effect is Effect.MODIFIES and change.write.actor == rejection.actor and not change.write.args.is_current
         for index, change in list_changes(trace).items()
-        if index < rejection.index
+        if index < rejection.position
     )
 
 

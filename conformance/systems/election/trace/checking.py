@@ -144,7 +144,7 @@ def _check_write(trace: Trace, rejection: Rejection, account: Account) -> None:
     if rejection.guard == EARLY_TAKEOVER and age_ms >= duration_ms - RECORD_PRECISION_MS:
         return
     cause = causes.explain_write(trace, rejection)
-    is_takeover = rejection.guard == EARLY_TAKEOVER or list_changes(trace)[rejection.index].is_holding
+    is_takeover = rejection.guard == EARLY_TAKEOVER or list_changes(trace)[rejection.position].is_holding
     deed = f"{rejection.actor} {'takes' if is_takeover else 'releases'} the {trace.options.lock} of {replaced.actor}"
     age = format_seconds(age_ms) if age_ms >= OUTPUT_MS else "immediately"
     message = f"{deed} {age} after its renewal, although it lasts {format_seconds(duration_ms)}"
@@ -228,7 +228,7 @@ def _check_vacancy(trace: Trace, vacancy: Vacancy, account: Account) -> None:
 
 
 def _make_finding(trace: Trace, rejection: Rejection, name: str, message: str, cause: causes.Cause) -> TraceFinding:
-    return Finding(name, message, cause.id, (rejection.actor,), trace.locate(rejection.index), guard=rejection.guard)
+    return Finding(name, message, cause.id, (rejection.actor,), trace.locate(rejection.position), guard=rejection.guard)
 
 
 def _excuse(finding: TraceFinding, hazard: str) -> TraceFinding:

@@ -118,7 +118,8 @@ class Event(Struct, frozen=True, forbid_unknown_fields=True, omit_defaults=True,
     @property
     def duration_ms(self) -> int:
         """How long others wait after a write. client-go does not wait for a record without a duration."""
-        return max((self.args.record and self.args.record.duration_ms) or 0, 1)
+        record = self.args.record or Record()
+        return record.duration_ms or 1
 
 
 class Exchange(NamedTuple):

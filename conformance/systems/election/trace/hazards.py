@@ -48,7 +48,7 @@ def measure_overrun(trace: Trace, rejection: Rejection) -> Overrun:
     """Return the overrun that starts with a rejection."""
     changes = list_changes(trace)
     end = len(trace.events) - 1
-    for index in range(rejection.index, len(trace.events)):
+    for index in range(rejection.position, len(trace.events)):
         event = trace.events[index]
         if event.actor == rejection.actor and (event.ends_work or (index in changes and changes[index].is_holding)):
             end = index
@@ -62,7 +62,7 @@ def _allow_release(trace: Trace, rejection: Rejection) -> float:
     """client-go ends the work when the release has returned, which it does by the renew deadline."""
     deadline_ms = rejection.time_ms + 1000 * trace.options.timers.renew
     for exchange in trace.list_exchanges(rejection.actor):
-        if exchange.write is trace.events[rejection.index] and exchange.ending and not exchange.has_failed:
+        if exchange.write is trace.events[rejection.position] and exchange.ending and not exchange.has_failed:
             return min(deadline_ms, exchange.ending.time_ms) + PROMPT_MS
     return deadline_ms + PROMPT_MS
 

@@ -26,9 +26,9 @@ class Vacancy(NamedTuple):
     """The last exit of a driver that exits again and again."""
 
 
-def compute_patience_s(timers: Timers, duration_ms: int | None) -> float:
+def compute_patience_s(timers: Timers, duration_ms: int) -> float:
     """Return how long a driver may take to acquire a lock whose record has this duration."""
-    longer_s = max((duration_ms or 0) / 1000 - timers.lease, 0)
+    longer_s = max(duration_ms / 1000 - timers.lease, 0)
     return 2 * (timers.compute_takeover_s() + longer_s)
 
 
@@ -69,7 +69,7 @@ def find_vacancy(trace: Trace) -> Vacancy | None:
     faulty: set[tuple[str, int | None]] = set()
     exits: list[Event] = []
     calm_ms = 0
-    duration_ms = None
+    duration_ms = 0
     for event in trace.events:
         before = set(obstacles)
         _update_obstacles(obstacles, event)
@@ -78,7 +78,7 @@ def find_vacancy(trace: Trace) -> Vacancy | None:
         if event.ends_process and connected.pop(event.actor, None) is not None:
             exits.append(event)
         if event.action == "write":
-            duration_ms = event.args.record.duration_ms if event.args.record else None
+            duration_ms = event.duration_ms
         if event.action == "request" and event.args.fault:
             faulty.add((event.actor, event.args.request))
         is_fault = (event.actor, event.args.request) in faulty and event.action != "abandon"

@@ -44,13 +44,13 @@ NEVER_SENT = "no request"
 class Rejection(NamedTuple):
     """Something that a candidate does at `time_ms`, although a guard forbids it.
 
-    `index` is the event that reveals it, and `write` the one that has made the record which was replaced, or which has expired.
+    `position` is the index of the event that reveals it. `write` has made the record that is replaced, or that has expired.
     """
 
     guard: FailedGuard
     actor: str
     time_ms: int
-    index: int
+    position: int
     write: Event | None
 
 

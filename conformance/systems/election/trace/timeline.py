@@ -38,7 +38,7 @@ def format_seconds(milliseconds: float) -> str:
 
 
 def build_timeline(trace: Trace, end_ms: int, expiry: tuple[int, str] | None = None) -> list[Evidence]:
-    """Return the events up to a time. Of those that repeat, such as renewals, only the first and the last are kept.
+    """Return the events up to a time. Of those that repeat, only the first and the last are kept, and of renewals the last.
 
     `expiry` is a time at which the record of an actor expires.
     """
@@ -46,14 +46,15 @@ def build_timeline(trace: Trace, end_ms: int, expiry: tuple[int, str] | None = N
         (event.time_ms, trace.locate(index), text) for index, event, text in _describe_events(trace) if event.time_ms <= end_ms
     ]
     counts = Counter(text for _, _, text in rows)
+    renewals = {trace.locate(index) for index, change in list_changes(trace).items() if change.effect is Effect.RENEWS}
     met = Counter[str]()
     kept: list[tuple[int, int | None, str]] = []
     for time_ms, line, text in rows:
         met[text] += 1
-        if met[text] == 1:
+        if met[text] == counts[text]:
+            kept.append((time_ms, line, text + (f" (last of {counts[text]})" if counts[text] > 1 else "")))
+        elif met[text] == 1 and line not in renewals:
             kept.append((time_ms, line, text))
-        elif met[text] == counts[text]:
-            kept.append((time_ms, line, text + (f" (last of {counts[text]})" if counts[text] > 2 else "")))
     if expiry:
         kept.append((expiry[0], None, f"the {trace.options.lock} of {expiry[1]} expires"))
     kept.sort(key=lambda row: row[0])
