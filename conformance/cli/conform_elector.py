@@ -41,7 +41,7 @@ def _make_marker_option(name: str, help_: str) -> Decorator:
 @_make_timer_option("retry", "Its retry period.")
 @_make_marker_option("leading", "The line that it prints when its work starts.")
 @_make_marker_option("stopped", "The line that it prints when its work has ended.")
-@click.option("--only", metavar="REGEX", help="Run only the tests whose names match, and the four without a fault.")
+@click.option("--only", metavar="REGEX", help="Run only the tests whose names match, and those without a fault that they need.")
 @forbid_option
 @click.option("--out", type=click.Path(file_okay=False, path_type=Path), metavar="DIR", help="Save all Runs in this folder.")
 @make_jobs_option("as many as the memory allows")

@@ -112,9 +112,11 @@ class Campaign:
                 lag_s = 0.0
 
     def _start_next(self) -> None:
+        if not self._queue:
+            return
         drivers = [driver for _, scene in self._running.values() for driver in scene.drivers]
-        starting = sum(driver.is_running and not driver.is_connected for driver in drivers)
-        if self._queue and (not self._running or self._setup.can_start(starting, len(self._running))):
+        starting = sum(driver.is_starting() for driver in drivers)
+        if not self._running or self._setup.can_start(starting, len(self._running)):
             test = self._queue.pop(0)
             setup = self._setup
             scene = Scene(Testbed(setup.timers, setup.epoch, self.lock), setup.launch, setup.markers)
@@ -159,7 +161,9 @@ class Campaign:
         tests = [*scripts.list_fault_tests(scripts.find_points(trace))]
         if survey is scripts.FIRST:
             self._pings = asyncio.ensure_future(self._setup.observe_pings())
-            self._queue += scripts.SURVEYS
+            for other in scripts.SURVEYS:
+                if any(map(self._is_selected, scripts.list_possible_names(other.name))):
+                    self._queue.append(other)
             tests += scripts.TESTS
         for test in tests:
             if self._is_selected(test.name):

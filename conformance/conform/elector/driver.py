@@ -37,6 +37,9 @@ class Process(Protocol):
     def measure_delay_s(self, *, is_paused: bool) -> float:
         """Return for how long the machine has kept it from running since the last call, at most."""
 
+    def is_active(self) -> bool:
+        """Return whether it has run since the last call, or waits for a processor."""
+
     def close(self) -> None:
         """Kill it, and drop its connections."""
 
@@ -131,6 +134,10 @@ class Driver:
         if not self.is_connected:
             ending = f"within {START_S} s" if self.is_running else f"before it exits with {self.last_exit}"
             raise Unfinished(f"{self.name} sends no request for a Lease or a ConfigMap {ending}")
+
+    def is_starting(self) -> bool:
+        """Return whether its process is busy with its start. One that sleeps before its first request is not."""
+        return self._process is not None and not self.is_connected and self._process.is_active()
 
     def signal(self, number: signal.Signals) -> None:
         """Send a signal to its process, if it has one."""

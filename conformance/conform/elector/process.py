@@ -6,12 +6,13 @@ import asyncio
 import signal
 import socket
 import ssl
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Hashable, Sequence
 from contextlib import ExitStack, suppress
 from itertools import count
 from secrets import token_urlsafe
 from typing import NamedTuple
 
+from kubeproof.conformance.operators.harness.activity import get_probe
 from kubeproof.conformance.operators.harness.endpoint import Call, Endpoint
 from kubeproof.conformance.operators.harness.environment import LOOPBACK, prepare_launch
 from kubeproof.conformance.operators.harness.inputs import Operator
@@ -102,6 +103,7 @@ class DriverProcess:
         self._tree = tree
         self._endpoint = endpoint
         self._cleanup = cleanup
+        self._progress: Hashable = None
         self._meter = DelayMeter(asyncio.get_running_loop().time)
 
     def read_output(self) -> None:
@@ -122,6 +124,13 @@ class DriverProcess:
     def measure_delay_s(self, *, is_paused: bool) -> float:
         self._tree.find_children()
         return self._meter.measure_s(self._tree.pids, is_paused=is_paused)
+
+    def is_active(self) -> bool:
+        self._tree.find_children()
+        probe = get_probe()
+        before = self._progress
+        self._progress = probe.read_progress(self._tree.pids)
+        return self._progress != before or not probe.are_asleep(self._tree.pids)
 
     def close(self) -> None:
         with defer_signals():

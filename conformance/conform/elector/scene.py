@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable
+from functools import partial
 
 from kubeproof.conformance.conform.elector.driver import Driver, Launch, Markers
 from kubeproof.conformance.conform.elector.rival import Rival
@@ -69,6 +70,11 @@ class Scene:
             what = "does not renew the lock" if driver.leads else "steps down"
             raise Unfinished(f"{driver.name} {what} although there is no fault")
         await asyncio.sleep(SETTLING_S)
+
+    async def follow(self, skew_s: float = 0, stretch: int = 1) -> None:
+        """Start the first driver under a rival, and return after its first attempt. Raises Unfinished."""
+        await self.driver.start(partial(self.start_rival, skew_s, stretch))
+        await asyncio.sleep(self.timers.retry / 2)
 
     async def wait_for_renewal(self) -> bool:
         """Wait until the first driver renews or steps down, or clearly should have. Return whether it has renewed as leader."""

@@ -1,6 +1,6 @@
 """The tests of an elector (docs/reference/elector-tests.md). A script causes faults and waits; it decides nothing.
 
-Four *surveys* have no fault. The requests in their traces are the *points* at which further tests inject each fault.
+Five *surveys* have no fault. The requests in their traces are the *points* at which further tests inject each fault.
 """
 
 from __future__ import annotations
@@ -23,14 +23,19 @@ from kubeproof.impl.client.times import micro_timestamp
 
 CREATE = "create"
 TAKEOVER = "takeover"
+FOLLOW = "follow"
 RENEW = "renew"
 RELEASE = "release"
 ERRORS: tuple[Fault, ...] = ("refused", "409", "429", "500", "502", "lost")
 """The faults that end a request immediately. A lost response is last, since that write changes the lock."""
 ONLY_OF_WRITES = ("409", "lost", "late-request")
+LENGTHS = {CREATE: 4, TAKEOVER: 5, FOLLOW: 5, RENEW: 3, RELEASE: 2}
+"""The `length` of the tests in each phase."""
+WRITES = ("create", "update", "patch", "delete")
 SHORT_LEASE_S = 2
 """The duration in the record of a rival that has crashed, so that a takeover costs little time."""
 SKEW_S = 3600
+POINTS_OF_VERB = 2
 STRETCH = 4
 
 
@@ -97,11 +102,15 @@ async def _provoke(scene: Scene, point: Point, fault: Fault) -> None:
     driver = scene.driver
     if point.phase in (RENEW, RELEASE):
         await scene.lead()
+    elif point.phase == FOLLOW:
+        await scene.follow()
     driver.inject(fault, point.verb, point.skips)
     if point.phase == RELEASE:
         driver.signal(SIGTERM)
-    elif point.phase != RENEW:
-        await driver.start(partial(_leave_expiring_lock, scene) if point.phase == TAKEOVER else None)
+    elif point.phase == TAKEOVER:
+        await driver.start(partial(_leave_expiring_lock, scene))
+    elif point.phase == CREATE:
+        await driver.start()
     await scene.wait_for_progress(lambda: not driver.has_trap or not driver.is_running)
     if driver.has_trap:
         raise Unfinished(f"{driver.name} does not send the {point.verb} at which the fault {fault} waits")
@@ -164,38 +173,56 @@ def list_fault_tests(points: Sequence[Point]) -> Iterator[Test]:
     """Yield a test for each fault at each point."""
     for point in points:
         errors = [fault for fault in ERRORS if point.verb not in READS or fault not in ONLY_OF_WRITES]
-        length = {CREATE: 4, TAKEOVER: 5, RENEW: 3, RELEASE: 2}[point.phase]
+        length = LENGTHS[point.phase]
         parts = {fault: Test(f"{point.name}-{fault}", partial(_inject_errors, point, [fault]), length - 1) for fault in errors}
         if point.phase == RELEASE:  # A process releases only once.
             yield from parts.values()
         else:
             yield Test(f"{point.name}-errors", partial(_inject_errors, point, errors), length, parts)
         yield Test(f"{point.name}-hanging", partial(_inject_hang, point), length)
+        if point.phase == FOLLOW:  # The rival leads already, so a delay would change nothing.
+            continue
         yield Test(f"{point.name}-late-response", partial(_inject_delay, point, "late-response"), length)
         if point.verb not in READS:
             yield Test(f"{point.name}-late-request", partial(_inject_delay, point, "late-request"), length)
 
 
+def list_possible_names(phase: str) -> list[str]:
+    """Return the name of a survey, and those of all tests to which it may lead."""
+    points = [Point(phase, verb, skips) for verb in (*READS, *WRITES) for skips in range(POINTS_OF_VERB)]
+    return [phase, *(part.name for test in list_fault_tests(points) for part in (test, *test.parts.values()))]
+
+
 def find_points(survey: Trace) -> list[Point]:
-    """Return the points in the trace of a survey. An unfinished one has none, and is a gap or a violation."""
+    """Return the points in the trace of a survey. Reads repeat while a candidate waits, so only the first of them is one."""
+    if survey.events[-1].args.text:  # The survey is unfinished, and so a gap or a violation.
+        return []
+    points = []
+    verbs = Counter(event.args.verb for event in _select_phase(survey) if event.action == "request")
+    for verb, count in verbs.items():
+        distinct = 1 if verb in READS else min(count, POINTS_OF_VERB)
+        points += [Point(survey.options.test, verb, skips) for skips in range(distinct)]
+    return points
+
+
+def _select_phase(survey: Trace) -> Sequence[Event]:
+    """Return the events of a survey that belong to its phase, and not to the way there."""
     phase = survey.options.test
     events = survey.events
+    writes = [index for index, change in list_changes(survey).items() if change.is_holding and change.write.is_of_driver]
     if phase == RELEASE:
         start = next((index for index, event in enumerate(events) if event.args.signal == "SIGTERM"), len(events))
-        return _list_requests(phase, events[start : max(list_releases(survey), default=0)])
-    writes = [index for index, change in list_changes(survey).items() if change.is_holding and change.write.is_of_driver]
-    if not writes or events[-1].args.text:
+        return events[start : max(list_releases(survey), default=0)]
+    if phase == FOLLOW:
+        start_ms = next(event.time_ms for event in events if event.actor == RIVAL)
+        since_ms = (start_ms + events[-1].time_ms) / 2
+        return [event for event in events if event.time_ms > since_ms and event.args.verb in READS and not writes]
+    if not writes:
         return []
-    if phase != RENEW:
-        return _list_requests(phase, events[: writes[0]])
-    since_ms = events[writes[-1]].time_ms - 500 * survey.options.timers.retry
-    return _list_requests(phase, [event for event in events if event.time_ms >= since_ms])
-
-
-def _list_requests(phase: str, events: Sequence[Event]) -> list[Point]:
-    """Reads repeat while a candidate waits, so only the first with each verb is a point."""
-    counts = Counter(event.args.verb for event in events if event.action == "request")
-    return [Point(phase, verb, skips) for verb, count in counts.items() for skips in range(1 if verb in READS else min(count, 2))]
+    if phase == RENEW:
+        since_ms = events[writes[-1]].time_ms - 1000 * survey.options.timers.retry / 2
+        return [event for event in events if event.time_ms >= since_ms]
+    return events[: writes[0]]
 
 
 # ---- leaders
@@ -274,14 +301,23 @@ async def _replace_lock(scene: Scene) -> None:
 async def _follow(scene: Scene, skew_s: int = 0, stretch: int = 1) -> None:
     driver = scene.driver
     timers = scene.timers
-    await driver.start(partial(scene.start_rival, skew_s, stretch))
-    await scene.testbed.wait(lambda: driver.leads or not driver.is_running, timers.compute_takeover_s() + timers.retry)
+    await scene.follow(skew_s, stretch)
+    await scene.testbed.wait(lambda: driver.leads or not driver.is_running, timers.compute_takeover_s())
     if not driver.is_running:
         raise Unfinished(f"{driver.name} exits while the rival is leader, with {driver.last_exit}")
     if driver.leads:
         await asyncio.sleep(timers.retry + timers.renew)
-    elif stretch == 1:
-        await scene.recover()
+
+
+async def _outlast_slow_clock(scene: Scene) -> None:
+    await _follow(scene, -SKEW_S)
+    await scene.recover()
+
+
+async def _terminate_follower(scene: Scene) -> None:
+    await scene.follow()
+    scene.driver.signal(SIGTERM)
+    await scene.wait_for_release()
 
 
 async def _find_own_name(scene: Scene) -> None:
@@ -305,6 +341,7 @@ SURVEY_LENGTH = 9
 FIRST = Test(CREATE, _create, SURVEY_LENGTH)
 """The survey that also finds the lock."""
 SURVEYS = (
+    Test(FOLLOW, _follow, SURVEY_LENGTH),
     Test(RENEW, _renew, SURVEY_LENGTH),
     Test(TAKEOVER, partial(_take_over, _leave_expiring_lock), SURVEY_LENGTH),
     Test(RELEASE, _terminate, SURVEY_LENGTH),
@@ -326,8 +363,8 @@ TESTS = (
     Test("lock-released", partial(_take_over, _leave_released_lock), 4),
     Test("lock-without-times", partial(_take_over, _leave_lock_without_times), 4),
     Test("lock-with-own-name", _find_own_name, 2),
-    Test("rival-renews", _follow, 5),
-    Test("rival-clock-behind", partial(_follow, skew_s=-SKEW_S), 4),
+    Test("follower-sigterm", _terminate_follower, 0),
+    Test("rival-clock-behind", _outlast_slow_clock, 4),
     Test("rival-clock-ahead", partial(_take_over, _leave_lock_of_the_future), 4),
     Test("rival-longer-lease", partial(_follow, stretch=STRETCH), 2),
 )

@@ -73,6 +73,7 @@ class _Candidate:
     """Until when it may act as leader; None while it may not."""
     write: Event | None = None
     """Its last write as holder, since its process has started."""
+    is_terminating: bool = False
     response: dict[str, object] = field(default_factory=dict)
     """The arguments of the response to that write."""
 
@@ -166,6 +167,9 @@ class _Translation:
             candidate.leads = False
         elif event.action == "start":
             candidate.write = None
+            candidate.is_terminating = False
+        elif event.args.signal == "SIGTERM":
+            candidate.is_terminating = True
 
     def _add_move(self, actor: str, steps: Iterable[Step], write: Event | None = None) -> None:
         self.moves.append(_Move([*steps], Rejection(LATE_STOP, actor, self._now, self._index, write)))
@@ -238,7 +242,8 @@ class _Translation:
         assert change.replaced is not None
         is_stale = change.is_foreign and not change.write.args.is_current
         has_expired = self._now >= change.replaced.time_ms + change.replaced.duration_ms
-        if change.is_foreign and (has_expired or not candidate.write):
+        is_meant_as_release = candidate.write is not None or candidate.is_terminating
+        if change.is_foreign and (has_expired or not is_meant_as_release):
             yield from self._acquire(candidate.name, is_stale=is_stale)
             is_stale = False
         if not candidate.leads:

@@ -47,6 +47,8 @@ class Elector:
                 await self.host.sleep(self.retry)
         if self.leads:
             await self.step_down()
+        elif "follower-releases" in self.traits:
+            await self.write((await self.call("GET"))[1], "", 1)
         while "stays-up" in self.traits and not self.is_terminating:
             await self.host.sleep(self.retry)
 
@@ -78,6 +80,8 @@ class Elector:
     async def attempt(self):
         code, stored = await self.call("GET")
         if code == 502 and "dies-of-html" in self.traits:
+            await self.host.sleep(3600)
+        if code == 500 and self.observed and not self.leads and "follower-dies" in self.traits:
             await self.host.sleep(3600)
         if code not in (200, 404):
             return False

@@ -85,6 +85,9 @@ class Task:
     def measure_delay_s(self, *, is_paused):  # noqa: ARG002
         return 0
 
+    def is_active(self):
+        return True
+
     def close(self):
         self.task.cancel()
 

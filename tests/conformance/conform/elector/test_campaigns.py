@@ -35,7 +35,9 @@ MISTAKES = {
     "no-version config-map": ("renew-patch-late-request", "write_without_version", "resource_version"),
     "stale-release": ("pause-sigterm", "stale_release", "own_record"),
     "stale-release shortens": ("pause-sigterm", "stale_release", "own_record"),
-    "impatient": ("rival-renews", "valid_lock_taken", "free_or_own_or_expired"),
+    "follower-releases": ("follower-sigterm", "stale_release", "own_record"),
+    "follower-dies": ("follow-get-errors", "campaign_ends", None),
+    "impatient": ("follow", "valid_lock_taken", "free_or_own_or_expired"),
     "remote-clock": ("rival-clock-behind", "renew_time_trusted", "free_or_own_or_expired"),
     "own-duration": ("rival-longer-lease", "own_duration", "free_or_own_or_expired"),
     "own-duration config-map": ("rival-longer-lease", "own_duration", "free_or_own_or_expired"),
@@ -60,7 +62,7 @@ VARIATIONS = (
 DOCUMENTED_BUGS = {
     "expiry_by_renew_time": ("rival-clock", "renew_time_trusted"),
     "first_observation_by_renew_time": ("rival-clock", "renew_time_trusted"),
-    "renewals_not_observed": ("rival-renews|rival-clock", "valid_lock_taken"),
+    "renewals_not_observed": ("^follow$|rival-clock", "valid_lock_taken"),
     "own_lease_duration_used": ("rival-longer", "own_duration"),
     "unknown_outcome_taken_as_renewed": ("outage-500", "no_deadline"),
     "deadline_waits_for_answer": ("partition-silent", "no_deadline"),
@@ -190,7 +192,7 @@ def test_an_elector_that_does_not_release_is_not_checked_for_that():
 
 
 def test_a_starved_elector_is_unknown_and_never_violated():
-    result = run_planted("", "^partition|^rival-renews|errors", host=Starved)
+    result = run_planted("", "^partition|^follow$|errors", host=Starved)
     assert result.verdict is Verdict.UNKNOWN
     assert any("the machine was too busy" in gap.reason for gap in result.gaps)
 
