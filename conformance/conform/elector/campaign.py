@@ -16,6 +16,7 @@ from msgspec.structs import replace
 from kubeproof.conformance.conform.elector import scripts
 from kubeproof.conformance.conform.elector.driver import DELAY_MIN_S, Launch, Markers
 from kubeproof.conformance.conform.elector.locks import LockFormat
+from kubeproof.conformance.conform.elector.points import find_points, list_fault_tests, list_possible_names
 from kubeproof.conformance.conform.elector.scene import Scene
 from kubeproof.conformance.conform.elector.scripts import Test
 from kubeproof.conformance.conform.elector.testbed import Testbed, Unfinished
@@ -158,11 +159,11 @@ class Campaign:
 
     def _enqueue(self, survey: Test, trace: Trace) -> None:
         """Add the tests that a survey makes possible."""
-        tests = [*scripts.list_fault_tests(scripts.find_points(trace))]
+        tests = [*list_fault_tests(find_points(trace))]
         if survey is scripts.FIRST:
             self._pings = asyncio.ensure_future(self._setup.observe_pings())
             for other in scripts.SURVEYS:
-                if any(map(self._is_selected, scripts.list_possible_names(other.name))):
+                if any(map(self._is_selected, list_possible_names(other.name))):
                     self._queue.append(other)
             tests += scripts.TESTS
         for test in tests:

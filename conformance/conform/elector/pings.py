@@ -7,14 +7,18 @@ exchanges the settings, and then says nothing more (RFC 9113, sections 3.4, 4.1 
 from __future__ import annotations
 
 import asyncio
+from collections.abc import Callable
 from contextlib import ExitStack, suppress
 
 from kubeproof.conformance.conform.elector.driver import START_S
 from kubeproof.conformance.conform.elector.process import Launcher
+from kubeproof.conformance.operators.harness.load import DelayMeter
+from kubeproof.conformance.operators.harness.process import ProcessTree
 from kubeproof.conformance.systems.election.trace.events import Pings
 
 SILENCE_S = 65
 """client-go pings after 30 s, and the official Java client after 60 s."""
+POLL_S = 1
 PREFACE_BYTES = 24
 HEADER_BYTES = 9
 SETTINGS = 4
@@ -27,18 +31,18 @@ class SilentServer:
 
     def __init__(self) -> None:
         self.pings: Pings | None = None
-        self.has_client = asyncio.Event()
-        self.is_finished = asyncio.Event()
+        self.has_client = False
+        self.is_finished = False
 
     async def serve(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         """Observe one connection."""
-        self.has_client.set()
+        self.has_client = True
         try:
             if writer.get_extra_info("ssl_object").selected_alpn_protocol() == "h2":
                 writer.write(_make_frame(SETTINGS, 0) + _make_frame(SETTINGS, ACK))
                 await self._read_frames(reader)
             else:
-                self.is_finished.set()
+                self.is_finished = True
         finally:
             writer.transport.abort()
 
@@ -54,9 +58,9 @@ class SilentServer:
                 if header[3] == PING and not header[4] & ACK and first_ms is None:
                     first_ms = int(1000 * (loop.time() - opened))
                     self.pings = self.pings or Pings(first_ms)
-        if first_ms is not None and not self.is_finished.is_set():
+        if first_ms is not None and not self.is_finished:
             self.pings = Pings(first_ms, int(1000 * (loop.time() - opened)))
-            self.is_finished.set()
+            self.is_finished = True
 
 
 def _make_frame(kind: int, flags: int) -> bytes:
@@ -73,9 +77,16 @@ async def observe_pings(launcher: Launcher) -> Pings | None:
         seat = launcher.make_seat(cleanup)
         server = await asyncio.start_server(silent.serve, sock=seat.listener, ssl=tls)
         cleanup.callback(server.close)
-        launcher.start("driver-1", seat, lambda _line: None, cleanup)
-        with suppress(TimeoutError):
-            await asyncio.wait_for(silent.has_client.wait(), START_S)
-            await asyncio.wait_for(silent.is_finished.wait(), SILENCE_S)
-        silent.is_finished.set()  # That we kill it is not its reaction.
+        tree = launcher.start("driver-1", seat, lambda _line: None, cleanup)
+        await _wait(tree, lambda: silent.has_client, START_S)
+        await _wait(tree, lambda: silent.is_finished or not silent.has_client, SILENCE_S)
         return silent.pings
+
+
+async def _wait(tree: ProcessTree, is_over: Callable[[], bool], timeout_s: float) -> None:
+    """Wait until a condition holds or the process has exited. The time in which it has no processor does not count."""
+    meter = DelayMeter(asyncio.get_running_loop().time)
+    while timeout_s > 0 and not is_over() and not tree.has_exited():
+        await asyncio.sleep(POLL_S)
+        tree.find_children()
+        timeout_s -= POLL_S - meter.measure_s(tree.pids)

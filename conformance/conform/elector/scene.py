@@ -92,7 +92,8 @@ class Scene:
 
     async def wait_for_release(self) -> None:
         """Give the first driver the time to release the lock, and to exit."""
-        await self.testbed.wait(lambda: not self.driver.is_running, self.timers.retry + 1)
+        timeout_s = self.timers.lease if self.driver.is_terminating else self.timers.retry + 1
+        await self.testbed.wait(lambda: not self.driver.is_running, timeout_s)
 
     async def recover(self) -> None:
         """End the faults and the rivals, and wait until the first driver is leader, unless it exits. Raises Unfinished."""

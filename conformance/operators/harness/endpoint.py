@@ -167,7 +167,8 @@ class Endpoint:
             await self._application(scope, receive, send)
         except ConnectionReset:
             scope["lost"].remove_done_callback(cancel)
-            scope["abort"]()
+            if not scope["lost"].done():
+                scope["abort"]()
             await asyncio.wait([scope["lost"]])  # Otherwise uvicorn would respond with 500.
         except asyncio.CancelledError:
             pass

@@ -46,6 +46,11 @@ IGNORES_LOSS = Cause(
     "Count only an accepted write as a renewal, and step down when there has been none for the renew deadline.",
     f"{UPSTREAM}/kubernetes/issues/44887",
 )
+SHORT_DURATION = Cause(
+    "duration_too_short",
+    "A leader writes no leaseDurationSeconds, or a shorter one than it relies on",
+    "Write the configured lease duration into leaseDurationSeconds, in seconds, with each acquisition and renewal.",
+)
 STOPS_RENEWING = Cause(
     "renewal_ends",
     "A leader stays active after it has stopped renewing",
@@ -116,7 +121,17 @@ GIVES_UP = Cause(
 CAUSES = {
     cause.id: cause
     for cause in (
-        *(NO_DEADLINE, IGNORES_LOSS, STOPS_RENEWING, UNEARNED_START, RELEASES_EARLY, UNCONDITIONAL, STALE_RELEASE, STEALS),
+        *(
+            NO_DEADLINE,
+            IGNORES_LOSS,
+            SHORT_DURATION,
+            STOPS_RENEWING,
+            UNEARNED_START,
+            RELEASES_EARLY,
+            UNCONDITIONAL,
+            STALE_RELEASE,
+            STEALS,
+        ),
         *(TRUSTS_CLOCK, OWN_DURATION, SKIPS_WAIT, NEVER_LEADS, NEEDS_FIELDS, GIVES_UP),
     )
 }
@@ -146,6 +161,8 @@ def explain_overrun(trace: Trace, rejection: Rejection, overrun: Overrun) -> Cau
     """Return why a candidate has acted as leader for longer than was allowed."""
     if rejection.guard == EARLY_RELEASE:
         return RELEASES_EARLY
+    if rejection.write and rejection.write.duration_ms < 1000 * trace.options.timers.lease:
+        return SHORT_DURATION
     if rejection.write is None or (rejection.guard != LATE_STOP and not overrun.hazard):
         return UNCONDITIONAL if _follows_blind_write(trace, rejection) else UNEARNED_START
     if list_pending(trace, rejection.actor, overrun.allowed_ms):

@@ -154,7 +154,7 @@ def _check_write(trace: Trace, rejection: Rejection, account: Account) -> None:
 
 def _check_work(trace: Trace, rejection: Rejection, account: Account) -> None:
     overrun = measure_overrun(trace, rejection)
-    if rejection.guard == LATE_STOP and overrun.end_ms - rejection.time_ms <= OUTPUT_MS:
+    if rejection.guard not in (EARLY_RELEASE, UNWRITTEN_START) and overrun.end_ms - rejection.time_ms <= OUTPUT_MS:
         return
     name = RELEASES_LAST if rejection.guard == EARLY_RELEASE else LEADER_HOLDS
     cause = causes.explain_overrun(trace, rejection, overrun)

@@ -38,6 +38,10 @@ class Elector:
             self.path = "/api/v1/namespaces/default/configmaps"
 
     async def run(self):
+        if "leads-at-start" in self.traits:
+            self.renewed = self.host.now()
+            self.say(leads=True)
+            await self.host.sleep(1)
         while not self.is_terminating and not self.has_lost():
             began = self.host.now()
             if await self.attempt():
@@ -141,6 +145,8 @@ class Elector:
     async def write(self, stored, holder, duration):
         now = datetime.fromtimestamp(self.host.wall(), UTC).strftime("%Y-%m-%dT%H:%M:%S.%fZ")
         record = {"holderIdentity": holder, "leaseDurationSeconds": duration, "acquireTime": now, "renewTime": now}
+        if "no-duration" in self.traits:
+            del record["leaseDurationSeconds"]
         metadata = {"name": "lock"}
         if stored and "no-version" not in self.traits:
             metadata["resourceVersion"] = stored["metadata"]["resourceVersion"]

@@ -1,0 +1,169 @@
+"""Finds the requests that a driver sends in each phase, and makes a test for each fault at each of these *points*."""
+
+from __future__ import annotations
+
+import asyncio
+from collections import Counter
+from collections.abc import Iterator, Sequence
+from functools import partial
+from signal import SIGKILL, SIGTERM
+from typing import NamedTuple
+
+from kubeproof.conformance.conform.elector.scene import SETTLING_S, Scene
+from kubeproof.conformance.conform.elector.scripts import CREATE, FOLLOW, RELEASE, RENEW, TAKEOVER, Test, leave_expiring_lock
+from kubeproof.conformance.conform.elector.testbed import Unfinished
+from kubeproof.conformance.systems.election.trace.changes import list_changes, list_releases
+from kubeproof.conformance.systems.election.trace.events import READS, RIVAL, Event, Fault, Trace
+
+ERRORS: tuple[Fault, ...] = ("refused", "409", "429", "500", "502", "lost")
+"""The faults that end a request immediately. A lost response is last, since that write changes the lock."""
+ONLY_OF_WRITES = ("409", "lost", "late-request")
+LENGTHS = {CREATE: 4, TAKEOVER: 5, FOLLOW: 5, RENEW: 3, RELEASE: 2}
+"""The `length` of the tests in each phase."""
+WRITES = ("create", "update", "patch", "delete")
+POINTS_OF_VERB = 2
+
+
+class Point(NamedTuple):
+    """A request in a phase: the first with its verb after so many `skips`."""
+
+    phase: str
+    verb: str
+    skips: int = 0
+
+    @property
+    def name(self) -> str:
+        return f"{self.phase}-{self.verb}" + (f"{self.skips + 1}" if self.skips else "")
+
+
+def find_points(survey: Trace) -> list[Point]:
+    """Return the points in the trace of a survey. Reads repeat while a candidate waits, so only the first of them is one."""
+    if survey.events[-1].args.text:  # The survey is unfinished, and so a gap or a violation.
+        return []
+    points = []
+    verbs = Counter(event.args.verb for event in _select_phase(survey) if event.action == "request")
+    for verb, count in verbs.items():
+        distinct = 1 if verb in READS else min(count, POINTS_OF_VERB)
+        points += [Point(survey.options.test, verb, skips) for skips in range(distinct)]
+    return points
+
+
+def _select_phase(survey: Trace) -> Sequence[Event]:
+    """Return the events of a survey that belong to its phase, and not to the way there."""
+    phase = survey.options.test
+    events = survey.events
+    writes = [index for index, change in list_changes(survey).items() if change.is_holding and change.write.is_of_driver]
+    if phase == RELEASE:
+        start = next((index for index, event in enumerate(events) if event.args.signal == "SIGTERM"), len(events))
+        return events[start : max(list_releases(survey), default=0)]
+    if phase == FOLLOW:
+        start_ms = next(event.time_ms for event in events if event.actor == RIVAL)
+        since_ms = (start_ms + events[-1].time_ms) / 2
+        return [event for event in events if event.time_ms > since_ms and event.args.verb in READS and not writes]
+    if not writes:
+        return []
+    if phase == RENEW:
+        rest_ms = 1000 * survey.options.timers.retry / 2
+        times_ms = [events[index].time_ms for index in writes]
+        previous_ms = max((time_ms for time_ms in times_ms if time_ms < times_ms[-1] - rest_ms), default=times_ms[0])
+        return [event for event in events if event.time_ms >= previous_ms + rest_ms]
+    return events[: writes[0]]
+
+
+def list_fault_tests(points: Sequence[Point]) -> Iterator[Test]:
+    """Yield a test for each fault at each point."""
+    for point in points:
+        errors = [fault for fault in ERRORS if point.verb not in READS or fault not in ONLY_OF_WRITES]
+        length = LENGTHS[point.phase]
+        parts = {fault: Test(f"{point.name}-{fault}", partial(_inject_errors, point, [fault]), length - 1) for fault in errors}
+        if point.phase == RELEASE:  # A process releases only once.
+            yield from parts.values()
+        else:
+            yield Test(f"{point.name}-errors", partial(_inject_errors, point, errors), length, parts)
+        yield Test(f"{point.name}-hanging", partial(_inject_hang, point), length)
+        if point.phase == FOLLOW:  # The rival leads already, so a delay would change nothing.
+            continue
+        yield Test(f"{point.name}-late-response", partial(_inject_delay, point, "late-response"), length)
+        if point.verb not in READS:
+            yield Test(f"{point.name}-late-request", partial(_inject_delay, point, "late-request"), length)
+
+
+def list_possible_names(phase: str) -> list[str]:
+    """Return the name of a survey, and those of all tests to which it may lead."""
+    points = [Point(phase, verb, skips) for verb in (*READS, *WRITES) for skips in range(POINTS_OF_VERB)]
+    return [phase, *(part.name for test in list_fault_tests(points) for part in (test, *test.parts.values()))]
+
+
+# ---- scripts
+
+
+async def _provoke(scene: Scene, point: Point, fault: Fault) -> None:
+    """Start the driver, and return when a fault has hit it at a point. Raises Unfinished."""
+    driver = scene.driver
+    if point.phase in (RENEW, RELEASE):
+        await scene.lead()
+    elif point.phase == FOLLOW:
+        await scene.follow()
+    driver.inject(fault, point.verb, point.skips)
+    if point.phase == RELEASE:
+        driver.signal(SIGTERM)
+    elif point.phase == TAKEOVER:
+        await driver.start(partial(leave_expiring_lock, scene))
+    elif point.phase == CREATE:
+        await driver.start()
+    await scene.wait_for_progress(lambda: not driver.has_trap or not driver.is_running)
+    if driver.has_trap:
+        raise Unfinished(f"{driver.name} does not send the {point.verb} at which the fault {fault} waits")
+
+
+async def _inject_errors(point: Point, faults: Sequence[Fault], scene: Scene) -> None:
+    """Starting a process may take seconds. So one gets the faults in turn, for as long as it promptly returns to the point."""
+    driver = scene.driver
+
+    def has_left() -> bool:
+        return not driver.is_running or driver.leads != (point.phase == RENEW)
+
+    await _provoke(scene, point, faults[0])
+    for fault in faults[1:]:
+        if point.phase == RENEW:
+            if not await scene.wait_for_renewal():
+                break
+            await asyncio.sleep(SETTLING_S)
+        driver.inject(fault, point.verb, point.skips)
+        timeout_s = scene.timers.renew + scene.timers.retry
+        await scene.testbed.wait(lambda: not driver.has_trap or has_left(), timeout_s)
+        if driver.has_trap:
+            break
+    driver.disarm()
+    await scene.wait_for_renewal()
+    await scene.recover()
+
+
+async def _inject_hang(point: Point, scene: Scene) -> None:
+    await _provoke(scene, point, "hanging")
+    if scene.driver.leads:
+        scene.start_rival()
+        await scene.wait_for_renewal()
+    await scene.recover()
+
+
+async def _inject_delay(point: Point, fault: Fault, scene: Scene) -> None:
+    """The request or its response arrives when the rival has taken over."""
+    driver = scene.driver
+    await _provoke(scene, point, fault)
+    renewals = driver.renewals
+    rival = scene.start_rival()
+    await scene.wait_for_progress(lambda: rival.leads or driver.renewals > renewals)
+    if not rival.leads:  # It has tried again in time.
+        await asyncio.sleep(scene.timers.retry)
+        if fault == "late-response":
+            driver.deliver()
+            await scene.recover()
+            return
+        driver.signal(SIGKILL)
+        await scene.wait_for_rival(rival)
+    await asyncio.sleep(scene.timers.retry)
+    driver.deliver()
+    await scene.testbed.wait(lambda: driver.leads or not driver.is_running, scene.timers.retry)
+    await scene.wait_for_renewal()
+    await scene.recover()
