@@ -183,7 +183,11 @@ def test_what_follows_a_violation_of_a_trace_does_not_hide_it(tmp_path: Path, ba
         (HEADER, None, "expected events after the first line, found none"),
         (HEADER + b"\n\n", None, "expected events after the first line, found none"),
         (START, 1, "expected the header of a Run"),
-        (HEADER.replace(b"raft", b"rift") + START, 1, "system: expected raft or etcd or apiserver or manifests, got 'rift'"),
+        (
+            HEADER.replace(b"raft", b"rift") + START,
+            1,
+            "system: expected raft or elector or etcd or apiserver or manifests, got 'rift'",
+        ),
         (HEADER.replace(b'"version":1', b'"version":9') + START, 1, "version: expected 1, got 9"),
         (HEADER + HEADER, 2, "expected an event, got a second header"),
         (HEADER + START + b'{"action":' * 700_000 + b"\n", 3, "deeply"),

@@ -83,6 +83,8 @@ def check_trace(trace: Trace, forbidden: Collection[str], limits: Limits) -> Acc
     """Return the account of a trace with events. Each finding has its cause or hazard as `code`. Raises LimitReached."""
     account = _account_for_work(trace)
     for rejection in find_rejections(trace, limits):
+        if _is_imprecision(rejection):
+            continue
         if rejection.actor == RIVAL:
             reason = f"in the test {trace.options.test}, the machine has delayed the rival beyond its lease"
             account.gaps.append(Gap(GapKind.UNSETTLED, reason))
@@ -136,13 +138,19 @@ def _account_for_work(trace: Trace) -> Account:
     return account
 
 
+def _is_imprecision(rejection: Rejection) -> bool:
+    """Return whether it is a takeover that is no earlier than one of client-go may be."""
+    replaced = rejection.write
+    if rejection.guard != EARLY_TAKEOVER or replaced is None:
+        return False
+    return rejection.time_ms >= replaced.time_ms + replaced.duration_ms - RECORD_PRECISION_MS
+
+
 def _check_write(trace: Trace, rejection: Rejection, account: Account) -> None:
     replaced = rejection.write
     assert replaced is not None
     age_ms = rejection.time_ms - replaced.time_ms
     duration_ms = replaced.duration_ms
-    if rejection.guard == EARLY_TAKEOVER and age_ms >= duration_ms - RECORD_PRECISION_MS:
-        return
     cause = causes.explain_write(trace, rejection)
     is_takeover = rejection.guard == EARLY_TAKEOVER or list_changes(trace)[rejection.position].is_holding
     deed = f"{rejection.actor} {'takes' if is_takeover else 'releases'} the {trace.options.lock} of {replaced.actor}"

@@ -28,7 +28,7 @@ MISTAKES = {
     "no-timeout": ("partition-silent", "no_deadline", "gives_up_in_time"),
     "follower-without-timeout": ("create-get-hanging", "no_deadline", None),
     "ignores-successor": ("lock-replaced", "loss_ignored", "gives_up_in_time"),
-    "no-duration": ("renew", "duration_too_short", "gives_up_in_time"),
+    "no-duration": ("renew", "duration_too_short", "answered_in_time"),
     "lingers": ("pause-sigterm", "renewal_ends", "gives_up_in_time"),
     "trusts-own-name": ("lock-with-own-name", "start_without_write", "accepted"),
     "leads-at-start": ("create", "start_without_write", "accepted"),
