@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import asyncio
 import re
-from collections.abc import Awaitable, Callable, Collection
+from collections.abc import Awaitable, Callable, Collection, Sequence
 from typing import Any, NamedTuple
 
 from msgspec.structs import replace
@@ -51,6 +51,7 @@ class CheckedTest(NamedTuple):
 
     trace: Trace
     account: Account
+    output: Sequence[str]
 
 
 class Campaign:
@@ -96,7 +97,8 @@ class Campaign:
             due = loop.time() + TICK_S
             self._limits.check()
             for task in [task for task in self._running if task.done()]:
-                self._finish(self._running.pop(task)[0], task.result())
+                test, scene = self._running.pop(task)
+                self._finish(test, task.result(), [*scene.testbed.output])
             self._start_next()
             self._announce(f"{len(self.tests)} tests done, {len(self._running)} running, {len(self._queue)} waiting")
             await asyncio.sleep(due - loop.time())
@@ -140,10 +142,10 @@ class Campaign:
         self.lock = self.lock or testbed.lock
         return Trace(Options(test.name, testbed.timers, self.lock.kind if self.lock else "lock"), testbed.events)
 
-    def _finish(self, test: Test, trace: Trace) -> None:
+    def _finish(self, test: Test, trace: Trace, output: Sequence[str]) -> None:
         is_repeated = test.name in self.tests
         account = check_trace(trace, self._setup.forbidden, self._limits)
-        self.tests[test.name] = CheckedTest(trace, account)
+        self.tests[test.name] = CheckedTest(trace, account, output)
         if test is scripts.FIRST:
             _require_driver(trace, self._setup.markers)
         if account.gaps and not is_repeated and all(finding.excuse for finding in account.findings):
@@ -179,7 +181,7 @@ class Campaign:
         """Return the tests whose violations the driver's pings may excuse."""
         return [
             name
-            for name, (trace, account) in self.tests.items()
+            for name, (trace, account, _) in self.tests.items()
             if any(finding.code == NO_DEADLINE.id for finding in account.findings)
             and any(event.args.fault == "hanging" for event in trace.events)
         ]
@@ -193,9 +195,9 @@ class Campaign:
             await asyncio.sleep(TICK_S)
         if pings := self._pings.result():
             for name in self._list_suspects():
-                trace = self.tests[name].trace
+                trace, _, output = self.tests[name]
                 trace = trace._replace(options=replace(trace.options, pings=pings))
-                self.tests[name] = CheckedTest(trace, check_trace(trace, self._setup.forbidden, Limits()))
+                self.tests[name] = CheckedTest(trace, check_trace(trace, self._setup.forbidden, Limits()), output)
 
     def _withhold_blame(self) -> None:
         """Drop the tests that cannot be decided without knowing the driver's pings."""

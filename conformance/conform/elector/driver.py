@@ -12,6 +12,7 @@ from typing import NamedTuple, Protocol
 
 from kubeproof.conformance.conform.elector.testbed import Testbed, Unfinished
 from kubeproof.conformance.operators.harness.endpoint import Call, ConnectionReset, Stream
+from kubeproof.conformance.run.verdict import shortened
 from kubeproof.conformance.systems.election.trace.events import READS, Fault
 from kubeproof.impl.apiserver.errors import ApiError
 from kubeproof.impl.apiserver.messages import Response
@@ -19,6 +20,7 @@ from kubeproof.impl.apiserver.watch import Watch
 
 START_S = 60
 """How long a process may take to its first request for a lock, besides the time that it waits for a processor."""
+INVALID = (400, 403, 415, 422)
 DELAY_MIN_S = 0.05
 """Shorter delays are added up before they are recorded."""
 
@@ -182,6 +184,7 @@ class Driver:
         self._close_streams()
 
     def _take_line(self, line: str) -> None:
+        self._testbed.note_output(self.name, line)
         marker = self._markers.stopped if self.leads else self._markers.leading
         if self._process and marker.search(line):
             self.leads = not self.leads
@@ -279,7 +282,7 @@ class Driver:
         if call.response.done():
             return
         if number is not None:
-            self._testbed.note("response", self.name, request=number, code=response and response.code)
+            self._testbed.note("response", self.name, request=number, code=response and response.code, text=_explain(response))
         if response is None:
             call.response.set_exception(ConnectionReset())
             return
@@ -308,6 +311,13 @@ class Driver:
     def _close_streams(self) -> None:
         while self._streams:
             self._streams.pop().close()
+
+
+def _explain(response: Response | None) -> str:
+    """Return why the API server has rejected a request as invalid, or ""."""
+    if response is None or response.code not in INVALID or not isinstance(response.body, dict):
+        return ""
+    return shortened(str(response.body.get("message", "")))
 
 
 def _make_error(fault: Fault, verb: str) -> Response | None:

@@ -26,7 +26,7 @@ class Occurrence(NamedTuple):
 
 def group_by_cause(tests: Iterable[CheckedTest]) -> dict[str, list[Occurrence]]:
     """Return the occurrences of each cause and hazard. The gravest causes come first, and so does the best example of each."""
-    occurrences = [Occurrence(cast(TraceFinding, finding), trace) for trace, account in tests for finding in account.findings]
+    occurrences = [Occurrence(cast(TraceFinding, finding), trace) for trace, account, _ in tests for finding in account.findings]
     codes = {finding.code for finding, _ in occurrences}
     groups: dict[str, list[Occurrence]] = {}
     for occurrence in sorted(occurrences, key=_rank):

@@ -82,7 +82,7 @@ def build_result(subject: str, plan: Plan, campaign: Campaign, out: Path | None,
     tests = [campaign.tests[name] for name in sorted(campaign.tests)]
     groups = group_by_cause(tests)
     account = Account(gaps=[*campaign.gaps])
-    for _, own in tests:
+    for _, own, _ in tests:
         account.extend(Account(own.checked, [], own.gaps, own.outside))
     account.findings += [finding for group in groups.values() for finding, _ in group]
     account.outside = {name: reason for name, reason in account.outside.items() if name not in account.checked}
@@ -92,9 +92,9 @@ def build_result(subject: str, plan: Plan, campaign: Campaign, out: Path | None,
         out = Path(tempfile.mkdtemp(prefix="kubeproof-"))
 
     results = {}
-    for trace, own in tests:
+    for trace, own, output in tests:
         name = trace.options.test
-        results[name] = ElectorTest(name, *_state_outcome(own), _save_run(out, trace))
+        results[name] = ElectorTest(name, *_state_outcome(own), _save_run(out, trace, output))
     violations = []
     hazards = []
     for code, group in groups.items():
@@ -130,12 +130,14 @@ def _state_outcome(account: Account) -> tuple[str, str]:
     return decision.verdict.value, decision.explain()
 
 
-def _save_run(folder: Path | None, trace: Trace) -> str | None:
+def _save_run(folder: Path | None, trace: Trace, output: Sequence[str]) -> str | None:
     if folder is None:
         return None
     path = str(folder / f"{trace.options.test}.ndjson")
     with write_atomically(path) as file:
         write_trace(file, trace)
+    with write_atomically(str(folder / f"{trace.options.test}.log")) as file:
+        file.write("".join(f"{line}\n" for line in output).encode())
     return path
 
 

@@ -7,14 +7,17 @@ import dataclasses
 import json
 from collections import deque
 
-from kubeproof.conformance.conform.elector.locks import read_spec
+from kubeproof.conformance.conform.elector.locks import TIMES, read_spec
 from kubeproof.conformance.conform.elector.testbed import Testbed
 from kubeproof.conformance.systems.election.trace.events import RIVAL
 from kubeproof.impl.apiserver.errors import ApiError
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.client.candidate import DEFAULT, Call, Candidate, set_timing
+from kubeproof.impl.client.times import micro_timestamp, seconds
 
 OPTIONS = dataclasses.replace(DEFAULT, release_on_cancel=True)
+OFFSET_S = 0.001237
+"""The reference's clock has quarters of a second. A real one hardly ever gives a round time, which Python prints differently."""
 
 
 class Rival:
@@ -86,7 +89,8 @@ class Rival:
             lease = json.loads(request.body)
             if lease["metadata"].get("resourceVersion") != (stored and stored["metadata"]["resourceVersion"]):
                 return Response(409, ApiError(409, "Conflict", "").status())
-            response = self._testbed.write(RIVAL, lease["spec"])
+            times = {name: micro_timestamp(seconds(lease["spec"][name]) + OFFSET_S) for name in TIMES if name in lease["spec"]}
+            response = self._testbed.write(RIVAL, lease["spec"] | times)
             if response.code >= 400:
                 return response
             stored = response.body

@@ -12,7 +12,7 @@ from signal import SIGCONT, SIGKILL, SIGSTOP, SIGTERM, Signals
 from typing import NamedTuple
 
 from kubeproof.conformance.conform.elector.locks import DURATION, TIMES
-from kubeproof.conformance.conform.elector.scene import SETTLING_S, Scene
+from kubeproof.conformance.conform.elector.scene import OVERTIME, SETTLING_S, Scene
 from kubeproof.conformance.conform.elector.testbed import Unfinished
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.election.trace.events import ADMIN, RIVAL, Fault
@@ -71,7 +71,7 @@ def _leave_lock_of_the_future(scene: Scene) -> None:
 
 async def _take_over(leave: Callable[[Scene], None], scene: Scene) -> None:
     await scene.driver.start(partial(leave, scene))
-    await scene.elect(scene.driver)
+    await scene.lead()
 
 
 # ---- leaders
@@ -112,8 +112,10 @@ async def _crash(scene: Scene) -> None:
 
 async def _cut_off(fault: Fault, scene: Scene, *, only_writes: bool = False) -> None:
     await scene.lead()
-    scene.start_rival()
     scene.driver.cut_off(fault, only_writes=only_writes)
+    if only_writes:  # A leader that stops only when it reads of a successor would be late by too little to be certain.
+        await asyncio.sleep(OVERTIME * scene.timers.lease / 2)
+    scene.start_rival()
     await scene.wait_for_renewal()
     await scene.recover()
 

@@ -6,6 +6,7 @@ All requests are served in one event loop, so the order of the trace is that of 
 from __future__ import annotations
 
 import asyncio
+from collections import deque
 from collections.abc import Callable
 from random import Random
 from typing import Any
@@ -19,6 +20,8 @@ from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.client import requests
 from kubeproof.impl.client.requests import Object
 from kubeproof.impl.client.times import seconds, timestamp
+
+LINES_MAX = 1000
 
 
 class Unfinished(Exception):
@@ -34,6 +37,8 @@ class Testbed:
         self.timers = timers
         self.lock = lock
         self.events: list[Event] = []
+        self.output = deque[str](maxlen=LINES_MAX)
+        """The last lines that the drivers have printed, each with its time."""
         self.stored: Object | None = None
         """The lock as it is stored."""
         self.record: Record | None = None
@@ -67,6 +72,10 @@ class Testbed:
         time_ms = int(1000 * (self._loop.time() - self._started))
         self.events.append(Event(action=action, actor=actor, time_ms=time_ms, args=Arguments(**arguments)))
         self._has_changed.set()
+
+    def note_output(self, actor: str, line: str) -> None:
+        """Keep a line that a driver has printed."""
+        self.output.append(f"{self._loop.time() - self._started:5.1f} s  {actor}  {line}")
 
     async def wait(self, condition: Callable[[], object], timeout_s: float) -> bool:
         """Wait until a condition holds after some event, but not for longer than a time. Return whether it holds."""

@@ -36,7 +36,7 @@ class Cause(NamedTuple):
 
 NO_DEADLINE = Cause(
     "no_deadline",
-    "No deadline ends an attempt to acquire or renew the lock",
+    "No deadline applies when requests for the lock hang or fail",
     "Give each attempt a deadline that covers its requests and retries, and step down when the renew deadline has passed.",
     f"{UPSTREAM}/kubernetes/pull/65094",
 )
@@ -186,7 +186,7 @@ def explain_vacancy(trace: Trace, vacancy: Vacancy) -> Cause:
         return NEEDS_FIELDS
     if record and record.renew_time_ms is not None and record.renew_time_ms > end_ms:
         return TRUSTS_CLOCK
-    if not vacancy.exit and _is_idle(trace, vacancy.actor, end_ms):
+    if not vacancy.has_exited and _is_idle(trace, vacancy.actor, end_ms):
         return GIVES_UP
     return NEVER_LEADS
 

@@ -220,7 +220,7 @@ def _check_overlap(trace: Trace, account: Account) -> None:
 def _check_vacancy(trace: Trace, vacancy: Vacancy, account: Account) -> None:
     end_ms = trace.events[-1].time_ms
     cause = causes.explain_vacancy(trace, vacancy)
-    if vacancy.exit:
+    if vacancy.has_exited:
         message = f"{vacancy.actor} exits {EXITS_MAX} times without a fault, and never becomes leader"
     else:
         message = f"{vacancy.actor} has not become leader {format_seconds(end_ms - vacancy.since_ms)} after the last fault"

@@ -22,8 +22,8 @@ class Vacancy(NamedTuple):
     since_ms: int
     excess_ms: int
     """The delay that would explain it."""
-    exit: Event | None
-    """The last exit of a driver that exits again and again."""
+    has_exited: bool = False
+    """Whether the driver exits again and again. The time is then that of its last process."""
 
 
 def compute_patience_s(timers: Timers, duration_ms: int) -> float:
@@ -67,7 +67,7 @@ def find_vacancy(trace: Trace) -> Vacancy | None:
     connected: dict[str, int] = {}
     """The time of the first request of each running driver."""
     faulty: set[tuple[str, int | None]] = set()
-    exits: list[Event] = []
+    exits: list[Vacancy] = []
     calm_ms = 0
     duration_ms = 0
     for event in trace.events:
@@ -75,8 +75,8 @@ def find_vacancy(trace: Trace) -> Vacancy | None:
         _update_obstacles(obstacles, event)
         if event.action == "request":
             connected.setdefault(event.actor, event.time_ms)
-        if event.ends_process and connected.pop(event.actor, None) is not None:
-            exits.append(event)
+        if event.ends_process and event.actor in connected:
+            exits.append(Vacancy(event.actor, connected.pop(event.actor), 1000 * trace.options.timers.retry, has_exited=True))
         if event.action == "write":
             duration_ms = event.duration_ms
         if event.action == "request" and event.args.fault:
@@ -90,11 +90,11 @@ def find_vacancy(trace: Trace) -> Vacancy | None:
         return None
     patience_ms = int(1000 * compute_patience_s(trace.options.timers, duration_ms))
     if len(exits) >= EXITS_MAX:
-        return Vacancy(exits[-1].actor, calm_ms, 1000 * trace.options.timers.retry, exits[-1])
+        return exits[-1]
     for actor, connected_ms in connected.items():
         since_ms = max(calm_ms, connected_ms)
         if trace.events[-1].time_ms - since_ms >= patience_ms:
-            return Vacancy(actor, since_ms, patience_ms // 2, None)
+            return Vacancy(actor, since_ms, patience_ms // 2)
     return None
 
 

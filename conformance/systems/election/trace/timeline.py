@@ -108,7 +108,7 @@ def _describe_exchange(event: Event, request: Event) -> str:
     if fault in ("late-request", "late-response") and event.args.code:
         return f"{subject} gets its response: {event.args.code}"
     if not fault and request.args.verb != "get" and (event.args.code or 0) >= 400:
-        return f"{subject} is rejected with {event.args.code}"
+        return f"{subject} is rejected with {event.args.code}" + (f": {event.args.text}" if event.args.text else "")
     return ""
 
 

@@ -57,6 +57,8 @@ class Elector:
             await self.host.sleep(self.retry)
 
     def has_lost(self):
+        if "waits-for-successor" in self.traits:
+            return self.leads and self.observed.get("holderIdentity", self.identity) != self.identity
         return self.leads and self.host.now() - self.renewed >= (self.lease - 4 if "patient" in self.traits else self.renew)
 
     def say(self, *, leads):
@@ -145,6 +147,8 @@ class Elector:
     async def write(self, stored, holder, duration):
         now = datetime.fromtimestamp(self.host.wall(), UTC).strftime("%Y-%m-%dT%H:%M:%S.%fZ")
         record = {"holderIdentity": holder, "leaseDurationSeconds": duration, "acquireTime": now, "renewTime": now}
+        if stored and "keeps-duration" in self.traits and holder:
+            record["leaseDurationSeconds"] = self.read(stored).get("leaseDurationSeconds", duration)
         if "no-duration" in self.traits:
             del record["leaseDurationSeconds"]
         metadata = {"name": "lock"}

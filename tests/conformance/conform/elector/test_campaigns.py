@@ -2,6 +2,7 @@
 
 import dataclasses
 import json
+import re
 from functools import partial
 
 import pytest
@@ -29,6 +30,7 @@ MISTAKES = {
     "follower-without-timeout": ("create-get-hanging", "no_deadline", None),
     "ignores-successor": ("lock-replaced", "loss_ignored", "gives_up_in_time"),
     "no-duration": ("renew", "duration_too_short", "answered_in_time"),
+    "keeps-duration": ("lock-released", "duration_too_short", "gives_up_in_time"),
     "lingers": ("pause-sigterm", "renewal_ends", "gives_up_in_time"),
     "trusts-own-name": ("lock-with-own-name", "start_without_write", "accepted"),
     "leads-at-start": ("create", "start_without_write", "accepted"),
@@ -227,7 +229,13 @@ def test_a_finding_has_a_timeline_the_seconds_and_a_text_for_upstream(tmp_path):
     ]
     assert "kubeproof conform elector --only '^partition-silent$' -- ./driver" in report
     assert "\n".join(finding.timeline) in report
+    assert "driver-1  LEADING" in (tmp_path / "partition-silent.log").read_text()
     assert "guard gives_up_in_time fails" in "\n".join(format_elector_result(result))
+
+
+def test_a_leader_that_waits_for_its_successor_is_late_by_a_clear_margin():
+    (finding,) = run_planted("waits-for-successor", "writes-500").details.violations
+    assert float(re.search(r"for ([\d.]+) s after", finding.message)[1]) > 5
 
 
 def test_a_finding_without_a_leader_has_its_seconds():

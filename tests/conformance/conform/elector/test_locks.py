@@ -1,11 +1,16 @@
 """The rival writes the annotation of a ConfigMap as the driver's library does."""
 
 import json
+from datetime import datetime
 
 import pytest
 
-from kubeproof.conformance.conform.elector.locks import read_spec, recognise_lock
+from kubeproof.conformance.conform.elector.locks import LockFormat, read_spec, recognise_lock
+from kubeproof.conformance.conform.elector.rival import Rival
+from kubeproof.conformance.conform.elector.testbed import Testbed
 from kubeproof.conformance.operators.harness.server import LEADER
+from kubeproof.conformance.systems.election.trace.events import Timers
+from tests.timing import run_in_virtual_time
 
 TIME = "2027-01-15T08:00:00.250000Z"
 SPEC = {"holderIdentity": "rival", "leaseDurationSeconds": 64, "acquireTime": TIME, "renewTime": TIME, "leaseTransitions": 2}
@@ -47,3 +52,16 @@ def test_a_config_map_without_a_holder_is_no_lock(annotation):
 def test_an_unreadable_field_is_omitted(value):
     annotation = f'{{"holderIdentity": "a", "leaseDurationSeconds": {value}, "renewTime": {value}}}'
     assert read_spec(make_config_map(annotation)) == {"holderIdentity": "a"}
+
+
+def test_the_rival_writes_no_round_time():
+    """The API server rejects a time without microseconds, and an elector in Python that copies one omits them if they are 0."""
+
+    async def acquire():
+        testbed = Testbed(Timers(16, 6, 2), 1_800_000_000, LockFormat("Lease", "default", "lock", {}))
+        Rival(testbed).crash()
+        return testbed.stored["spec"]
+
+    spec = run_in_virtual_time(acquire())
+    assert spec["holderIdentity"] == "rival"
+    assert datetime.fromisoformat(spec["acquireTime"]).microsecond
