@@ -30,6 +30,8 @@ class Point(NamedTuple):
     phase: str
     verb: str
     skips: int = 0
+    is_prompt: bool = True
+    """Whether a process gets there soon after its first request. If not, another attempt may take as long again."""
 
     @property
     def name(self) -> str:
@@ -41,10 +43,15 @@ def find_points(survey: Trace) -> list[Point]:
     if survey.events[-1].args.text:  # The survey is unfinished, and so a gap or a violation.
         return []
     points = []
-    verbs = Counter(event.args.verb for event in _select_phase(survey) if event.action == "request")
-    for verb, count in verbs.items():
-        distinct = 1 if verb in READS else min(count, POINTS_OF_VERB)
-        points += [Point(survey.options.test, verb, skips) for skips in range(distinct)]
+    phase = survey.options.test
+    counts = Counter[str]()
+    requests = [event for event in _select_phase(survey) if event.action == "request"]
+    for request in requests:
+        verb = request.args.verb
+        if counts[verb] < (1 if verb in READS else POINTS_OF_VERB):
+            is_prompt = phase != TAKEOVER or request.time_ms < requests[0].time_ms + 1000 * survey.options.timers.lease
+            points.append(Point(phase, verb, counts[verb], is_prompt))
+            counts[verb] += 1
     return points
 
 
@@ -76,7 +83,7 @@ def list_fault_tests(points: Sequence[Point]) -> Iterator[Test]:
         errors = [fault for fault in ERRORS if point.verb not in READS or fault not in ONLY_OF_WRITES]
         length = LENGTHS[point.phase]
         parts = {fault: Test(f"{point.name}-{fault}", partial(_inject_errors, point, [fault]), length - 1) for fault in errors}
-        if point.phase == RELEASE:  # A process releases only once.
+        if point.phase == RELEASE or not point.is_prompt:  # A process releases only once.
             yield from parts.values()
         else:
             yield Test(f"{point.name}-errors", partial(_inject_errors, point, errors), length, parts)

@@ -24,6 +24,7 @@ from kubeproof.conformance.conform.elector.driver import Markers
 from kubeproof.conformance.conform.elector.findings import group_by_cause, summarize_group
 from kubeproof.conformance.conform.elector.pings import observe_pings
 from kubeproof.conformance.conform.elector.process import Launcher
+from kubeproof.conformance.conform.elector.scripts import RELEASE
 from kubeproof.conformance.operators.harness.environment import LOOPBACK
 from kubeproof.conformance.operators.harness.event_loop import EventLoop
 from kubeproof.conformance.run.decision import Account, decide
@@ -84,6 +85,8 @@ def build_result(subject: str, plan: Plan, campaign: Campaign, out: Path | None,
     account = Account(gaps=[*campaign.gaps])
     for _, own, _ in tests:
         account.extend(Account(own.checked, [], own.gaps, own.outside))
+    if RELEASE in campaign.tests:  # It knows best why there is no release.
+        account.outside |= campaign.tests[RELEASE].account.outside
     account.findings += [finding for group in groups.values() for finding, _ in group]
     account.outside = {name: reason for name, reason in account.outside.items() if name not in account.checked}
     account.outside |= list_hazardous(account)

@@ -164,15 +164,18 @@ class Endpoint:
 
         scope["lost"].add_done_callback(cancel)
         try:
-            await self._application(scope, receive, send)
-        except ConnectionReset:
-            scope["lost"].remove_done_callback(cancel)
-            if not scope["lost"].done():
-                scope["abort"]()
-            await asyncio.wait([scope["lost"]])  # Otherwise uvicorn would respond with 500.
+            await self._serve_or_reset(scope, receive, send)
         except asyncio.CancelledError:
             pass
         except BaseException as error:
             self.error = error
         finally:
             scope["lost"].remove_done_callback(cancel)
+
+    async def _serve_or_reset(self, scope: Mapping[str, Any], receive: Receive, send: Send) -> None:
+        try:
+            await self._application(scope, receive, send)
+        except ConnectionReset:
+            if not scope["lost"].done():
+                scope["abort"]()
+                await asyncio.wait([scope["lost"]])  # Otherwise uvicorn would respond with 500.

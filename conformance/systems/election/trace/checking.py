@@ -123,12 +123,13 @@ def _account_for_work(trace: Trace) -> Account:
     has_led = any(event.action == "leading" for event in own)
     has_competed = any(leaders - {event.actor} for event in own if event.action == "request")
     has_released = bool(list_releases(trace))
+    no_release = _explain_missing_release(trace)
     account = Account()
     for name, is_checked, lack in (
         (ONE_LEADER, has_competed, "no other candidate becomes leader"),
         (LEADER_HOLDS, has_led or any(event.action == "request" for event in own), "the driver sends no request"),
-        (RELEASES_OWN, has_released, "the driver does not release the lock"),
-        (RELEASES_LAST, has_released, "the driver does not release the lock"),
+        (RELEASES_OWN, has_released, no_release),
+        (RELEASES_LAST, has_released, no_release),
         (LEADS, has_led, "the driver has no opportunity to become leader"),
     ):
         if is_checked:
@@ -136,6 +137,15 @@ def _account_for_work(trace: Trace) -> Account:
         else:
             account.outside[name] = lack
     return account
+
+
+def _explain_missing_release(trace: Trace) -> str:
+    is_terminating = False
+    for event in trace.events:
+        is_terminating = is_terminating or event.args.signal == "SIGTERM"
+        if is_terminating and event.action == "response" and event.args.text:
+            return f"the API server rejects the driver's release with {event.args.code}: {event.args.text}"
+    return "the driver does not release the lock"
 
 
 def _is_imprecision(rejection: Rejection) -> bool:

@@ -137,7 +137,7 @@ class Elector:
         if "deletes" in self.traits:
             await self.call("DELETE", {"preconditions": {"resourceVersion": stored["metadata"]["resourceVersion"]}})
         else:
-            await self.write(stored, holder if "shortens" in self.traits else "", 1)
+            await self.write(stored, holder if "shortens" in self.traits else "", 0 if "invalid-release" in self.traits else 1)
 
     def read(self, stored):
         if "config-map" in self.traits:

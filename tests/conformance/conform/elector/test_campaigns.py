@@ -195,6 +195,18 @@ def test_an_elector_that_does_not_release_is_not_checked_for_that():
     assert not [test for test in details.results if test.name.startswith("release-")]
 
 
+def test_a_rejected_release_is_named():
+    reason = run_planted("invalid-release", "^release$|^writes-500").details.not_judged["release_only_own"]
+    assert reason.startswith("the API server rejects the driver's release with 422: ")
+    assert "leaseDurationSeconds" in reason
+
+
+def test_a_slow_takeover_gets_its_errors_side_by_side():
+    names = {test.name for test in run_planted("own-duration", "takeover-patch-[45e]").details.results}
+    assert "takeover-patch-500" in names
+    assert "takeover-patch-errors" not in names
+
+
 def test_a_starved_elector_is_unknown_and_never_violated():
     result = run_planted("", "^partition|^follow$|errors", host=Starved)
     assert result.verdict is Verdict.UNKNOWN
