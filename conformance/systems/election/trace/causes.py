@@ -8,7 +8,7 @@ from __future__ import annotations
 from typing import NamedTuple
 
 from kubeproof.conformance.systems.election.trace.changes import Effect, list_changes
-from kubeproof.conformance.systems.election.trace.events import Exchange, Trace
+from kubeproof.conformance.systems.election.trace.events import READS, Exchange, Trace
 from kubeproof.conformance.systems.election.trace.hazards import PROMPT_MS, Overrun
 from kubeproof.conformance.systems.election.trace.progress import Vacancy
 from kubeproof.conformance.systems.election.trace.steps import (
@@ -50,6 +50,11 @@ SHORT_DURATION = Cause(
     "duration_too_short",
     "A leader writes no leaseDurationSeconds, or a shorter one than it relies on",
     "Write the configured lease duration into leaseDurationSeconds, in seconds, with each acquisition and renewal.",
+)
+CHANGES_NOTHING = Cause(
+    "record_unchanged",
+    "A leader's renewals are accepted, but leave the record as it is",
+    "Write the present time into renewTime with each renewal. Other candidates wait only while the record changes.",
 )
 STOPS_RENEWING = Cause(
     "renewal_ends",
@@ -121,24 +126,30 @@ GIVES_UP = Cause(
 CAUSES = {
     cause.id: cause
     for cause in (
-        *(
-            NO_DEADLINE,
-            IGNORES_LOSS,
-            SHORT_DURATION,
-            STOPS_RENEWING,
-            UNEARNED_START,
-            RELEASES_EARLY,
-            UNCONDITIONAL,
-            STALE_RELEASE,
-            STEALS,
-        ),
-        *(TRUSTS_CLOCK, OWN_DURATION, SKIPS_WAIT, NEVER_LEADS, NEEDS_FIELDS, GIVES_UP),
+        NO_DEADLINE,
+        IGNORES_LOSS,
+        SHORT_DURATION,
+        CHANGES_NOTHING,
+        STOPS_RENEWING,
+        UNEARNED_START,
+        RELEASES_EARLY,
+        UNCONDITIONAL,
+        STALE_RELEASE,
+        STEALS,
+        TRUSTS_CLOCK,
+        OWN_DURATION,
+        SKIPS_WAIT,
+        NEVER_LEADS,
+        NEEDS_FIELDS,
+        GIVES_UP,
     )
 }
 
 
 def explain_write(trace: Trace, rejection: Rejection) -> Cause:
     """Return why a candidate has replaced the record of another."""
+    if not any(exchange.request.args.verb in READS for exchange in trace.list_exchanges(rejection.actor)):
+        return STEALS
     if rejection.guard not in (FOREIGN_RELEASE, EARLY_TAKEOVER) or _follows_blind_write(trace, rejection):
         return UNCONDITIONAL
     if rejection.guard == FOREIGN_RELEASE:
@@ -169,10 +180,20 @@ def explain_overrun(trace: Trace, rejection: Rejection, overrun: Overrun) -> Cau
         return NO_DEADLINE
     if _is_idle(trace, rejection.actor, overrun.end_ms):
         return STOPS_RENEWING
-    for exchange in trace.list_exchanges(rejection.actor):
-        if exchange.has_failed and rejection.write.time_ms < exchange.request.time_ms <= overrun.allowed_ms:
-            return NO_DEADLINE
-    return IGNORES_LOSS
+    attempts = [
+        exchange
+        for exchange in trace.list_exchanges(rejection.actor)
+        if rejection.write.time_ms < exchange.request.time_ms <= overrun.allowed_ms
+    ]
+    next_second_ms = rejection.write.time_ms + 1000  # With times in whole seconds, an earlier renewal rightly changes nothing.
+    if any(_has_changed_nothing(attempt) for attempt in attempts if attempt.request.time_ms > next_second_ms):
+        return CHANGES_NOTHING
+    return NO_DEADLINE if any(exchange.has_failed for exchange in attempts) else IGNORES_LOSS
+
+
+def _has_changed_nothing(exchange: Exchange) -> bool:
+    request, ending, write = exchange
+    return request.args.verb not in READS and ending is not None and ending.args.code == 200 and write is None
 
 
 def explain_vacancy(trace: Trace, vacancy: Vacancy) -> Cause:

@@ -84,6 +84,11 @@ class Elector:
         return await self.host.call(method, self.path + ("" if method == "POST" else "/lock"), body, timeout)
 
     async def attempt(self):
+        if "never-reads" in self.traits:
+            stored = {"metadata": {"resourceVersion": None}}
+            if await self.write(None, self.identity, self.lease) == 201:
+                return True
+            return await self.write(stored, self.identity, self.lease) == 200
         code, stored = await self.call("GET")
         if code == 502 and "dies-of-html" in self.traits:
             await self.host.sleep(3600)
@@ -149,6 +154,8 @@ class Elector:
         record = {"holderIdentity": holder, "leaseDurationSeconds": duration, "acquireTime": now, "renewTime": now}
         if stored and "keeps-duration" in self.traits and holder:
             record["leaseDurationSeconds"] = self.read(stored).get("leaseDurationSeconds", duration)
+        if stored and "keeps-times" in self.traits and self.leads and holder:
+            record = self.read(stored)
         if "no-duration" in self.traits:
             del record["leaseDurationSeconds"]
         metadata = {"name": "lock"}

@@ -31,6 +31,8 @@ MISTAKES = {
     "ignores-successor": ("lock-replaced", "loss_ignored", "gives_up_in_time"),
     "no-duration": ("renew", "duration_too_short", "answered_in_time"),
     "keeps-duration": ("lock-released", "duration_too_short", "gives_up_in_time"),
+    "keeps-times": ("renew", "record_unchanged", "gives_up_in_time"),
+    "never-reads no-version keeps-lock": ("follow", "valid_lock_taken", "resource_version"),
     "lingers": ("pause-sigterm", "renewal_ends", "gives_up_in_time"),
     "trusts-own-name": ("lock-with-own-name", "start_without_write", "accepted"),
     "leads-at-start": ("create", "start_without_write", "accepted"),
