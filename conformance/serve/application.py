@@ -66,7 +66,7 @@ class Application:
         self._handler = handler
         self._streams = streams
         self._warn = warn
-        self._authorization = f"Bearer {token}".encode()
+        self._token = token.encode()
         self._open: set[asyncio.Event] = set()
         """One for each watch. It is set when there is something to do for the watch."""
         self._is_stopping = False
@@ -110,7 +110,9 @@ class Application:
         """Change the headers so that the API server finds the sender in them. Raises ApiError."""
         if not headers.get("authorization"):
             raise ApiError(401, "Unauthorized", "Unauthorized")
-        if compare_digest(headers["authorization"].encode("latin-1"), self._authorization):
+        scheme, _, token = headers["authorization"].partition(" ")
+        # The scheme has any case (apiserver, bearertoken.go). Python's client sends "bearer" from within a pod.
+        if scheme.lower() == "bearer" and compare_digest(token.encode("latin-1"), self._token):
             del headers["authorization"]  # the API server itself accepts only the tokens of service accounts
 
     def _note_gaps(self, warnings: Iterable[str]) -> None:

@@ -37,6 +37,12 @@ def test_others_are_rejected(client: HTTPSConnection, credentials: str) -> None:
     assert client.getresponse().status == 401
 
 
+@pytest.mark.parametrize("scheme", ["Bearer", "bearer", "BEARER"])
+def test_the_scheme_of_the_token_has_any_case(server: Server, client: HTTPSConnection, scheme: str) -> None:
+    client.request("GET", "/api", headers={"Authorization": server.headers["Authorization"].replace("Bearer", scheme, 1)})
+    assert client.getresponse().status == 200
+
+
 @pytest.mark.parametrize(
     ("body", "media_type", "code", "reason"),
     [
