@@ -59,6 +59,8 @@ class _Move(NamedTuple):
 
     steps: list[Step]
     rejection: Rejection
+    is_taken: bool = True
+    """Whether the steps change the state. One that is only tried leaves what the candidate has observed."""
 
 
 @dataclass(slots=True)
@@ -84,12 +86,13 @@ def find_rejections(trace: Trace, limits: Limits) -> list[Rejection]:
     # The invariants are proven for every run in which all guards hold.
     interpreter = Interpreter(election, translation.make_header(), properties=())
     rejections = []
-    for steps, rejection in translation.moves:
+    for steps, rejection, is_taken in translation.moves:
         limits.check()
         false = []
         for step in steps:
             false += [FailedGuard(election.name, step.action, guard) for guard in interpreter.list_false_guards(step)]
-            interpreter.apply(step)
+            if is_taken:
+                interpreter.apply(step)
         if false and rejection.actor != ADMIN:
             rejections.append(rejection._replace(guard=min(false, key=_rank_guard)))
     assert all(rejection.guard in GUARDS for rejection in rejections), rejections
@@ -122,10 +125,11 @@ class _Translation:
     def _declare(self, event: Event) -> None:
         """Give an actor an element for each duration that it writes, since every element has to read from the start."""
         if event.action == "write" and event.holder:
-            self._durations[_name_element(event)] = event.duration_ms
+            self._durations[_name_element(event.actor, event.duration_ms)] = event.duration_ms
         if event.action in ("write", "leading") and event.actor not in self._candidates:
-            self._candidates[event.actor] = _Candidate(event.actor)
-            self._durations[event.actor] = 1
+            name = _name_element(event.actor, 1)
+            self._candidates[event.actor] = _Candidate(name)
+            self._durations[name] = 1
 
     def make_header(self) -> Header:
         """Return the elements and constants: equal clocks, and no time but that of the renew deadline."""
@@ -171,8 +175,9 @@ class _Translation:
         elif event.args.signal == "SIGTERM":
             candidate.is_terminating = True
 
-    def _add_move(self, actor: str, steps: Iterable[Step], write: Event | None = None) -> None:
-        self.moves.append(_Move([*steps], Rejection(LATE_STOP, actor, self._now, self._index, write)))
+    def _add_move(self, actor: str, steps: Iterable[Step], write: Event | None = None, *, is_taken: bool = True) -> None:
+        listed = [*steps]  # Generating them advances the time.
+        self.moves.append(_Move(listed, Rejection(LATE_STOP, actor, self._now, self._index, write), is_taken))
 
     # ---- time
 
@@ -202,9 +207,7 @@ class _Translation:
         candidate.leads = True
         if candidate.expiry_ms is None:
             response = candidate.response if candidate.write else {"n": candidate.name, "r": NEVER_SENT, "w": 0}
-            steps = [Step("elector_acquired", response), Step("elector_stop", {"n": candidate.name})]
-            steps.append(Step("elector_work_returned", {"n": candidate.name}))
-            self._add_move(event.actor, steps, candidate.write)
+            self._add_move(event.actor, [Step("elector_acquired", response)], candidate.write, is_taken=False)
 
     def _stop(self, candidate: _Candidate) -> Iterator[Step]:
         if candidate.expiry_ms is not None:
@@ -222,7 +225,7 @@ class _Translation:
 
     def _hold(self, candidate: _Candidate, change: Change) -> Iterator[Step]:
         write = change.write
-        name = _name_element(write)
+        name = _name_element(write.actor, write.duration_ms)
         if name != candidate.name:  # It hands the lock over to its element with the new duration.
             yield from self._stop(candidate)
             if change.replaced and not change.is_foreign:
@@ -274,5 +277,5 @@ class _Translation:
             yield Step("lease_get", {"n": name, "v": self._version})
 
 
-def _name_element(write: Event) -> str:
-    return f"{write.actor} for {write.duration_ms} ms"
+def _name_element(actor: str, duration_ms: int) -> str:
+    return f"{actor} for {duration_ms} ms"

@@ -126,6 +126,12 @@ def test_a_pause_excuses_a_leader_for_one_lease_after_it(stop_s, verdict):
     assert judge(*LEADS, *pause, make_event(stop_s, A, "stopped"), *others, end_s=61) is verdict
 
 
+def test_a_false_start_leaves_what_the_candidate_has_observed():
+    starts = make_event(30, A, "stopped"), make_write(31, B, B, 2), make_event(32, A, "leading"), make_write(34, A, A)
+    rejections = find_rejections(make_trace(*LEADS, *starts, end_s=35), Limits())
+    assert [rejection.guard.guard for rejection in rejections] == ["gives_up_in_time", "answered_in_time"]
+
+
 def test_a_pause_after_the_expiry_excuses_nothing():
     pause = make_event(18, A, "signal", signal="SIGSTOP"), make_event(30, A, "signal", signal="SIGCONT")
     assert judge(*LEADS, *pause, make_event(30, A, "stopped"), end_s=31) is Verdict.VIOLATED
