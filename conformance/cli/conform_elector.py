@@ -41,6 +41,7 @@ def _make_marker_option(name: str, help_: str) -> Decorator:
 @_make_timer_option("retry", "Its retry period.")
 @_make_marker_option("leading", "The line that it prints when its work starts.")
 @_make_marker_option("stopped", "The line that it prints when its work has ended.")
+@click.option("--existing-lease", is_flag=True, help="Start each test with an empty Lease, for an elector that creates none.")
 @click.option("--only", metavar="REGEX", help="Run only the tests whose names match, and those without a fault that they need.")
 @forbid_option
 @click.option("--out", type=click.Path(file_okay=False, path_type=Path), metavar="DIR", help="Save all Runs in this folder.")

@@ -23,8 +23,10 @@ DEFAULTS = ElectorEntry(command=[])
 def make_elector_job(entry: ElectorEntry, out: Path | None, jobs: int | None) -> Job:
     """Return the job that tests a driver, and saves all Runs in the existing folder `out`. Raises InvalidInput."""
     require_extra("server", "kubeproof conform elector")
+    from kubeproof.conformance.conform.elector.campaign import Plan
     from kubeproof.conformance.conform.elector.driver import Markers
-    from kubeproof.conformance.conform.elector.result import KIND, Plan, check_elector
+    from kubeproof.conformance.conform.elector.process import EXISTING
+    from kubeproof.conformance.conform.elector.result import KIND, check_elector
     from kubeproof.conformance.record.interruption import interrupt_on_signals
     from kubeproof.conformance.systems.election.trace.events import SECONDS_MAX, Timers
     from kubeproof.conformance.systems.election.trace.hazards import HAZARDS
@@ -38,10 +40,13 @@ def make_elector_job(entry: ElectorEntry, out: Path | None, jobs: int | None) ->
     timers = Timers(entry.lease, entry.renew, entry.retry)
     try:
         timers.compute_takeover_s()
-    except ValueError as error:
-        raise InvalidInput("--lease, --renew and --retry", None, str(error)) from None
+    except ValueError:
+        expected = "expected lease > renew > 1.2 * retry, as client-go does, even if the driver uses only some of them"
+        raise InvalidInput("--lease, --renew and --retry", None, expected) from None
     markers = Markers(_read_marker(entry.leading, "--leading"), _read_marker(entry.stopped, "--stopped"))
-    plan = Plan(command, timers, markers, read_pattern(entry.only, "--only"), entry.forbid, jobs, _list_options(entry))
+    only = read_pattern(entry.only, "--only")
+    existing = EXISTING if entry.existing_lease else None
+    plan = Plan(command, timers, markers, only, entry.forbid, existing, jobs, _list_options(entry))
 
     def check(subject: str, limits: Limits) -> Result:
         with interrupt_on_signals():
@@ -63,4 +68,6 @@ def _list_options(entry: ElectorEntry) -> list[str]:
     for key in ("lease", "renew", "retry", "leading", "stopped"):
         if getattr(entry, key) != getattr(DEFAULTS, key):
             options.append(f"--{key}={getattr(entry, key)}")
+    if entry.existing_lease:
+        options.append("--existing-lease")
     return options + [f"--forbid={hazard}" for hazard in entry.forbid]

@@ -132,6 +132,7 @@ def conform_elector(
     retry_s: int = DEFAULTS.retry,
     leading: str = DEFAULTS.leading,
     stopped: str = DEFAULTS.stopped,
+    existing_lease: bool = False,
     only: str | None = None,
     forbid: Names = (),
     out: Path | None = None,
@@ -152,6 +153,7 @@ def conform_elector(
         retry=retry_s,
         leading=leading,
         stopped=stopped,
+        existing_lease=existing_lease,
         only=only,
         forbid=list_names(forbid),
     )

@@ -90,6 +90,7 @@ class ElectorEntry(Struct, forbid_unknown_fields=True):
     retry: Positive = 2
     leading: str = "^LEADING"
     stopped: str = "^STOPPED"
+    existing_lease: bool = False
     only: str | None = None
     forbid: list[str] = []
 

@@ -20,30 +20,42 @@ from kubeproof.conformance.conform.elector.points import find_points, list_fault
 from kubeproof.conformance.conform.elector.scene import Scene
 from kubeproof.conformance.conform.elector.scripts import Test
 from kubeproof.conformance.conform.elector.testbed import Testbed, Unfinished
+from kubeproof.conformance.operators.harness.server import LEADER
 from kubeproof.conformance.run.decision import Account
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.election.trace.causes import NO_DEADLINE
 from kubeproof.conformance.systems.election.trace.checking import check_trace
-from kubeproof.conformance.systems.election.trace.events import HARNESS, Options, Pings, Timers, Trace
+from kubeproof.conformance.systems.election.trace.events import ADMIN, HARNESS, Options, Pings, Timers, Trace
 
 TICK_S = 0.1
 TICKS_BETWEEN_SAMPLES = 10
 """Reading the delays of all threads is too costly for each tick."""
 
 
-class Setup(NamedTuple):
-    """The driver and the machine. `epoch` is as in Testbed, and `can_start` gets the numbers of starting and running tests."""
+class Plan(NamedTuple):
+    """What the user has asked for."""
 
+    command: Sequence[str]
     timers: Timers
     markers: Markers
-    launch: Launch
-    observe_pings: Callable[[], Awaitable[Pings | None]]
-    can_start: Callable[[int, int], bool]
-    epoch: float
     only: re.Pattern[str] | None = None
     forbidden: Collection[str] = ()
+    existing: LockFormat | None = None
+    """The lock with which each test starts, if the driver does not create it."""
+    jobs: int | None = None
+    options: Sequence[str] = ()
+    """The options with which a command line repeats a test."""
+
+
+class Machine(NamedTuple):
+    """Where the driver runs. `epoch` is as in Testbed, and `can_start` gets the number of processes that are starting."""
+
+    launch: Launch
+    observe_pings: Callable[[], Awaitable[Pings | None]]
+    can_start: Callable[[int], bool]
+    epoch: float
 
 
 class CheckedTest(NamedTuple):
@@ -57,11 +69,12 @@ class CheckedTest(NamedTuple):
 class Campaign:
     """After `run`, `tests` has the tests by name, and `gaps` what has kept others from running."""
 
-    def __init__(self, setup: Setup, limits: Limits, announce: Callable[[str], None]) -> None:
+    def __init__(self, plan: Plan, machine: Machine, limits: Limits, announce: Callable[[str], None]) -> None:
         self.tests: dict[str, CheckedTest] = {}
         self.gaps: list[Gap] = []
-        self.lock: LockFormat | None = None
-        self._setup = setup
+        self.lock = plan.existing
+        self.plan = plan
+        self._machine = machine
         self._limits = limits
         self._announce = announce
         self._queue: list[Test] = []
@@ -85,7 +98,7 @@ class Campaign:
                 task.cancel()
             await asyncio.gather(*tasks, return_exceptions=True)
             await asyncio.sleep(TICK_S)  # The requests that still hang end when their connections have closed.
-        only = self._setup.only
+        only = self.plan.only
         if only and not self.gaps and not any(map(self._is_selected, self.tests)):
             raise InvalidInput("--only", None, f"expected a pattern that matches the name of a test, got {only.pattern!r}")
 
@@ -115,19 +128,19 @@ class Campaign:
                 lag_s = 0.0
 
     def _start_next(self) -> None:
-        if not self._queue:
+        if not self._queue or len(self._running) == self.plan.jobs:
             return
         drivers = [driver for _, scene in self._running.values() for driver in scene.drivers]
-        starting = sum(driver.is_starting() for driver in drivers)
-        if not self._running or self._setup.can_start(starting, len(self._running)):
+        if not self._running or self._machine.can_start(sum(driver.is_starting() for driver in drivers)):
             test = self._queue.pop(0)
-            setup = self._setup
-            scene = Scene(Testbed(setup.timers, setup.epoch, self.lock), setup.launch, setup.markers)
+            scene = Scene(Testbed(self.plan.timers, self._machine.epoch, self.lock), self._machine.launch, self.plan.markers)
             self._running[asyncio.create_task(self._run_test(test, scene))] = test, scene
 
     async def _run_test(self, test: Test, scene: Scene) -> Trace:
         testbed = scene.testbed
         obstacle = ""
+        if self.plan.existing:
+            testbed.write(ADMIN, {})
         try:
             try:
                 await test.script(scene)
@@ -144,13 +157,13 @@ class Campaign:
 
     def _finish(self, test: Test, trace: Trace, output: Sequence[str]) -> None:
         is_repeated = test.name in self.tests
-        account = check_trace(trace, self._setup.forbidden, self._limits)
+        account = check_trace(trace, self.plan.forbidden, self._limits)
         self.tests[test.name] = CheckedTest(trace, account, output)
         if test is scripts.FIRST:
-            _require_driver(trace, self._setup.markers)
+            _require_driver(trace, self.plan.markers)
         if account.gaps and not is_repeated and all(finding.excuse for finding in account.findings):
             self._queue.append(test._replace(length=-1) if test.length < scripts.SURVEY_LENGTH else test)
-        elif test is scripts.FIRST and self.lock is None:
+        elif test is scripts.FIRST and not any(event.holder for event in trace.events):
             self.gaps.append(Gap(GapKind.STOPPED, "the other tests need a driver that acquires a lock"))
         elif test is scripts.FIRST or test in scripts.SURVEYS:
             self._enqueue(test, trace)
@@ -163,11 +176,11 @@ class Campaign:
         """Add the tests that a survey makes possible."""
         tests = [*list_fault_tests(find_points(trace))]
         if survey is scripts.FIRST:
-            self._pings = asyncio.ensure_future(self._setup.observe_pings())
+            self._pings = asyncio.ensure_future(self._machine.observe_pings())
             for other in scripts.SURVEYS:
                 if any(map(self._is_selected, list_possible_names(other.name))):
                     self._queue.append(other)
-            tests += scripts.TESTS
+            tests += [test for test in scripts.TESTS if test is not scripts.DELETION or not self.plan.existing]
         for test in tests:
             if self._is_selected(test.name):
                 self._queue.append(test)
@@ -175,7 +188,7 @@ class Campaign:
                 self._queue += [part for part in test.parts.values() if self._is_selected(part.name)]
 
     def _is_selected(self, name: str) -> bool:
-        return self._setup.only is None or bool(self._setup.only.search(name))
+        return self.plan.only is None or bool(self.plan.only.search(name))
 
     def _list_suspects(self) -> list[str]:
         """Return the tests whose violations the driver's pings may excuse."""
@@ -197,7 +210,7 @@ class Campaign:
             for name in self._list_suspects():
                 trace, _, output = self.tests[name]
                 trace = trace._replace(options=replace(trace.options, pings=pings))
-                self.tests[name] = CheckedTest(trace, check_trace(trace, self._setup.forbidden, Limits()), output)
+                self.tests[name] = CheckedTest(trace, check_trace(trace, self.plan.forbidden, Limits()), output)
 
     def _withhold_blame(self) -> None:
         """Drop the tests that cannot be decided without knowing the driver's pings."""
@@ -210,16 +223,20 @@ def _require_driver(trace: Trace, markers: Markers) -> None:
     """Raise InvalidInput if the first test shows that the command does not follow the protocol."""
     actions = {event.action for event in trace.events if event.is_of_driver}
     durations = [event.duration_ms for event in trace.events if event.holder]
+    codes = {event.args.code for event in trace.events if event.action == "response"}
     problem = ""
     if "request" not in actions:
         problem = f"expected a driver that elects a leader, but {trace.events[-1].args.text}"
+    elif codes == {401}:
+        problem = "expected the token of KUBECONFIG or of the service account in its requests, which all get 401 Unauthorized"
     elif "leading" not in actions and durations:
         problem = f"expected a line that matches {markers.leading.pattern} once it holds the lock: flush it, or set --leading"
     elif "leading" not in actions and "exit" in actions:
         ending = next(event.args.text for event in reversed(trace.events) if event.action == "exit")
         problem = f"expected a driver that acquires the lock, but it exits with {ending}"
     elif "leading" in actions and not durations:
-        problem = "expected a holder in a Lease, or in the leader annotation of a ConfigMap, when it prints that it is leader"
+        problem = f"expected a leader to be the holderIdentity in the Lease ELECTOR_NAME, or in the annotation {LEADER}"
+        problem += "; no other format of lock can be tested"
     elif durations and max(durations) > 2000 * trace.options.timers.lease:
         lease_s = trace.options.timers.lease
         problem = f"expected the duration of ELECTOR_LEASE, {lease_s} s, in its lock, got {max(durations) // 1000} s: set --lease"

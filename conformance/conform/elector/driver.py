@@ -20,7 +20,7 @@ from kubeproof.impl.apiserver.watch import Watch
 
 START_S = 60
 """How long a process may take to its first request for a lock, besides the time that it waits for a processor."""
-INVALID = (400, 403, 415, 422)
+INVALID = (400, 401, 403, 415, 422)
 DELAY_MIN_S = 0.05
 """Shorter delays are added up before they are recorded."""
 

@@ -12,6 +12,7 @@ from itertools import count
 from secrets import token_urlsafe
 from typing import NamedTuple
 
+from kubeproof.conformance.conform.elector.locks import LockFormat
 from kubeproof.conformance.operators.harness.activity import get_probe
 from kubeproof.conformance.operators.harness.endpoint import Call, Endpoint
 from kubeproof.conformance.operators.harness.environment import LOOPBACK, prepare_launch
@@ -25,6 +26,8 @@ from kubeproof.conformance.serve.https import format_listener_url
 from kubeproof.conformance.systems.election.trace.events import Timers
 
 NAME = "kubeproof-lock"
+EXISTING = LockFormat("Lease", "default", NAME, {})
+"""The Lease of a driver that expects one from its manifests."""
 SIGNAL_CODES = 128
 """A shell or a JVM adds the number of the signal that has ended it to this code."""
 

@@ -6,21 +6,18 @@ Without `--out`, files are written only if the elector does not hold, since a te
 from __future__ import annotations
 
 import asyncio
-import re
 import tempfile
 import time
-from collections.abc import Callable, Collection, Sequence
+from collections.abc import Callable, Sequence
 from contextlib import closing
 from datetime import UTC, datetime
 from functools import partial
 from pathlib import Path
-from typing import NamedTuple
 
 import psutil
 from msgspec.structs import asdict
 
-from kubeproof.conformance.conform.elector.campaign import Campaign, Setup
-from kubeproof.conformance.conform.elector.driver import Markers
+from kubeproof.conformance.conform.elector.campaign import Campaign, Machine, Plan
 from kubeproof.conformance.conform.elector.findings import group_by_cause, summarize_group
 from kubeproof.conformance.conform.elector.pings import observe_pings
 from kubeproof.conformance.conform.elector.process import Launcher
@@ -34,24 +31,12 @@ from kubeproof.conformance.run.limits import Limits, available_processors
 from kubeproof.conformance.run.verdict import Result, Verdict
 from kubeproof.conformance.serve.credentials import generate_certificate
 from kubeproof.conformance.systems.election.trace.checking import list_hazardous
-from kubeproof.conformance.systems.election.trace.events import Timers, Trace, write_trace
+from kubeproof.conformance.systems.election.trace.events import Trace, write_trace
 
 KIND = "conform"
 HAZARD = "hazard"
 SPARE_BYTES = 1 << 30
 """No further test starts while less memory is available."""
-
-
-class Plan(NamedTuple):
-    """What the user has asked for. `options` repeat it on the command line, without `only` and the command."""
-
-    command: Sequence[str]
-    timers: Timers
-    markers: Markers
-    only: re.Pattern[str] | None = None
-    forbidden: Collection[str] = ()
-    jobs: int | None = None
-    options: Sequence[str] = ()
 
 
 def check_elector(subject: str, plan: Plan, out: Path | None, limits: Limits, announce: Callable[[str], None]) -> Result:
@@ -60,26 +45,22 @@ def check_elector(subject: str, plan: Plan, out: Path | None, limits: Limits, an
     loop = EventLoop()
     identity = generate_certificate(LOOPBACK, datetime.now(UTC))
     with closing(Launcher(plan.command, plan.timers, identity)) as launcher, asyncio.Runner(loop_factory=lambda: loop) as runner:
-        can_start = partial(_can_start, available_processors(), plan.jobs)
-        pings = partial(observe_pings, launcher)
-        setup = Setup(
-            plan.timers, plan.markers, launcher.launch, pings, can_start, time.time() - loop.time(), plan.only, plan.forbidden
-        )
-        campaign = Campaign(setup, limits, announce)
+        can_start = partial(_can_start, available_processors())
+        machine = Machine(launcher.launch, partial(observe_pings, launcher), can_start, time.time() - loop.time())
+        campaign = Campaign(plan, machine, limits, announce)
         runner.run(campaign.run())
     if loop.first_crash:
         raise loop.first_crash
-    return build_result(subject, plan, campaign, out, time.monotonic() - started)
+    return build_result(subject, campaign, out, time.monotonic() - started)
 
 
-def _can_start(processors: int, jobs: int | None, starting: int, running: int) -> bool:
-    if starting >= processors or (jobs is not None and running >= jobs):
-        return False
-    return psutil.virtual_memory().available > SPARE_BYTES
+def _can_start(processors: int, starting: int) -> bool:
+    return starting < processors and psutil.virtual_memory().available > SPARE_BYTES
 
 
-def build_result(subject: str, plan: Plan, campaign: Campaign, out: Path | None, seconds: float) -> Result:
+def build_result(subject: str, campaign: Campaign, out: Path | None, seconds: float) -> Result:
     """Return the result of a campaign that has run."""
+    plan = campaign.plan
     tests = [campaign.tests[name] for name in sorted(campaign.tests)]
     groups = group_by_cause(tests)
     account = Account(gaps=[*campaign.gaps])

@@ -16,6 +16,7 @@ from kubeproof.conformance.conform.elector.scene import OVERTIME, SETTLING_S, Sc
 from kubeproof.conformance.conform.elector.testbed import Unfinished
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.election.trace.events import ADMIN, RIVAL, Fault
+from kubeproof.conformance.systems.election.trace.progress import compute_patience_s
 from kubeproof.impl.client.requests import Object
 from kubeproof.impl.client.times import micro_timestamp
 
@@ -27,7 +28,7 @@ RELEASE = "release"
 SHORT_LEASE_S = 2
 """The duration in the record of a rival that has crashed, so that a takeover costs little time."""
 SKEW_S = 3600
-STRETCH = 4
+STRETCH = 8
 
 
 class Test(NamedTuple):
@@ -71,7 +72,9 @@ def _leave_lock_of_the_future(scene: Scene) -> None:
 
 async def _take_over(leave: Callable[[Scene], None], scene: Scene) -> None:
     await scene.driver.start(partial(leave, scene))
-    await scene.lead()
+    await scene.elect(scene.driver)
+    await asyncio.sleep(scene.timers.retry / 2)
+    await scene.wait_for_renewal()  # It may have kept the short duration of the record that it has taken.
 
 
 # ---- leaders
@@ -79,7 +82,7 @@ async def _take_over(leave: Callable[[Scene], None], scene: Scene) -> None:
 
 async def _create(scene: Scene) -> None:
     await scene.elect(scene.driver)
-    await scene.testbed.wait(lambda: scene.testbed.lock, scene.timers.lease)  # It may wrongly lead before it writes.
+    await scene.testbed.wait(lambda: scene.driver.renewals, scene.timers.lease)  # It may wrongly lead before it writes.
 
 
 async def _renew(scene: Scene) -> None:
@@ -154,7 +157,9 @@ async def _follow(scene: Scene, skew_s: int = 0, stretch: int = 1) -> None:
     driver = scene.driver
     timers = scene.timers
     await scene.follow(skew_s, stretch)
-    await scene.testbed.wait(lambda: driver.leads or not driver.is_running, timers.compute_takeover_s())
+    # With a long lease the record stays the same, and the driver has as long to take it wrongly as it has to take it rightly.
+    watch_s = timers.compute_takeover_s() if stretch == 1 else compute_patience_s(timers, 0)
+    await scene.testbed.wait(lambda: driver.leads or not driver.is_running, watch_s)
     if not driver.is_running:
         raise Unfinished(f"{driver.name} exits while the rival is leader, with {driver.last_exit}")
     if driver.leads:
@@ -198,6 +203,8 @@ SURVEYS = (
     Test(TAKEOVER, partial(_take_over, leave_expiring_lock), SURVEY_LENGTH),
     Test(RELEASE, _terminate, SURVEY_LENGTH),
 )
+DELETION = Test("lock-deleted", _delete_lock, 4)
+"""The test that needs an elector which creates its lock."""
 TESTS = (
     Test("crash", _crash, 5),
     Test("partition-silent", partial(_cut_off, "hanging"), 3),
@@ -209,7 +216,7 @@ TESTS = (
     Test("writes-stalled", partial(_cut_off, "stalled", only_writes=True), 3),
     Test("pause", partial(_pause, [SIGCONT]), 3),
     Test("pause-sigterm", partial(_pause, [SIGTERM, SIGCONT]), 3),
-    Test("lock-deleted", _delete_lock, 4),
+    DELETION,
     Test("lock-replaced", _replace_lock, 3),
     Test("lock-empty", partial(_take_over, _leave_empty_lock), 4),
     Test("lock-released", partial(_take_over, _leave_released_lock), 4),
@@ -218,5 +225,5 @@ TESTS = (
     Test("follower-sigterm", _terminate_follower, 0),
     Test("rival-clock-behind", _outlast_slow_clock, 4),
     Test("rival-clock-ahead", partial(_take_over, _leave_lock_of_the_future), 4),
-    Test("rival-longer-lease", partial(_follow, stretch=STRETCH), 2),
+    Test("rival-longer-lease", partial(_follow, stretch=STRETCH), 5),
 )

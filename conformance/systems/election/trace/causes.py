@@ -90,7 +90,8 @@ STEALS = Cause(
 NEVER_LEADS = Cause(
     "lock_not_taken",
     "A candidate does not take a lock that is free or has expired",
-    "Acquire the lock if it does not exist, names no holder, or has not changed for its duration.",
+    "Acquire the lock if it does not exist, names no holder, or has not changed for its duration. If a manifest "
+    "creates it, test with --existing-lease.",
 )
 TRUSTS_CLOCK = Cause(
     "renew_time_trusted",
@@ -118,6 +119,11 @@ NEEDS_FIELDS = Cause(
     "All fields of a Lease are optional. Treat a missing holder as none, and a missing number as 0.",
     is_special=True,
 )
+BLOCKS = Cause(
+    "held_without_work",
+    "A candidate keeps renewing the lock, although its work does not run",
+    "Stop renewing when the work has ended or failed, and start the work whenever the lock is acquired.",
+)
 GIVES_UP = Cause(
     "campaign_ends",
     "A candidate keeps running, but no longer tries to acquire the lock",
@@ -141,6 +147,7 @@ CAUSES = {
         SKIPS_WAIT,
         NEVER_LEADS,
         NEEDS_FIELDS,
+        BLOCKS,
         GIVES_UP,
     )
 }
@@ -202,6 +209,8 @@ def explain_vacancy(trace: Trace, vacancy: Vacancy) -> Cause:
     if list_pending(trace, vacancy.actor, end_ms):
         return NO_DEADLINE
     last = next((event for event in reversed(trace.events) if event.action == "write"), None)
+    if last and last.actor == vacancy.actor and last.holder and end_ms < last.time_ms + last.duration_ms:
+        return BLOCKS
     record = last.args.record if last and not last.is_of_driver else None
     if record and (record.duration_ms is None or record.renew_time_ms is None):
         return NEEDS_FIELDS

@@ -208,7 +208,8 @@ def _describe_overrun(trace: Trace, rejection: Rejection, overrun: Overrun) -> s
         return f"{rejection.actor} acts as leader for {duration} after it has released the {lock}"
     if rejection.guard == LATE_STOP:
         return f"{rejection.actor} acts as leader for {duration} after its {lock} has expired"
-    return f"{rejection.actor} becomes leader without a valid {lock}, and stays so for {duration}"
+    start = f"{rejection.actor} becomes leader without a valid {lock}"
+    return start if overrun.end_ms - rejection.time_ms <= OUTPUT_MS else f"{start}, and stays so for {duration}"
 
 
 def _check_overlap(trace: Trace, account: Account) -> None:

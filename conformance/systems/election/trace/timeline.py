@@ -81,6 +81,8 @@ def _describe_events(trace: Trace) -> Iterator[tuple[int, Event, str]]:
 def _describe_write(change: Change, lock: str) -> str:
     write, effect, replaced = change
     actor = write.actor
+    if write.is_of_driver and write.args.request is None:
+        actor = f"an earlier process of {actor}"
     record = write.args.record
     if record is None:
         return f"{actor} deletes the {lock}"

@@ -16,6 +16,7 @@ from urllib.parse import urlsplit
 
 import yaml
 
+NAME = os.environ.get("ELECTOR_NAME", "lock")
 ANNOTATION = "control-plane.alpha.kubernetes.io/leader"
 
 
@@ -81,7 +82,7 @@ class Elector:
         timeout = self.renew / 3
         if "no-timeout" in self.traits or ("follower-without-timeout" in self.traits and not self.leads):
             timeout = None
-        return await self.host.call(method, self.path + ("" if method == "POST" else "/lock"), body, timeout)
+        return await self.host.call(method, self.path + ("" if method == "POST" else f"/{NAME}"), body, timeout)
 
     async def attempt(self):
         if "never-reads" in self.traits:
@@ -90,6 +91,9 @@ class Elector:
                 return True
             return await self.write(stored, self.identity, self.lease) == 200
         code, stored = await self.call("GET")
+        if code == 500 and self.leads and "work-dies" in self.traits:
+            self.say(leads=False)
+            self.say = lambda **_: None
         if code == 502 and "dies-of-html" in self.traits:
             await self.host.sleep(3600)
         if code == 500 and self.observed and not self.leads and "follower-dies" in self.traits:
@@ -116,6 +120,8 @@ class Elector:
             if "clears-first" in self.traits:
                 await self.write(stored, "", 1)
                 return False
+        if code == 404 and "never-creates" in self.traits:
+            return False
         self.writes += 1
         duration = self.lease + (self.writes % 3 if "varies-duration" in self.traits else 0)
         code = await self.write(stored if code == 200 else None, self.identity, duration)
@@ -127,6 +133,8 @@ class Elector:
             return True
         if "renewTime" in record and "remote-clock" in self.traits:
             age = self.host.wall() - datetime.fromisoformat(record["renewTime"]).timestamp()
+        if "own-duration-and-jitter" in self.traits:
+            return age > 2.2 * self.lease
         duration = self.lease if "own-duration" in self.traits else int(record.get("leaseDurationSeconds", 0))
         if "impatient" in self.traits:
             return True
@@ -158,7 +166,7 @@ class Elector:
             record = self.read(stored)
         if "no-duration" in self.traits:
             del record["leaseDurationSeconds"]
-        metadata = {"name": "lock"}
+        metadata = {"name": NAME}
         if stored and "no-version" not in self.traits:
             metadata["resourceVersion"] = stored["metadata"]["resourceVersion"]
         body = {"metadata": metadata, "spec": record}
@@ -199,7 +207,7 @@ class Machine:
 
     async def exchange(self, method, path, body):
         data = json.dumps(body).encode() if body else b""
-        headers = f"Authorization: Bearer {self.token}\r\nContent-Type: {choose_content_type(method)}\r\nConnection: close"
+        headers = f"Authorization: bearer {self.token}\r\nContent-Type: {choose_content_type(method)}\r\nConnection: close"
         reader, writer = await asyncio.open_connection(self.url.hostname, self.url.port, ssl=self.tls)
         try:
             writer.write(f"{method} {path} HTTP/1.1\r\n{headers}\r\nContent-Length: {len(data)}\r\n\r\n".encode() + data)

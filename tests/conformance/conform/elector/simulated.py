@@ -9,9 +9,9 @@ import signal
 from contextlib import suppress
 from functools import partial
 
-from kubeproof.conformance.conform.elector.campaign import Campaign, Setup
+from kubeproof.conformance.conform.elector.campaign import Campaign, Machine, Plan
 from kubeproof.conformance.conform.elector.driver import Markers
-from kubeproof.conformance.conform.elector.result import Plan, build_result
+from kubeproof.conformance.conform.elector.result import build_result
 from kubeproof.conformance.operators.harness.endpoint import Call, ConnectionReset
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.election.trace.events import Timers
@@ -149,7 +149,7 @@ async def run_reference(options, task, name, timers):
             abandoned.cancel()
 
 
-def run_campaign(start, only=None, *, timers=TIMERS, pings=None, forbidden=(), out=None, limits=None, host=Task):
+def run_campaign(start, only=None, *, timers=TIMERS, pings=None, forbidden=(), out=None, limits=None, host=Task, existing=None):
     """Return the result for the elector that `start` returns as a coroutine, given its host, name and timers."""
 
     async def launch(name, on_call, on_line):
@@ -160,11 +160,10 @@ def run_campaign(start, only=None, *, timers=TIMERS, pings=None, forbidden=(), o
     async def observe_pings():
         return pings
 
-    plan = Plan(["./driver"], timers, MARKERS, only and re.compile(only), forbidden)
-    setup = Setup(timers, MARKERS, launch, observe_pings, lambda *_: True, EPOCH, plan.only, forbidden)
-    campaign = Campaign(setup, limits or Limits(), lambda _: None)
+    plan = Plan(["./driver"], timers, MARKERS, only and re.compile(only), forbidden, existing)
+    campaign = Campaign(plan, Machine(launch, observe_pings, lambda _: True, EPOCH), limits or Limits(), lambda _: None)
     run_in_virtual_time(campaign.run())
-    return build_result("./driver", plan, campaign, out, 0)
+    return build_result("./driver", campaign, out, 0)
 
 
 def run_planted(traits, only=None, **options):

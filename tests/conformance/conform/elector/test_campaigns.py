@@ -8,6 +8,7 @@ from functools import partial
 import pytest
 
 from kubeproof.conformance.check.check import check_file
+from kubeproof.conformance.conform.elector.locks import LockFormat
 from kubeproof.conformance.report.elector import format_elector_result
 from kubeproof.conformance.run.gaps import GapKind
 from kubeproof.conformance.run.limits import Limits
@@ -33,6 +34,8 @@ MISTAKES = {
     "keeps-duration": ("lock-released", "duration_too_short", "gives_up_in_time"),
     "keeps-times": ("renew", "record_unchanged", "gives_up_in_time"),
     "never-reads no-version keeps-lock": ("follow", "valid_lock_taken", "resource_version"),
+    "work-dies": ("renew-get-errors", "held_without_work", None),
+    "own-duration-and-jitter": ("rival-longer-lease", "own_duration", "free_or_own_or_expired"),
     "lingers": ("pause-sigterm", "renewal_ends", "gives_up_in_time"),
     "trusts-own-name": ("lock-with-own-name", "start_without_write", "accepted"),
     "leads-at-start": ("create", "start_without_write", "accepted"),
@@ -195,6 +198,13 @@ def test_an_elector_that_does_not_release_is_not_checked_for_that():
     details = run_planted("keeps-lock", "release").details
     assert details.not_judged["release_only_own"] == "the driver does not release the lock"
     assert not [test for test in details.results if test.name.startswith("release-")]
+
+
+def test_an_elector_that_creates_no_lease_can_be_given_one():
+    assert list_ids(run_planted("never-creates").details.violations) == ["lock_not_taken"]
+    result = run_planted("never-creates", "^create|^lock|^follow$", existing=LockFormat("Lease", "default", "lock", {}))
+    assert result.verdict is Verdict.HOLDS
+    assert "create-patch-late-request" in [test.name for test in result.details.results]
 
 
 def test_a_rejected_release_is_named():
