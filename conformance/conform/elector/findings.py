@@ -12,7 +12,7 @@ from kubeproof.conformance.run.details.elector import ElectorFinding
 from kubeproof.conformance.run.format import TraceFinding
 from kubeproof.conformance.systems.election.trace.causes import CAUSES, NEVER_LEADS, STEALS
 from kubeproof.conformance.systems.election.trace.checking import GUARANTEES, LEADS, OUTPUT_MS
-from kubeproof.conformance.systems.election.trace.events import Trace
+from kubeproof.conformance.systems.election.trace.events import FIRST_LINE, Trace
 from kubeproof.conformance.systems.election.trace.hazards import HAZARDS
 from kubeproof.conformance.systems.election.trace.progress import measure_leaderless_ms, measure_overlap_ms
 
@@ -46,8 +46,16 @@ def _is_special(finding: TraceFinding) -> bool:
 def _rank(occurrence: Occurrence) -> tuple[bool, bool, bool, int, str]:
     """An example needs a timeline. Two leaders are worse than none, and a short timeline is easier to follow."""
     finding, trace = occurrence
-    has_one_leader = measure_overlap_ms(trace) <= OUTPUT_MS
+    has_one_leader = _measure_overlap_ms(finding, trace) <= OUTPUT_MS
     return not finding.evidence, finding.property == LEADS, has_one_leader, len(finding.evidence), trace.options.test
+
+
+def _measure_overlap_ms(finding: TraceFinding, trace: Trace) -> int:
+    """Return for how long there are two leaders within the timeline of a finding. Later ones may have another cause."""
+    if finding.property == LEADS:
+        return 0
+    last_line = max((evidence.line or 0 for evidence in finding.evidence), default=FIRST_LINE)
+    return measure_overlap_ms(trace._replace(events=trace.events[: last_line - FIRST_LINE + 1]))
 
 
 def summarize_group(code: str, group: Sequence[Occurrence], options: Sequence[str], command: Sequence[str]) -> ElectorFinding:
@@ -64,7 +72,7 @@ def summarize_group(code: str, group: Sequence[Occurrence], options: Sequence[st
         tests=[*dict.fromkeys(other.options.test for _, other in group)],
         message=finding.message,
         timeline=[evidence.what for evidence in finding.evidence],
-        two_leaders_s=measure_overlap_ms(trace) / 1000,
+        two_leaders_s=_measure_overlap_ms(finding, trace) / 1000,
         no_leader_s=measure_leaderless_ms(trace) / 1000 if finding.property == LEADS else 0.0,
         fix=cause.fix if cause else "",
         replay=shlex.join(["kubeproof", "conform", "elector", *options, "--only", f"^{test}$", "--", *command]),

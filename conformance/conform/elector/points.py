@@ -143,7 +143,7 @@ async def _inject_errors(point: Point, faults: Sequence[Fault], scene: Scene) ->
             break
     driver.disarm()
     await scene.wait_for_renewal()
-    await scene.recover()
+    await _recover(scene, point)
 
 
 async def _inject_hang(point: Point, scene: Scene) -> None:
@@ -151,7 +151,13 @@ async def _inject_hang(point: Point, scene: Scene) -> None:
     if scene.driver.leads:
         scene.start_rival()
         await scene.wait_for_renewal()
+    await _recover(scene, point)
+
+
+async def _recover(scene: Scene, point: Point) -> None:
     await scene.recover()
+    if point.phase == CREATE:  # The fault may have ended something on which renewals depend, such as a watch.
+        await scene.watch_leader()
 
 
 async def _inject_delay(point: Point, fault: Fault, scene: Scene) -> None:

@@ -85,6 +85,13 @@ class Scene:
         await self.testbed.wait(lambda: not driver.leads or driver.renewals > renewals, allowed_s + OVERTIME * timers.lease)
         return driver.leads and driver.renewals > renewals
 
+    async def watch_leader(self) -> None:
+        """Watch the first driver renew twice, if it is leader. The first renewal may still follow from its acquisition."""
+        for _ in range(2):
+            await asyncio.sleep(self.timers.retry / 2)
+            if not await self.wait_for_renewal():
+                return
+
     async def wait_for_rival(self, rival: Rival) -> None:
         """Wait until a rival has taken over. Raises Unfinished."""
         if not await self.wait_for_progress(lambda: rival.leads):

@@ -26,7 +26,7 @@ class ElectorFinding(Struct):
     timeline: list[str]
     """The events of the example, each with its time."""
     two_leaders_s: float
-    """For how long the example has two leaders, until its test ends."""
+    """For how long the example has two leaders within its timeline."""
     no_leader_s: float
     """For how long it has none, if it violates `a_candidate_leads`."""
     fix: str

@@ -34,6 +34,7 @@ class Elector:
         self.observed = None
         self.observed_at = None
         self.writes = 0
+        self.has_timed_out = False
         self.path = "/apis/coordination.k8s.io/v1/namespaces/default/leases"
         if "config-map" in traits:
             self.path = "/api/v1/namespaces/default/configmaps"
@@ -48,6 +49,8 @@ class Elector:
             if await self.attempt():
                 self.renewed = began
                 self.say(leads=True)
+            if self.has_timed_out and self.writes > 1 and "stalls-later" in self.traits:
+                await self.host.sleep(3600)
             if not self.has_lost():
                 await self.host.sleep(self.retry)
         if self.leads:
@@ -82,7 +85,9 @@ class Elector:
         timeout = self.renew / 3
         if "no-timeout" in self.traits or ("follower-without-timeout" in self.traits and not self.leads):
             timeout = None
-        return await self.host.call(method, self.path + ("" if method == "POST" else f"/{NAME}"), body, timeout)
+        code, content = await self.host.call(method, self.path + ("" if method == "POST" else f"/{NAME}"), body, timeout)
+        self.has_timed_out = self.has_timed_out or not code
+        return code, content
 
     async def attempt(self):
         if "never-reads" in self.traits:

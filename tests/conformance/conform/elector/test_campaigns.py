@@ -207,6 +207,10 @@ def test_an_elector_that_creates_no_lease_can_be_given_one():
     assert "create-patch-late-request" in [test.name for test in result.details.results]
 
 
+def test_a_new_leader_is_watched_after_a_fault_at_its_start():
+    assert list_ids(run_planted("stalls-later", "create-get-hanging").details.violations) == ["renewal_ends"]
+
+
 def test_a_rejected_release_is_named():
     reason = run_planted("invalid-release", "^release$|^writes-500").details.not_judged["release_only_own"]
     assert reason.startswith("the API server rejects the driver's release with 422: ")
