@@ -57,18 +57,8 @@ def _describe_guarantee(guarantee: str, result: dict[str, Any]) -> str:
 
 
 def _run_command(variant: str, folder: Path, out: Path) -> dict[str, Any]:
-    command = [
-        sys.executable,
-        "-m",
-        "kubeproof",
-        "conform",
-        "elector",
-        "--json",
-        "--out",
-        out,
-        "--",
-        get_launcher(variant, folder),
-    ]
+    driver = str(get_launcher(variant, folder))
+    command = [sys.executable, "-m", "kubeproof", "conform", "elector", "--json", f"--out={out}", "--", driver]
     output = subprocess.run(command, stdout=subprocess.PIPE, text=True, check=False).stdout
     result: dict[str, Any] = json.loads(output)
     if result["verdict"] == "invalid":
