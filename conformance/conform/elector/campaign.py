@@ -109,6 +109,9 @@ class Campaign:
         while self._queue or self._running:
             due = loop.time() + TICK_S
             self._limits.check()
+            for test, scene in self._running.values():
+                self._queue += [test.parts[fault] for fault in scene.handed_over]
+                scene.handed_over.clear()
             for task in [task for task in self._running if task.done()]:
                 test, scene = self._running.pop(task)
                 self._finish(test, task.result(), [*scene.testbed.output])
@@ -132,7 +135,8 @@ class Campaign:
             return
         drivers = [driver for _, scene in self._running.values() for driver in scene.drivers]
         if not self._running or self._machine.can_start(sum(driver.is_starting() for driver in drivers)):
-            test = self._queue.pop(0)
+            test = max(self._queue, key=lambda waiting: waiting.length)
+            self._queue.remove(test)
             scene = Scene(Testbed(self.plan.timers, self._machine.epoch, self.lock), self._machine.launch, self.plan.markers)
             self._running[asyncio.create_task(self._run_test(test, scene))] = test, scene
 
@@ -167,10 +171,6 @@ class Campaign:
             self.gaps.append(Gap(GapKind.STOPPED, "the other tests need a driver that acquires a lock"))
         elif test is scripts.FIRST or test in scripts.SURVEYS:
             self._enqueue(test, trace)
-        else:
-            injected = {event.args.fault for event in trace.events}
-            self._queue += [part for fault, part in test.parts.items() if fault not in injected]
-        self._queue.sort(key=lambda waiting: -waiting.length)
 
     def _enqueue(self, survey: Test, trace: Trace) -> None:
         """Add the tests that a survey makes possible."""

@@ -125,25 +125,29 @@ async def _provoke(scene: Scene, point: Point, fault: Fault) -> None:
 
 async def _inject_errors(point: Point, faults: Sequence[Fault], scene: Scene) -> None:
     """Starting a process may take seconds. So one gets the faults in turn, for as long as it promptly returns to the point."""
-    driver = scene.driver
-
-    def has_left() -> bool:
-        return not driver.is_running or driver.leads != (point.phase == RENEW)
-
     await _provoke(scene, point, faults[0])
-    for fault in faults[1:]:
-        if point.phase == RENEW:
-            if not await scene.wait_for_renewal():
-                break
-            await asyncio.sleep(SETTLING_S)
-        driver.inject(fault, point.verb, point.skips)
-        timeout_s = scene.timers.renew + scene.timers.retry
-        await scene.testbed.wait(lambda: not driver.has_trap or has_left(), timeout_s)
-        if driver.has_trap:
+    for index in range(1, len(faults)):
+        if not await _provoke_again(scene, point, faults[index]):
+            scene.handed_over += faults[index:]
             break
-    driver.disarm()
     await scene.wait_for_renewal()
     await _recover(scene, point)
+
+
+async def _provoke_again(scene: Scene, point: Point, fault: Fault) -> bool:
+    """Return whether a further fault has hit the same process at a point."""
+    driver = scene.driver
+    is_renewal = point.phase == RENEW
+    if is_renewal:
+        if not await scene.wait_for_renewal():
+            return False
+        await asyncio.sleep(SETTLING_S)
+    driver.inject(fault, point.verb, point.skips)
+    timeout_s = scene.timers.renew + scene.timers.retry
+    await scene.testbed.wait(lambda: not driver.has_trap or not driver.is_running or driver.leads != is_renewal, timeout_s)
+    has_hit = not driver.has_trap
+    driver.disarm()
+    return has_hit
 
 
 async def _inject_hang(point: Point, scene: Scene) -> None:

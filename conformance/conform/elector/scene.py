@@ -9,6 +9,7 @@ from functools import partial
 from kubeproof.conformance.conform.elector.driver import Driver, Launch, Markers
 from kubeproof.conformance.conform.elector.rival import Rival
 from kubeproof.conformance.conform.elector.testbed import Testbed, Unfinished
+from kubeproof.conformance.systems.election.trace.events import Fault
 from kubeproof.conformance.systems.election.trace.progress import EXITS_MAX, compute_patience_s
 
 SETTLING_S = 0.2
@@ -24,6 +25,8 @@ class Scene:
         self.testbed = testbed
         self.timers = testbed.timers
         self.drivers: list[Driver] = []
+        self.handed_over: list[Fault] = []
+        """The faults that the script has not come to, and that are to get tests of their own."""
         self._rivals: list[Rival] = []
         self._launch = launch
         self._markers = markers

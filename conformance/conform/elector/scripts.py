@@ -38,7 +38,7 @@ class Test(NamedTuple):
     script: Callable[[Scene], Awaitable[None]]
     length: int
     parts: Mapping[Fault, Test] = {}
-    """For a test of several faults, a test of each one alone. Those run that it has not come to."""
+    """For a test of several faults, a test of each one alone, for those that it hands over."""
 
 
 # ---- records that a driver finds
