@@ -211,6 +211,12 @@ def test_a_new_leader_is_watched_after_a_fault_at_its_start():
     assert list_ids(run_planted("stalls-later", "create-get-hanging").details.violations) == ["renewal_ends"]
 
 
+def test_no_guarantee_holds_if_a_phase_got_no_faults():
+    details = run_planted("never-takes", "^takeover|^release$").details
+    assert details.properties == {"a_candidate_leads": Verdict.VIOLATED}
+    assert "the test takeover fails without a fault" in details.not_judged["guarded_leader_holds"]
+
+
 def test_a_rejected_release_is_named():
     reason = run_planted("invalid-release", "^release$|^writes-500").details.not_judged["release_only_own"]
     assert reason.startswith("the API server rejects the driver's release with 422: ")
