@@ -226,6 +226,7 @@ def _require_driver(trace: Trace, markers: Markers) -> None:
     actions = {event.action for event in trace.events if event.is_of_driver}
     durations = [event.duration_ms for event in trace.events if event.holder]
     codes = {event.args.code for event in trace.events if event.action == "response"}
+    lease_s = trace.options.timers.lease
     problem = ""
     if "request" not in actions:
         problem = f"expected a driver that elects a leader, but {trace.events[-1].args.text}"
@@ -239,8 +240,7 @@ def _require_driver(trace: Trace, markers: Markers) -> None:
     elif "leading" in actions and not durations:
         problem = f"expected a leader to be the holderIdentity in the Lease ELECTOR_NAME, or in the annotation {LEADER}"
         problem += "; no other format of lock can be tested"
-    elif durations and max(durations) > 2000 * trace.options.timers.lease:
-        lease_s = trace.options.timers.lease
+    elif durations and max(durations) / 1000 > 2 * lease_s:  # The tests would be too short for it.
         problem = f"expected the duration of ELECTOR_LEASE, {lease_s} s, in its lock, got {max(durations) // 1000} s: set --lease"
     if problem:
         raise InvalidInput("COMMAND", None, problem)

@@ -21,6 +21,7 @@ from kubeproof.impl.apiserver.watch import Watch
 START_S = 60
 """How long a process may take to its first request for a lock, besides the time that it waits for a processor."""
 INVALID = (400, 401, 403, 415, 422)
+"""The codes whose message is recorded, since it says what is wrong with the driver's request."""
 DELAY_MIN_S = 0.05
 """Shorter delays are added up before they are recorded."""
 

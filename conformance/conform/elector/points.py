@@ -17,7 +17,7 @@ from kubeproof.conformance.systems.election.trace.events import READS, RIVAL, Ev
 
 ERRORS: tuple[Fault, ...] = ("refused", "409", "429", "500", "502", "lost")
 """The faults that end a request immediately. A lost response is last, since that write changes the lock."""
-ONLY_OF_WRITES = ("409", "lost", "late-request")
+ONLY_OF_WRITES = ("409", "lost")
 LENGTHS = {CREATE: 4, TAKEOVER: 5, FOLLOW: 5, RENEW: 3, RELEASE: 2}
 """The `length` of the tests in each phase."""
 WRITES = ("create", "update", "patch", "delete")

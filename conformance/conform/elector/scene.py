@@ -106,7 +106,7 @@ class Scene:
         await self.testbed.wait(lambda: not self.driver.is_running, timeout_s)
 
     async def recover(self) -> None:
-        """End the faults and the rivals, and wait until the first driver is leader, unless it exits. Raises Unfinished."""
+        """End the faults and the rivals, and wait until the first driver is leader, unless it exits or is shut down."""
         driver = self.driver
         if driver.leads:
             return

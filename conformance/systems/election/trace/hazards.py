@@ -23,7 +23,7 @@ NEEDS_PINGS = "waits_for_ping"
 HAZARDS = {
     PAUSED: "A leader that was paused is active until it notices that its lock has expired.",
     DELAYED: "After a delayed response to its write, a candidate acts as leader with an expired lock.",
-    UNSAFE_TIMERS: "The lease is shorter than a retry period and two renew deadlines, for which a leader may stay active.",
+    UNSAFE_TIMERS: "The lease is no longer than a retry period and two renew deadlines, for which a leader may stay active.",
     DELETED: "When the lock is deleted, another candidate becomes leader before the present one notices.",
     RELEASES_FIRST: "A leader releases the lock just before it ends its work.",
     NEEDS_PINGS: "A request has no timeout, so only a failed ping of HTTP/2 ends it. The test's server has no HTTP/2.",

@@ -75,9 +75,9 @@ class _Candidate:
     """Until when it may act as leader; None while it may not."""
     write: Event | None = None
     """Its last write as holder, since its process has started."""
-    is_terminating: bool = False
     response: dict[str, object] = field(default_factory=dict)
     """The arguments of the response to that write."""
+    is_terminating: bool = False
 
 
 def find_rejections(trace: Trace, limits: Limits) -> list[Rejection]:

@@ -37,7 +37,7 @@ class Elector:
         self.has_timed_out = False
         self.path = "/apis/coordination.k8s.io/v1/namespaces/default/leases"
         if "config-map" in traits:
-            self.path = "/api/v1/namespaces/default/configmaps"
+            self.path = f"/api/v1/namespaces/default/{'endpoints' if 'endpoints' in traits else 'configmaps'}"
 
     async def run(self):
         if "leads-at-start" in self.traits:

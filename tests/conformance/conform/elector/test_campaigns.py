@@ -50,6 +50,7 @@ MISTAKES = {
     "remote-clock": ("rival-clock-behind", "renew_time_trusted", "free_or_own_or_expired"),
     "own-duration": ("rival-longer-lease", "own_duration", "free_or_own_or_expired"),
     "own-duration config-map": ("rival-longer-lease", "own_duration", "free_or_own_or_expired"),
+    "own-duration config-map endpoints": ("rival-longer-lease", "own_duration", "free_or_own_or_expired"),
     "needs-times": ("lock-without-times", "incomplete_record_taken", "free_or_own_or_expired"),
     "never-takes": ("crash", "lock_not_taken", None),
     "needs-fields": ("lock-empty", "fields_required", None),
