@@ -14,7 +14,7 @@ from contextlib import suppress
 from functools import partial
 from typing import Any
 
-from kubeproof.conformance.serve.concealing.values import WORD_MIN, Values, compact_json
+from kubeproof.conformance.serve.concealing.values import TOKEN_KINDS, WORD_MIN, Values, compact_json
 from kubeproof.conformance.systems.kubernetes.objects.confidential import OMITTED, find_confidential_value
 from kubeproof.conformance.systems.kubernetes.simulation.audit import parse_object_reference
 from kubeproof.impl.apiserver.bodies import JSON, PROTOBUF, content_type
@@ -69,7 +69,7 @@ def _conceal_body(values: Values, request: Request) -> tuple[bytes, str]:
     media_type = content_type(request)
     kind = find_kind(request.path)
     is_secret = kind == "Secret"
-    if not body.strip():
+    if not body.strip() or kind in TOKEN_KINDS:
         return body, media_type
     try:
         if media_type == JSON_PATCH:

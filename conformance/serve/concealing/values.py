@@ -22,6 +22,7 @@ from kubeproof.conformance.systems.kubernetes.objects.confidential import (
     FIELDS,
     LABELS,
     OMITTED,
+    PROSE,
     Placeholders,
     find_confidential_value,
 )
@@ -35,8 +36,8 @@ from kubeproof.impl.apiserver.schema.parsing import Repeated
 Keys = tuple[str, str]
 """The last two names on the way to a value, without the positions in lists."""
 ROOT = ("", "")
-PROSE = frozenset({"message", "note", "warnings", "kubernetes.io/change-cause"})
-"""The fields with free text."""
+TOKEN_KINDS = ("TokenRequest", "TokenReview")
+"""A replay issues and verifies their tokens again. Only this cluster accepts them."""
 WORD = re.compile(r"[^\W_]+")
 WORD_MIN = 4
 """The shortest word that counts as a quotation. Values share shorter ones with most messages."""
@@ -110,7 +111,7 @@ class Values:
             return self._conceal_schema(value, ROOT)
         if key == "fieldsV1":
             return self._conceal_field_set(value, ROOT)
-        if key in (PATCH, RETAIN_KEYS):
+        if key in (PATCH, RETAIN_KEYS) or (kind in TOKEN_KINDS and key in ("spec", "status")):
             return value
         if key.startswith("$"):  # as in $deleteFromPrimitiveList/args
             key = key.rpartition("/")[2]

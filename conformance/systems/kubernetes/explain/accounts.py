@@ -11,7 +11,7 @@ from enum import StrEnum
 from typing import Any, NamedTuple
 
 from kubeproof.conformance.run.gaps import Gap
-from kubeproof.conformance.systems.kubernetes.objects.confidential import DATA, Placeholders, find_confidential
+from kubeproof.conformance.systems.kubernetes.objects.confidential import Concealer
 
 
 class Status(StrEnum):
@@ -68,11 +68,8 @@ class WriteAccount:
     def note(self, deviation: Deviation) -> None:
         """Count a write that is not explained. Results get shared, so its confidential values are replaced."""
         self.counts[deviation.controller, deviation.status] += 1
-        hidden = Placeholders()
-        differences = [
-            Difference(path, _conceal(path, logged, hidden), _conceal(path, reference, hidden))
-            for path, logged, reference in deviation.differences
-        ]
+        concealer = Concealer()
+        differences = [_conceal(difference, concealer) for difference in deviation.differences]
         self.deviations.append(deviation._replace(differences=tuple(differences)))
 
     def add(self, other: WriteAccount) -> None:
@@ -82,14 +79,8 @@ class WriteAccount:
         self.syncs += other.syncs
 
 
-def _conceal(path: tuple[str, ...], value: Any, hidden: Placeholders) -> Any:
-    if isinstance(value, dict):
-        return {name: _conceal((*path, name), field, hidden) for name, field in value.items()}
-    if isinstance(value, list):
-        return [_conceal(path, item, hidden) for item in value]
-    keys = [name for name in path if not name.startswith("[")]
-    if not keys or not isinstance(value, str):
-        return value
-    # The `value` of a JSON patch may be for any field.
-    is_confidential = keys[0] in DATA or keys[0] == "value" or find_confidential(keys)
-    return hidden.replace(value) if is_confidential else value
+def _conceal(difference: Difference, concealer: Concealer) -> Difference:
+    path, *values = difference
+    # The `value` of a JSON patch may be for any field, such as `data`.
+    is_patched = next((name for name in path if not name.startswith("[")), "") == "value"
+    return Difference(path, *(concealer.conceal(value, ("data",) if is_patched else path) for value in values))

@@ -18,6 +18,7 @@ from typing import Any, NamedTuple
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.documents import Document, Key, Location, Origin, Printed, read_documents
+from kubeproof.conformance.systems.kubernetes.objects.confidential import conceal
 from kubeproof.impl.apiserver.registry.kinds import KINDS
 from kubeproof.impl.apiserver.strategy import Object
 
@@ -121,7 +122,7 @@ def get_mapping(value: Any, *keys: str) -> dict[str, Any]:
 
 def quote_value(value: Any) -> str:
     """Quote a value of the input for a message, shortened if necessary."""
-    text = "nothing" if value is None else repr(value)
+    text = "nothing" if value is None else repr(conceal(value))
     return text if len(text) <= QUOTE_LENGTH_MAX else f"{text[:QUOTE_LENGTH_MAX]}..."
 
 

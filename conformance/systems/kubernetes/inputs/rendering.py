@@ -38,6 +38,7 @@ from kubeproof.conformance.systems.kubernetes.inputs.files import CHART
 from kubeproof.conformance.systems.kubernetes.inputs.kustomizations import Parts, find_kustomization, read_parts
 from kubeproof.conformance.systems.kubernetes.inputs.locating import SourceIndex, locate_in_chart
 from kubeproof.conformance.systems.kubernetes.inputs.overlays import ADVICE, Overlay, explain_remote
+from kubeproof.conformance.systems.kubernetes.objects.confidential import conceal
 
 POLL_S = 0.2
 ERROR_MAX = 400
@@ -264,7 +265,7 @@ def run_program(arguments: Sequence[str], limits: Limits, variables: Mapping[str
     if process.returncode:
         message = " ".join(errors.decode(errors="replace").split())
         message = message[max(0, message.find("Error: ")) :]  # Warnings come first.
-        raise InvalidInput(arguments[0], None, f"the command exits with {process.returncode}: {message}")
+        raise InvalidInput(arguments[0], None, f"the command exits with {process.returncode}: {conceal(message)}")
     return output
 
 

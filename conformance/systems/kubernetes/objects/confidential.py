@@ -1,26 +1,38 @@
-"""Redacts values that may be passwords from objects and from error messages of the API server.
+"""Hides the values that may be passwords, in whatever a command prints or draws of a user's object.
 
-Traces and reports get shared, for example as CI artifacts. So they must not contain environment variables, command lines, or
-the data of Secrets and ConfigMaps. `find_confidential` recognizes such a field by its path, `Concealer` replaces its value with
-a placeholder such as `<hidden 1>`, and `conceal_rejection` removes it from a validation error that quotes it.
+Results get shared, for example as CI artifacts. So an object, a part of one, or a message that may quote one passes through
+`Concealer.conceal` before it is shortened or formatted. That replaces each confidential value with a placeholder such as
+`<hidden 1>`. `conceal` does so for a single value. docs/confidential-values.md says what is hidden, and which files are exempt.
 """
 
 from __future__ import annotations
 
 import json
 import re
-from collections.abc import Callable, Hashable, Sequence
+from base64 import b64decode, b64encode
+from collections.abc import Callable, Hashable, Iterable, Sequence
+from contextlib import suppress
 from typing import Any
 
-from kubeproof.conformance.systems.kubernetes.objects.references import Json
+from kubeproof.conformance.systems.kubernetes.objects import credentials
 
 NAMED_VALUES = frozenset({"env", "envs", "envVars", "extraEnv", "extraEnvs", "extraEnvVars", "httpHeaders"})
 """The lists whose items have a name and a value. In custom resources they may also be maps, or lists of NAME=VALUE."""
 COMMAND_LINES = frozenset({"args", "command", "extraArgs"})
 FIELDS = NAMED_VALUES | COMMAND_LINES
 DATA = frozenset({"data", "binaryData", "stringData"})
-COPY = re.compile(r"last-applied|last-handled|/original$|/applied$")
-"""The annotations in which kubectl, kopf, kapp and Rancher keep a copy of the whole object."""
+COPY = re.compile(r"last-applied|last-handled|/original$|/applied$|/change-cause$|/token-secret\.value$")
+"""The annotations in which kubectl, kopf, kapp and Rancher keep a copy of the whole object, kubectl its command line, and
+OpenShift a token."""
+KNOWN_ANNOTATION = re.compile(r"(?:^|\.)(?:(?:kubernetes|k8s|kubeproof|argoproj|fluxcd)\.io|helm\.sh)/")
+"""These have a documented meaning. Any other annotation may have a copy of a confidential value."""
+PROSE = frozenset({"message", "note", "warnings"})
+"""The fields with free text."""
+BODIES = frozenset({"requestObject", "responseObject", "object", "oldObject"})
+"""The fields in which an audit event or a review has an object of another kind, or a patch."""
+COPY_MIN = 6
+"""The length from which a value is searched for in free text. Shorter ones, such as `true`, occur there by chance."""
+FLAG = re.compile(r"--?[a-z][a-z-]*")
 LABELS = re.compile(r"(?i:labels|selector)$")
 """The maps whose keys users choose, so that one may be called `command` or `env`."""
 QUOTATION = re.compile(r"(?<![\w.\[\]-])([\w.\[\]-]+): (?:Invalid|Unsupported|Duplicate) value(?=: )")
@@ -29,6 +41,7 @@ WRONG_TYPE = re.compile(r"(?<![\w.\[\]-])([\w.\[\]-]+): expected [^,]{1,80}(?=, 
 """The API server names a field that it cannot decode, and ends with its value."""
 PLACEHOLDER = re.compile(r"(?:<|\\u003c)hidden[ >]|PGhpZGRlbi|eyJoaWRkZW4i")
 """Finds a placeholder in a text: as it is, as Go escapes it, or in the base64 of a Secret."""
+WHOLE_PLACEHOLDER = re.compile(r"<hidden(?: \d+)?>")
 OMITTED = "<hidden>"
 """The placeholder for a string that is never compared, and so needs no number."""
 HIDES_VALUES = "hides_values"
@@ -46,7 +59,8 @@ def find_confidential(keys: Sequence[str]) -> Field | None:
         return None
     if (parent in FIELDS and last != "name") or (parent == "annotations" and COPY.search(last)):
         return parent, last
-    return (last,) if last in FIELDS else None
+    # A placeholder in `binaryData` would be no base64.
+    return (last,) if last in FIELDS or (credentials.NAME.search(last) and parent != "binaryData") else None
 
 
 def find_confidential_value(keys: tuple[str, ...], *, is_item: bool) -> Field | None:
@@ -73,35 +87,129 @@ class Placeholders(dict[Hashable, int]):
 
 
 class Concealer:
-    """Replaces confidential strings with placeholders, except in the fields for which `is_needed` returns true."""
+    """Gives equal values equal placeholders, and remembers them, to find their copies in free text.
 
-    def __init__(self, is_needed: Callable[[Field], bool]) -> None:
+    The fields for which `is_needed` returns true are kept. ConfigMaps and annotations are hidden, since they may have a copy of
+    any value. A caller that has whole objects may show them: then only credentials and copies in their text are hidden.
+    """
+
+    def __init__(
+        self,
+        is_needed: Callable[[Field], bool] = lambda _: False,
+        *,
+        shows_config_maps: bool = False,
+        shows_annotations: bool = False,
+    ) -> None:
         self._is_needed = is_needed
+        self._kinds_with_data = {"", "Secret"} if shows_config_maps else {"", "Secret", "ConfigMap"}
+        self._shows_annotations = shows_annotations
         self._placeholders = Placeholders()
+        self._copies: set[str] = set()
 
-    def conceal(self, value: Json) -> Json:
-        """Return a copy of an object without its confidential texts."""
-        concealed: Json = self._conceal(value, ())
-        if value.get("kind") in ("ConfigMap", "Secret"):
-            for name in sorted(DATA & value.keys()):
-                if self._is_needed((name,)):
-                    concealed[name] = value[name]
-                elif value[name]:
-                    concealed[name] = {key: self._replace(text) for key, text in value[name].items()}
-        return concealed
+    def learn(self, objects: Iterable[Any]) -> Concealer:
+        """Remember the confidential values of objects, also in and out of base64, and return this concealer."""
+        names = set()
+        values = Concealer(shows_config_maps=True, shows_annotations=True)
+        for value in objects:
+            values.conceal(value)
+            match value:
+                case {"metadata": dict(metadata)}:
+                    names |= {str(metadata.get("name")), str(metadata.get("namespace"))}
+        forms = {form for value in values._placeholders for form in _list_forms(str(value))}
+        self._copies |= {form for form in forms - names if len(form) >= COPY_MIN and not FLAG.fullmatch(form)}
+        return self
 
-    def _conceal(self, value: Any, keys: tuple[str, ...], *, is_item: bool = False) -> Any:
+    def conceal(self, value: Any, path: Iterable[str | int] = (), kind: str = "") -> Any:
+        """Return a copy of a JSON value without what is confidential. A string without a path is a message.
+
+        `path` leads to the value in its object, with positions in lists as numbers or in brackets. An object whose `kind`
+        is unknown may be a Secret.
+        """
+        steps = [f"[{step}]" if isinstance(step, int) else step for step in path]
+        keys = tuple(step for step in steps if not step.startswith("["))
+        try:
+            return self._conceal(value, keys, kind, is_item=bool(steps) and steps[-1].startswith("["))
+        except RecursionError:
+            return OMITTED
+
+    def _conceal(self, value: Any, keys: Field, kind: str, *, is_item: bool = False) -> Any:
         if isinstance(value, dict):
-            return {key: self._conceal(child, (*keys[-1:], key)) for key, child in value.items()}
-        if isinstance(value, list):
-            return [self._conceal(item, keys, is_item=True) for item in value]
-        field = find_confidential_value(keys, is_item=is_item)
-        return self._replace(value) if field and not self._is_needed(field) else value
+            return self._conceal_members(value, keys, kind)
+        if isinstance(value, list | tuple):
+            return [self._conceal(item, keys, kind, is_item=True) for item in value]
+        if value is None or value == "" or isinstance(value, bool):
+            return value
+        if field := keys and self._find_field(keys, kind, is_item=is_item):
+            return value if self._is_needed(field) else self._replace(value)
+        return self._conceal_text(value, keys) if isinstance(value, str) else value
 
-    def _replace(self, text: Any) -> Any:
-        if not (text and isinstance(text, str)):
+    def _conceal_members(self, value: dict[Any, Any], keys: Field, kind: str) -> dict[Any, Any]:
+        if isinstance(value.get("kind"), str) and DATA.isdisjoint(keys):
+            kind = value["kind"].removesuffix("List")
+        paths = {key: (*keys, str(key).removeprefix("$deleteFromPrimitiveList/")) for key in value}
+        match value:
+            case {"op": str(), "path": str(pointer), "value": _}:  # an operation of a JSON Patch
+                steps = (step.replace("~1", "/") for step in pointer.split("/"))
+                paths["value"] = tuple(step for step in steps if not step.isdecimal() and step != "-")
+            case {"name": str(name), "value": _} if credentials.NAME.search(name) and FIELDS.isdisjoint(keys):
+                paths["value"] = (*keys, name)
+        return {key: self._conceal(child, paths[key], "" if key in BODIES else kind) for key, child in value.items()}
+
+    def _find_field(self, keys: Field, kind: str, *, is_item: bool) -> Field | None:
+        """Return the confidential field that holds the scalar at a path, if any."""
+        for parent, key in zip(("", *keys), keys, strict=False):
+            if key in DATA and not LABELS.search(parent) and (kind in self._kinds_with_data or key == "stringData"):
+                return (key,)
+        if field := find_confidential_value(keys, is_item=is_item):
+            return field
+        return find_confidential(keys[:-1]) if keys[-1] == "value" else None  # as in `password: {value: ...}`
+
+    def _conceal_text(self, text: str, keys: Field) -> str:
+        """Hide the confidential parts of a string whose field is not confidential as such."""
+        parent, last = ("", "", *keys)[-2:]
+        is_custom_annotation = parent == "annotations" and not KNOWN_ANNOTATION.search(last)
+        if len(text) < COPY_MIN:
             return text
-        return self._placeholders.replace(text)
+        if is_custom_annotation and not self._shows_annotations:
+            return self._replace(text)
+        is_message = not keys or last in PROSE
+        concealed = conceal_rejection(text) if is_message else text
+        if is_message or is_custom_annotation or parent in DATA:
+            concealed = self._replace_copies(concealed)
+        concealed = credentials.replace_credentials(concealed, self._replace)
+        return text if concealed == text or (keys and self._is_needed(keys[-2:])) else concealed
+
+    def _replace_copies(self, text: str) -> str:
+        copies = sorted((copy for copy in self._copies if copy in text), key=len, reverse=True)
+        return re.sub("|".join(map(re.escape, copies)), lambda copy: self._replace(copy[0]), text) if copies else text
+
+    def _replace(self, value: Hashable) -> str:
+        return value if isinstance(value, str) and WHOLE_PLACEHOLDER.fullmatch(value) else self._placeholders.replace(value)
+
+
+def conceal(value: Any, path: Iterable[str | int] = (), kind: str = "") -> Any:
+    """Conceal a value that is compared with no other."""
+    return Concealer().conceal(value, path, kind)
+
+
+def conceal_both(one: Any, other: Any, path: Sequence[str | int] = (), kind: str = "") -> tuple[Any, Any]:
+    """Conceal two values of a field, so that they still differ where they did."""
+    concealer = Concealer()
+    return concealer.conceal(one, path, kind), concealer.conceal(other, path, kind)
+
+
+def _list_forms(value: str) -> list[str]:
+    """Return the forms in which a program may repeat a value, or the value of an argument such as `--password=...`."""
+    texts = [value, value.partition("=")[2]]
+    with suppress(ValueError):
+        texts.append(b64decode(value, validate=True).decode())
+    texts = [text for text in texts if len(text) >= COPY_MIN]
+    lines = [line.strip() for text in texts for line in text.splitlines()]
+    return [
+        *lines,
+        *(json.dumps(text)[1:-1] for text in texts),
+        *(b64encode(text.encode(errors="replace")).decode() for text in texts),
+    ]
 
 
 def conceal_rejection(message: str) -> str:
@@ -109,15 +217,19 @@ def conceal_rejection(message: str) -> str:
     kept = []
     end = 0
     for quotation in QUOTATION.finditer(message):
+        path = split_path(quotation[1])
         try:
             value, value_end = json.JSONDecoder().raw_decode(message, quotation.end() + len(": "))
-        except ValueError:
-            continue
-        # Wrap the value in the last two keys of its path, so that it can be tested like an object.
-        for name in reversed(_split_path(quotation[1])[-2:]):
-            value = {name: value}
+        except ValueError:  # It is truncated, or in Go's notation.
+            value = message[quotation.end() :]
+            value_end = len(message)
         is_patch = quotation[1] == "patch"  # The value is a text with the patch, or with the whole patched object.
-        if quotation.start() >= end and (is_patch or Concealer(lambda _: False).conceal(value) != value):
+        is_key = quotation[1].endswith(f"[{value}]")
+        if (
+            quotation.start() >= end
+            and not is_key
+            and (is_patch or Concealer(shows_annotations=True).conceal(value, path) != value)
+        ):
             kept.append(message[end : quotation.end()])
             end = value_end
     return _omit_undecodable("".join(kept) + message[end:])
@@ -126,11 +238,14 @@ def conceal_rejection(message: str) -> str:
 def _omit_undecodable(message: str) -> str:
     """Cut the offending value off a decoding error, if its field is confidential."""
     if type_error := WRONG_TYPE.search(message):
-        keys = _split_path(type_error[1])
+        keys = split_path(type_error[1])
         if keys[0] in DATA or find_confidential(keys):
             return message[: type_error.end()]
     return message
 
 
-def _split_path(path: str) -> list[str]:
-    return re.sub(r"\[\d+\]", "", path).split(".")
+def split_path(path: str) -> list[str]:
+    """Return the keys of a path such as `spec.containers[0].args`. The name of an annotation may have dots."""
+    start, annotations, name = path.partition("metadata.annotations")
+    keys = re.split(r"[.\[]", re.sub(r"\[\d+\]|\]", "", start + annotations))
+    return [*keys, name.strip(".[]")] if name else keys

@@ -13,6 +13,7 @@ from functools import cache
 from itertools import groupby
 from typing import Any, NamedTuple
 
+from kubeproof.conformance.systems.kubernetes.objects.confidential import Concealer, conceal
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.client.requests import Object, collection_of
 
@@ -93,7 +94,9 @@ def describe_object_change(before: Object | None, after: Object | None, kind: st
         return Clause("create", target)
     if after is None:
         return Clause("remove" if _get_field(before, "metadata", "deletionTimestamp") else "delete", target)
-    changes = [*_diff(before, after, "")]
+    # What a controller writes into a ConfigMap or an annotation is often the finding.
+    concealer = Concealer(shows_config_maps=True, shows_annotations=True).learn((before, after))
+    changes = [*_diff(concealer.conceal(before, kind=kind), concealer.conceal(after, kind=kind), "")]
     for write, explained in _find_idioms(kind, target, before, after):
         others = [change for change in changes if not change[0].startswith(explained)]
         return write._replace(detail=_join_words(write.detail, _format_changes(others)))
@@ -241,7 +244,7 @@ def _explain_rejection(response: Response) -> str:
     """Return the message of an error. For a rejected eviction that is generic, so return the cause, which names the budget."""
     causes = _get_field(response.body, "details", "causes") or ()
     budgets = [cause["message"] for cause in causes if _get_field(cause, "reason") == "DisruptionBudget" and "message" in cause]
-    return str(next(iter(budgets), None) or _get_field(response.body, "message") or f"status {response.code}")
+    return str(next(iter(budgets), None) or conceal(_get_field(response.body, "message")) or f"status {response.code}")
 
 
 @cache

@@ -12,8 +12,9 @@ from typing import NamedTuple
 
 from kubeproof.conformance.run.details.check import CheckDetails, ClientOperation
 from kubeproof.conformance.run.details.evidence import Evidence
-from kubeproof.conformance.systems.kubernetes.answers.apiserver.comparison import Difference
+from kubeproof.conformance.systems.kubernetes.answers.apiserver.comparison import Described, Difference
 from kubeproof.conformance.systems.kubernetes.answers.comparing import Agreement, Mismatch
+from kubeproof.conformance.systems.kubernetes.objects.confidential import Concealer, split_path
 
 SAME_ANSWERS = Agreement("same_answers", "Every response is one that the reference may give.")
 
@@ -31,7 +32,12 @@ class ResponseMismatch(Mismatch):
     def __init__(
         self, line: int, request: str, difference: Difference, excluded_by: Sequence[RecordedRequest] | None = None
     ) -> None:
-        field, expected, seen = difference
+        field, *values = difference
+        concealer = Concealer(shows_config_maps=True, shows_annotations=True)
+        kind = "ConfigMap" if "/configmaps" in request else ""
+        expected, seen = (
+            value if isinstance(value, Described) else concealer.conceal(value, split_path(field), kind) for value in values
+        )
         super().__init__(SAME_ANSWERS, line, (request, field), CheckDetails(request=request, field=field), expected, seen)
         self._asked = RecordedRequest(line, request)
         self._excluded_by = excluded_by

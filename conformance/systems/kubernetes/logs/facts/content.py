@@ -16,6 +16,7 @@ import msgspec
 from kubeproof.conformance.systems.kubernetes.logs.facts.facts import PARTIAL, REDUCED
 from kubeproof.conformance.systems.kubernetes.logs.facts.objects import decode_document
 from kubeproof.conformance.systems.kubernetes.logs.facts.reduction import reduce_object
+from kubeproof.conformance.systems.kubernetes.objects.confidential import conceal_both
 
 MAX_VALUE_LENGTH = 60
 """The number of characters of a value that a message repeats."""
@@ -42,8 +43,9 @@ class Difference(NamedTuple):
 
     @property
     def texts(self) -> tuple[str, str, str]:
-        """The field and the values, for a message."""
-        return self.field, _format_value(self.first), _format_value(self.second)
+        """The field and the values, for a message. Confidential ones are hidden."""
+        first, second = conceal_both(self.first, self.second, self.path)
+        return self.field, _format_value(first), _format_value(second)
 
 
 def compare(first: bytes, first_form: str, second: bytes, second_form: str) -> Iterator[Difference]:

@@ -1,7 +1,7 @@
 """Shows what a write has changed, as the lines of a diff such as `- spec.replicas: 2` and `+ spec.replicas: 3`.
 
 An audit event has kilobytes of JSON, of which a write changes a few fields. workloads.py puts these lines on the timeline
-instead. Bookkeeping that changes with every write is left out, and the values of Secrets are hidden, since reports get shared.
+instead. Bookkeeping that changes with every write is left out, and confidential values are hidden, since reports get shared.
 """
 
 from __future__ import annotations
@@ -9,6 +9,8 @@ from __future__ import annotations
 import json
 from collections.abc import Iterator, Mapping
 from typing import Any
+
+from kubeproof.conformance.systems.kubernetes.objects.confidential import conceal_both
 
 MAX_LINES = 60
 MAX_VALUE = 120
@@ -24,8 +26,9 @@ _OMITTED = frozenset(
 _IDENTITY = ("metadata.name", "metadata.generateName", "metadata.namespace", "metadata.uid")
 
 
-def diff_objects(before: Mapping[str, Any], after: Mapping[str, Any], *, is_secret: bool = False) -> list[str]:
+def diff_objects(before: Mapping[str, Any], after: Mapping[str, Any]) -> list[str]:
     """Return a line for each old and each new value of a changed field, the metadata last. A new object is empty `before`."""
+    before, after = conceal_both(before, after)
     old = dict(_flatten("", before, 0))
     new = dict(_flatten("", after, 0))
     lines = []
@@ -34,7 +37,7 @@ def diff_objects(before: Mapping[str, Any], after: Mapping[str, Any], *, is_secr
             continue
         for sign, fields in (("-", old), ("+", new)):
             if path in fields:
-                lines.append(f"{sign} {path}: {'(hidden)' if is_secret else _shorten(fields[path])}")
+                lines.append(f"{sign} {path}: {_shorten(fields[path])}")
     if len(lines) > MAX_LINES:
         lines[MAX_LINES:] = [f"and {len(lines) - MAX_LINES:,} more lines"]
     return lines

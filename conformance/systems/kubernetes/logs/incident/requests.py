@@ -16,13 +16,14 @@ from typing import NamedTuple
 from msgspec import structs
 
 from kubeproof.conformance.run.details.check import Incident, TimelineLane, TimelineMark
-from kubeproof.conformance.systems.kubernetes.logs.incident.events import Event, read_events
+from kubeproof.conformance.systems.kubernetes.logs.incident.events import Event, decode_body, read_events
 from kubeproof.conformance.systems.kubernetes.logs.incident.failures import FailedRequests, Failures
 from kubeproof.conformance.systems.kubernetes.logs.incident.timeline import Place, Severity
 from kubeproof.conformance.systems.kubernetes.logs.incident.wording import format_time_span
 from kubeproof.conformance.systems.kubernetes.logs.incident.workloads import Workloads, format_name
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.errors import rate_error, shorten_error
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.times import is_plausible
+from kubeproof.conformance.systems.kubernetes.objects.confidential import Concealer
 
 MAX_FAILURES = 5
 """The most frequent kinds of failed request are drawn."""
@@ -132,7 +133,7 @@ class _Drawing:
         mark = TimelineMark(event.time, what, *event.place, "hint", severity=int(Severity.WARNING))
         mark.subject = self._name_process(event)
         mark.diff = self._workloads.diff_event(event)
-        mark.error = shorten_error(event.error)
+        mark.error = shorten_error(Concealer().learn([decode_body(event.request)]).conceal(event.error))
         mark.depth = int(rate_error(event.error or status))
         self._add_to_process(event, mark)
         self._sentences.append(mark)

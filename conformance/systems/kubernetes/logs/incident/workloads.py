@@ -92,8 +92,7 @@ class Workloads:
         else:
             heading = "the request"
             after = event.request
-        is_secret = event.target.resource in ("secrets", "tokenreviews") or event.subresource == "token"
-        lines = diff_objects(decode_body(before), decode_body(after), is_secret=is_secret)
+        lines = diff_objects(decode_body(before), decode_body(after))
         return [f"@@ {heading}", *lines] if lines or event.content else []
 
     @cached_property

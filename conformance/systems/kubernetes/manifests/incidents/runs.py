@@ -125,7 +125,10 @@ def write(file: LineSink, source: str, problem: Problem, counterexample: Counter
         problem.release,
         problem.deployer,
     )
-    concealer = Concealer(lambda field: any(invariant.may_read(*field) for invariant in problem.invariants))
+    concealer = Concealer(
+        lambda field: any(invariant.may_read(*field) for invariant in problem.invariants), shows_annotations=True
+    )
+    concealer.learn([*(problem.old or ()), *problem.objects])
     objects = [
         Event(action=action, actor="input", args={"object": concealer.conceal(value), SENTENCE: format_ref(make_ref(value))})
         for action, values in ((OLD_OBJECT, problem.old or ()), (OBJECT, problem.objects))

@@ -218,7 +218,7 @@ def test_a_diff_follows_the_names_of_items_and_hides_secrets():
     before = {"containers": [{"name": "web", "image": "a"}], "metadata": {"resourceVersion": "1"}}
     after = {"containers": [{"name": "proxy", "image": "b"}, *before["containers"]], "metadata": {"resourceVersion": "2"}}
     assert diff_objects(before, after) == ['+ containers[proxy].image: "b"']
-    assert diff_objects({}, {"data": {"key": "c2VjcmV0"}}, is_secret=True) == ["+ data.key: (hidden)"]
+    assert diff_objects({}, {"data": {"key": "c2VjcmV0"}}) == ['+ data.key: "<hidden 1>"']
 
 
 @pytest.mark.long

@@ -12,6 +12,8 @@ from enum import IntEnum
 from functools import lru_cache
 from typing import NamedTuple
 
+from kubeproof.conformance.systems.kubernetes.objects.confidential import conceal
+
 MAX_QUOTED = 300
 """A longer error loses its middle, since its innermost cause stands at the end."""
 
@@ -123,8 +125,10 @@ def quote_known_error(text: str) -> str:
     return ""
 
 
+@lru_cache(maxsize=1024)
 def shorten_error(error: str) -> str:
-    """Return an error in at most MAX_QUOTED characters."""
+    """Return an error in at most MAX_QUOTED characters, without confidential values."""
+    error = conceal(error)
     if len(error) <= MAX_QUOTED:
         return error
     start = f"{error[: MAX_QUOTED // 3]} ... "

@@ -1,0 +1,48 @@
+"""Recognizes credentials by their names, and in free text by their form, for confidential.py.
+
+A message or a configuration file has no fields whose paths would tell what is confidential. But a private key, a token, the
+password of a URL and `password=...` each have a form, and so has a container that a program has printed.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable
+
+_NAME = (
+    r"(?i:pass(?:word|wd|phrase)|token|authorization|connection[-_]?string|key-data|tls\.key"
+    r"|(?:client|shared|signing|encryption)[-_]?secret"
+    r"|(?:api|access|account|auth|certificate|encryption|license|master|private|secret|signing)[-_]?key)"
+)
+NAME = re.compile(rf"{_NAME}$")
+"""The end of a name such as `adminPassword`. `tokenPath`, `secretName` and `key` only refer to a credential."""
+_FORMS = (
+    r"PRIVATE KEY-----((?s:.+?))(?=-----END |\Z)",
+    r"(?<![\w-])(eyJ[\w-]{8,}+\.[\w-]++\.[\w-]*)",  # a JSON Web Token
+    r"\b(?:Bearer|Basic) ((?![a-z]+\b)[\w.~+/=-]{8,})",
+    r"://[^\s/:@]*+:([^\s/@]++)(?=@)",
+    rf"""{_NAME}(?:=|\\*+["']: ?)\\*+["']((?:[^"'\\]|\\++[^"'])++)""",
+    rf"""{_NAME}=([^\s"'\\&]++)""",
+    rf"(?m:^) *+[\w.-]{{0,60}}{_NAME} ?[:=] ++(\S++)(?m:$)",  # a line of a configuration file
+)
+CREDENTIAL = re.compile("|".join(_FORMS))
+"""Each form ends with one group, which is the credential."""
+PRINTED_FIELD = re.compile(
+    r"""\b(?i:env|args|command|httpHeaders|data|stringData)(?:\\*+["'])?:\s*+(?=[\[{]|map\[|- )"""
+    r"""|(?m:^)[-+]?[^\S\n]*+(?:"?Value"?: |(?:env|data|stringData):\n)|\n@@ -"""
+)
+"""The start of a confidential field in JSON, YAML or Go's notation, or of the diff with which an update of a pod is rejected."""
+
+
+def replace_credentials(text: str, replace: Callable[[str], str]) -> str:
+    """Return a text with each credential replaced, and all that follows the start of a printed confidential field."""
+
+    def replace_group(found: re.Match[str]) -> str:
+        assert found.lastindex
+        credential = found[found.lastindex]
+        return found[0] if credential.startswith("<") else found[0].removesuffix(credential) + replace(credential)
+
+    # The end of the field cannot be found, since Go prints strings without quotes.
+    field = PRINTED_FIELD.search(text)
+    end = field.end() if field else len(text)
+    return CREDENTIAL.sub(replace_group, text[:end]) + (text[end:] and replace(text[end:]))
