@@ -16,6 +16,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from math import ceil
 
 from kubeproof.conformance.systems.kubernetes.inputs.dumps import find_controller_ref
+from kubeproof.conformance.systems.kubernetes.manifests.causes import Reason, decode_cause
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.capacity import ZONE
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.groups import Relations, list_claims
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.inventory import Inventory
@@ -132,7 +133,9 @@ def find_loss(inventory: Inventory, example: Counterexample) -> Loss | None:
         return _match_restart(inventory, example)
     if violation.property == "available":
         return _match_peers(inventory, example) or _match_conversion(inventory, example)
-    if violation.code == PENDING and example.event in ("drain", *DOMAINS):
+    cause = decode_cause(violation.code)
+    lacks_node = cause.reason is Reason.UNSCHEDULABLE if cause else violation.code == PENDING
+    if violation.property == "pods_placed" and lacks_node and example.event in ("drain", *DOMAINS):
         return _match_tied_pod(inventory, example)
     return None
 

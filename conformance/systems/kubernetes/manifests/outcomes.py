@@ -18,6 +18,7 @@ from kubeproof.conformance.run.findings import Finding
 from kubeproof.conformance.run.gaps import Gap
 from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.invariants.offences import CODE_PREFIX
+from kubeproof.conformance.systems.kubernetes.manifests.causes import CAUSE_PREFIX
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.obstacles import Obstacle
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 
@@ -60,9 +61,9 @@ PENDING = "pending"
 PORT_RENAMED = "port_renamed"
 """The code of `available` for a Service whose pods lack its named port during a change."""
 Target = tuple[str, Ref | None] | tuple[str, Ref | None, str]
-"""A property, the object for which it may fail, and for an invariant the code of the offence."""
+"""A property, the object for which it may fail, and the code of its cause or offence. Without a code, any will do."""
 Identity = tuple[str, str, Ref | None, str]
-"""An event, a property, the object for which it fails, and the code of an offence or ""."""
+"""An event, a property, the object for which it fails, and the code of its cause or offence, or ""."""
 
 
 class Write(NamedTuple):
@@ -125,7 +126,7 @@ class Step:
 def get_target(violation: Violation) -> Target:
     """Return what tells a violation from others in one event."""
     target = violation.property, violation.objects[0] if violation.objects else None
-    return (*target, violation.code) if violation.code.startswith(CODE_PREFIX) else target
+    return (*target, violation.code) if violation.code.startswith((CODE_PREFIX, CAUSE_PREFIX)) else target
 
 
 @dataclass(frozen=True, slots=True)

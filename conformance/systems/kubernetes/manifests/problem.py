@@ -76,6 +76,10 @@ class Problem:
     has_invented_nodes: bool = False
     former_invariants: tuple[Invariant, ...] | None = None
     """The invariants of the deployed version, if they differ."""
+    tells_causes: bool = False
+    """Whether a violation is found once for each of its causes, so that two versions can be compared."""
+    sought: tuple[tuple[str, str, Ref | None, str], ...] = ()
+    """The identities of another version's violations. The search does not stop at another cause of one of them."""
 
     def may_fail(self, node: str) -> bool:
         """Whether the loss of a node or of a zone may hit a node."""

@@ -11,11 +11,13 @@ The safety check runs for every state, so it is memoized, and packs the ready po
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Collection, Iterable, Iterator, Sequence
+from itertools import chain
 
 from kubeproof.conformance.run.findings import Finding
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 from kubeproof.conformance.systems.kubernetes.invariants.offences import find_offences
+from kubeproof.conformance.systems.kubernetes.manifests.causes import Cause, Reason
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.obstacles import find_failing_probe
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.webhooks import REPORT_POD
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.workloads import ROLLING, Workload, get_pod_template
@@ -27,6 +29,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.losses import (
     find_tied_claims,
 )
 from kubeproof.conformance.systems.kubernetes.manifests.outcomes import PENDING, PORT_RENAMED, Violation
+from kubeproof.conformance.systems.kubernetes.manifests.search.diagnosis import Diagnosis
 from kubeproof.conformance.systems.kubernetes.manifests.search.observation import build_view
 from kubeproof.conformance.systems.kubernetes.manifests.state import (
     AVAILABLE,
@@ -68,8 +71,11 @@ PROPERTIES = {
 }
 OF_CONVERGED_STATES = ("rollout_ends", "pods_placed", "pods_ready", "spread_kept")
 """The properties that a permanently cordoned node can break, even for a workload that does not block its drain."""
+WITH_CAUSES = (*OF_CONVERGED_STATES, "drain_ends")
 SINGLE_REPLICA = "single replica"
 """Replaces `available` for a Service with a single pod, whose outage is only a note. No invariant can have this name."""
+Diagnosed = tuple[Violation, Iterable[Cause]]
+"""A violation with its causes, which are computed only when they are iterated."""
 BITS = 20
 """The ready pods of all Services and budgets are counted in one number, with so many bits for each."""
 
@@ -139,6 +145,7 @@ class PropertyChecker:
     def __init__(self, world: World, reconciling: Reconciling) -> None:
         self._world = world
         self._reconciling = reconciling
+        self._diagnosis = Diagnosis(world, reconciling)
         self._group = world.group
         self._ready = Memo(self._count_ready_on)
         self._broken = Memo(self._find_unavailable)
@@ -219,33 +226,50 @@ class PropertyChecker:
         """Yield the violations in a converged state."""
         pods = self._world.hosts.list_pods(state)
         self._world.effort.spend(len(pods))
-        outage = self._world.explain_outage(state)
         for number, own in enumerate(self._reconciling.group_by_workload(pods)):
             if self._group.workloads[number].is_load:
                 continue
-            rejections = [
-                self._reconciling.find_rejection(state, sync) for sync in self._reconciling.list_reconciles(state, number, own)
-            ]
-            rejection = next(filter(None, rejections), "")
-            ref = self._group.workloads[number].ref
-            ends_rollout = _must_finish_rollout(self._world.scope, self._group.workloads[number], stage)
-            unplaced = (
-                _report_unplaced(ref, f"is rejected: {rejection}") if rejection else self._find_unplaced(state, number, own)
-            )
-            problems = {
-                "rollout_ends": explain_unfinished_rollout(self._world, state, number, own, rejection) if ends_rollout else "",
-                "drain_ends": f"the drain waits for ever for a pod of {ref}" if any(pod & AWAITED for pod, _ in own) else "",
-                "pods_placed": unplaced.message if unplaced else "",
-                "pods_ready": self._explain_never_ready(state, ref, own),
-                "spread_kept": self._explain_skew(state, ref, own, pods),
-            }
-            if outage:
-                problems |= _explain_undone(state, number, ref, ends_rollout=ends_rollout)
-                problems = {name: f"{message}: {outage}" for name, message in problems.items() if message}
-            codes = {unplaced.property: unplaced.code} if unplaced and not outage else {}
-            yield from [Finding(name, message, codes.get(name, ""), (ref,)) for name, message in problems.items() if message]
+            found: dict[object, Violation] = {}
+            for violation, causes in self._check_workload(state, stage, number, own, pods):
+                if not self._world.inventory.problem.tells_causes:
+                    found.setdefault(violation.property, violation)
+                    continue
+                for cause in [*causes] or [Cause(Reason.CONTROLLER)]:
+                    found.setdefault((violation.property, cause), violation._replace(code=cause.code))
+            yield from found.values()
         if self._invariants:
             yield from self._check_invariants(state, self._invariants, is_converged=True)
+
+    def _check_workload(self, state: State, stage: Stage, number: int, own: Pods, pods: Pods) -> Iterator[Diagnosed]:
+        workload = self._group.workloads[number]
+        ends_rollout = _must_finish_rollout(self._world.scope, workload, stage)
+        found = chain(
+            self._find_stalls(state, number, own, ends_rollout=ends_rollout), self._find_skews(state, workload.ref, own, pods)
+        )
+        if not (outage := self._world.explain_outage(state)):
+            yield from found
+            return
+        problems = [*_explain_undone(state, number, workload.ref, ends_rollout=ends_rollout).items()]
+        for name, message in problems + [(violation.property, violation.message) for violation, _ in found]:
+            yield Finding(name, f"{message}: {outage}", objects=(workload.ref,)), [Cause(Reason.CONTROL_PLANE)]
+
+    def _find_stalls(self, state: State, number: int, pods: Pods, *, ends_rollout: bool) -> Iterator[Diagnosed]:
+        ref = self._group.workloads[number].ref
+        diagnosis = self._diagnosis
+        reconciles = self._reconciling.list_reconciles(state, number, pods)
+        rejection = next(filter(None, [self._reconciling.find_rejection(state, sync) for sync in reconciles]), "")
+        if ends_rollout and (message := explain_unfinished_rollout(self._world, state, number, pods, rejection)):
+            yield Finding("rollout_ends", message, objects=(ref,)), diagnosis.diagnose_rollout(state, number, pods)
+        if any(pod & AWAITED for pod, _ in pods):
+            message = f"the drain waits for ever for a pod of {ref}"
+            yield Finding("drain_ends", message, objects=(ref,)), diagnosis.diagnose_drain(state, pods)
+        if rejection:
+            yield _report_unplaced(ref, f"is rejected: {rejection}"), diagnosis.diagnose_creation(state, number, pods)
+        yield from self._find_unplaced(state, number, pods)
+        for pod, slot in pods:
+            if reason := self._explain_never_ready(state, slot, pod):
+                message = f"a pod of {ref} never becomes ready: {reason}"
+                yield Finding("pods_ready", message, objects=(ref,)), diagnosis.diagnose_readiness(state, slot, pod)
 
     def _count_ready_on(self, number: int) -> int:
         """Return the packed counters of the ready pods of one `Host`. Their sum over all nodes has the totals."""
@@ -297,61 +321,55 @@ class PropertyChecker:
                     if is_converged or not _is_in_transit(self._group.workloads, invariant, violation):
                         yield violation
 
-    def _find_unplaced(self, state: State, number: int, pods: Pods) -> Violation | None:
-        """Return what keeps a pod from running. The losses of losses.py count last, and only with `--strict`."""
+    def _find_unplaced(self, state: State, number: int, pods: Pods) -> Iterator[Diagnosed]:
+        """Yield what keeps each pod from running. The losses of losses.py count last, and only with `--strict`."""
         world = self._world
         ref = self._group.workloads[number].ref
         claims = find_lost_claims(world, state, self._tied[number])
         lost = [(pod, slot) for pod, slot in pods if not claims.isdisjoint(world.templates.get(pod).claims)] if claims else []
-        problem = self._find_waiting(state, ref, [entry for entry in pods if entry not in lost])
+        counted = [entry for entry in pods if entry not in lost]
         if ref.kind == "StatefulSet":  # It creates no replacement while the old pod exists.
             lost += [(pod, slot) for pod, slot in pods if world.hosts.get_phase(state, slot) >= DEAD]
-        if problem or not lost or not self._is_strict:
-            return problem
-        node = world.topology.names[lost[0][1]]
-        return self._find_waiting(state, ref, lost) or _report_unplaced(ref, f"is not replaced: it stays on the dead node {node}")
+        for pod, slot in counted + lost if self._is_strict else counted:
+            if violation := self._find_waiting(state, ref, slot, pod):
+                yield violation, self._diagnosis.diagnose_placement(state, slot, pod)
+        if self._is_strict and lost and not any(self._find_waiting(state, ref, slot, pod) for pod, slot in lost):
+            node = world.topology.names[lost[0][1]]
+            yield _report_unplaced(ref, f"is not replaced: it stays on the dead node {node}"), [Cause(Reason.DEAD_NODE)]
 
-    def _find_waiting(self, state: State, ref: Ref, pods: Pods) -> Violation | None:
+    def _find_waiting(self, state: State, ref: Ref, slot: int, pod: int) -> Violation | None:
         world = self._world
-        for pod, slot in pods:
-            phase = pod & PHASE
-            is_dead = world.hosts.get_phase(state, slot) >= DEAD
-            if phase >= TERMINATING or (is_dead and ref.kind == "DaemonSet"):
-                continue
-            obstacles = world.templates.get_obstacles(state, pod)
-            if phase <= NOMINATED and obstacles.scheduling:
-                return _report_unplaced(ref, f"stays pending: {obstacles.scheduling.message}")
-            if phase <= NOMINATED:
-                return _report_unplaced(ref, "stays pending", PENDING)
-            if phase == STARTING and obstacles.start:
-                return _report_unplaced(ref, f"cannot start: {obstacles.start.message}")
-            if is_dead:
-                # `check_converged` adds an outage to every message.
-                cause = "" if world.explain_outage(state) else world.explain_no_eviction(state, slot)
-                return _report_unplaced(ref, f"stays on the dead node {world.topology.names[slot]}" + (cause and f": {cause}"))
-            if phase == STARTING and is_attached_elsewhere(world, state, slot, pod):
-                return _report_unplaced(
-                    ref, f"cannot start on {world.topology.names[slot]}: its volume is attached to another node"
-                )
+        phase = pod & PHASE
+        is_dead = world.hosts.get_phase(state, slot) >= DEAD
+        if phase >= TERMINATING or (is_dead and ref.kind == "DaemonSet"):
+            return None
+        obstacles = world.templates.get_obstacles(state, pod)
+        if phase <= NOMINATED and obstacles.scheduling:
+            return _report_unplaced(ref, f"stays pending: {obstacles.scheduling.message}")
+        if phase <= NOMINATED:
+            return _report_unplaced(ref, "stays pending", PENDING)
+        if phase == STARTING and obstacles.start:
+            return _report_unplaced(ref, f"cannot start: {obstacles.start.message}")
+        if is_dead:
+            # `_check_workload` adds an outage to every message.
+            cause = "" if world.explain_outage(state) else world.explain_no_eviction(state, slot)
+            return _report_unplaced(ref, f"stays on the dead node {world.topology.names[slot]}" + (cause and f": {cause}"))
+        if phase == STARTING and is_attached_elsewhere(world, state, slot, pod):
+            return _report_unplaced(ref, f"cannot start on {world.topology.names[slot]}: its volume is attached to another node")
         return None
 
-    def _explain_never_ready(self, state: State, ref: Ref, pods: Pods) -> str:
+    def _explain_never_ready(self, state: State, slot: int, pod: int) -> str:
         world = self._world
-        for pod, _ in pods:
-            template = world.templates.get(pod)
-            if pod & PHASE == template.final == UNREADY and (probe := find_failing_probe(template.pod["spec"])):
-                return f"a pod of {ref} never becomes ready: {probe.message}"
-        if not world.group.dependents:
+        template = world.templates.get(pod)
+        if pod & PHASE == template.final == UNREADY and (probe := find_failing_probe(template.pod["spec"])):
+            return probe.message
+        if not world.group.dependents or is_follower(world, state, slot, pod):
             return ""
-        for pod, slot in pods:
-            reason = explain_unready(world, state, slot, pod)
-            if pod & PHASE == STARTING and world.hosts.get_phase(state, slot) < DEAD:
-                reason = world.gates.find_rejection(state, REPORT_POD, world.templates.get(pod))
-            if reason and not is_follower(world, state, slot, pod):
-                return f"a pod of {ref} never becomes ready: {reason}"
-        return ""
+        if pod & PHASE == STARTING and world.hosts.get_phase(state, slot) < DEAD:
+            return world.gates.find_rejection(state, REPORT_POD, template)
+        return explain_unready(world, state, slot, pod)
 
-    def _explain_skew(self, state: State, ref: Ref, own: Pods, pods: Pods) -> str:
+    def _find_skews(self, state: State, ref: Ref, own: Pods, pods: Pods) -> Iterator[Diagnosed]:
         scheduling = self._world.scheduling
         running = dict.fromkeys([scheduling.get_pod_info(pod) for pod, _ in own if STARTING <= pod & PHASE < TERMINATING])
         for pod in running:
@@ -360,8 +378,8 @@ class PropertyChecker:
                 counts = self._count_by_domain(state, pod, constraint, {other.key for other in constraints}, pods)
                 if counts and max(counts.values()) - min(counts.values()) > constraint.max_skew:
                     shown = ", ".join([f"{count} in {domain}" for domain, count in sorted(counts.items())])
-                    return f"{ref} allows a skew of {constraint.max_skew} over {constraint.key}, and its pods are {shown}"
-        return ""
+                    message = f"{ref} allows a skew of {constraint.max_skew} over {constraint.key}, and its pods are {shown}"
+                    yield Finding("spread_kept", message, objects=(ref,)), [Cause(Reason.SKEW, (constraint.key,))]
 
     def _count_by_domain(self, state: State, pod: PodInfo, constraint: Constraint, keys: set[str], pods: Pods) -> dict[str, int]:
         """Return the number of matching pods in each eligible topology domain of a spread constraint."""

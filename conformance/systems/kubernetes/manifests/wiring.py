@@ -13,6 +13,7 @@ from typing import NamedTuple
 from kubeproof.conformance.run.findings import Finding
 from kubeproof.conformance.systems.kubernetes.inputs.jobs import read_selector
 from kubeproof.conformance.systems.kubernetes.inputs.references import find_scale_target
+from kubeproof.conformance.systems.kubernetes.manifests.causes import Cause, Reason
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.inventory import Inventory
 from kubeproof.conformance.systems.kubernetes.manifests.events import parse_event
 from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Counterexample, Outcome, Violation
@@ -35,6 +36,8 @@ class Defect(NamedTuple):
 
     problem: str
     advice: str
+    field: tuple[str, ...] = ()
+    """What tells it from other defects of the object."""
 
 
 class Check(NamedTuple):
@@ -61,7 +64,8 @@ def build_counterexamples(inventory: Inventory, event: str, checks: Sequence[Che
     """Yield a counterexample for each check that has failed."""
     for name, subject, workloads, defect in checks:
         if defect:
-            violation: Violation = Finding(name, f"{subject} {defect.problem}", objects=(subject,), advice=defect.advice)
+            code = Cause(Reason.FIELD, defect.field).code
+            violation: Violation = Finding(name, f"{subject} {defect.problem}", code, (subject,), advice=defect.advice)
             yield build_static_counterexample(inventory, event, violation, workloads)
 
 
@@ -85,6 +89,8 @@ def check_wiring(inventory: Inventory) -> Iterator[Check]:
             if all(ref < rival for rival in rivals):  # The first one reports for all.
                 defects = _find_autoscaler_defects(autoscaler, pods[target], rivals)
                 yield Check(AUTOSCALERS_ACTIVE, ref, (target,), next(defects, None))
+                if inventory.problem.tells_causes:
+                    yield from [Check(AUTOSCALERS_ACTIVE, ref, (target,), defect) for defect in defects]
     for service in inventory.services:
         yield from _check_ports(service, pods)
 
@@ -97,11 +103,17 @@ def _find_autoscaler_defects(autoscaler: Json, pod: PodInfo, rivals: Sequence[Re
     target = find_scale_target(autoscaler)
     if rivals:
         problem = f"selects the same pods as {join_with_and(map(str, rivals))}, which disables them all (AmbiguousSelector)"
-        yield Defect(problem, "give each workload one autoscaler with all its metrics, and a selector for its own pods only")
+        yield Defect(
+            problem, "give each workload one autoscaler with all its metrics, and a selector for its own pods only", ("selector",)
+        )
     if target.kind not in SCALABLE:
-        yield Defect(f"names {target}, which has no scale (FailedGetScale)", "remove the autoscaler")
+        yield Defect(f"names {target}, which has no scale (FailedGetScale)", "remove the autoscaler", ("kind",))
     if autoscaler["spec"]["scaleTargetRef"].get("apiVersion", "").rpartition("/")[0] in ("", "extensions"):
-        yield Defect(f"does not find {target} in its API group (FailedGetScale)", "set scaleTargetRef.apiVersion to apps/v1")
+        yield Defect(
+            f"does not find {target} in its API group (FailedGetScale)",
+            "set scaleTargetRef.apiVersion to apps/v1",
+            ("apiVersion",),
+        )
     for metric in autoscaler["spec"].get("metrics") or ():
         if source := metric.get("resource") or metric.get("containerResource"):
             yield from _find_metric_defects(source, target, pod)
@@ -113,14 +125,19 @@ def _find_metric_defects(source: Json, target: Ref, pod: PodInfo) -> Iterator[De
     sidecars = [init for init in pod.spec.get("initContainers", ()) if init.get("restartPolicy") == "Always"]
     containers = [container for container in (*pod.spec["containers"], *sidecars) if name in (None, container["name"])]
     if not containers:
-        yield Defect(f"measures the container {name}, which {target} lacks", f"name a container of {target} in the metric")
+        yield Defect(
+            f"measures the container {name}, which {target} lacks",
+            f"name a container of {target} in the metric",
+            ("container", name or ""),
+        )
     has_pod_request = not name and resource in pod.spec.get("resources", {}).get("requests", {})
     if "averageUtilization" not in source["target"] or has_pod_request:
         return
     for container in containers:
         if resource not in container.get("resources", {}).get("requests", {}):
             problem = f"cannot compute a utilization: the container {container['name']} of {target} requests no {resource}"
-            yield Defect(problem, f"request {resource} in each container, or add the LimitRange that does so to the input")
+            advice = f"request {resource} in each container, or add the LimitRange that does so to the input"
+            yield Defect(problem, advice, ("requests", resource))
 
 
 def _check_ports(service: Json, pods: dict[Ref, PodInfo]) -> Iterator[Check]:

@@ -126,8 +126,8 @@ class Api:
             self.handle(merge(path, {"status": {"hard": None, "used": None}}))
         return "" if response.code == CREATED else _explain(response)
 
-    def exceeds_quota(self, namespace: str, copies: Iterable[tuple[Json, int]]) -> bool:
-        """Return whether so many copies of each object use more than a quota of their namespace allows."""
+    def list_exceeded(self, namespace: str, copies: Iterable[tuple[Json, int]]) -> list[str]:
+        """Return the resources of which so many copies of each object use more than a quota of their namespace allows."""
         empty = self._compute_quota_statuses(namespace, ())
         before = _read_amounts(empty, "used")
         used = dict(before)
@@ -135,7 +135,7 @@ class Api:
             for key, amount in _read_amounts(self._compute_quota_statuses(namespace, [value]), "used").items():
                 used[key] += count * (amount - before[key])
         hard = _read_amounts(empty, "hard")
-        return any(amount > hard[key] for key, amount in used.items())
+        return sorted({name.removeprefix("requests.") for (path, name), amount in used.items() if amount > hard[path, name]})
 
     def _compute_quota_statuses(self, namespace: str, present: Iterable[Json]) -> dict[str, Json]:
         """Return the statuses that the quota controller would write if these objects existed, by their request paths."""

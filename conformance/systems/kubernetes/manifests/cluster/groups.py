@@ -147,7 +147,7 @@ class Relations:
         api = self._inventory.api
         namespaces = self._inventory.api.quotas.keys() & self._by_namespace.keys()
         return frozenset(
-            [namespace for namespace in namespaces if api.exceeds_quota(namespace, self._estimate_peak_pods(namespace, stages))]
+            [namespace for namespace in namespaces if api.list_exceeded(namespace, self._estimate_peak_pods(namespace, stages))]
         )
 
     def _estimate_peak_pods(self, namespace: str, stages: Sequence[Stage]) -> Iterator[tuple[Json, int]]:

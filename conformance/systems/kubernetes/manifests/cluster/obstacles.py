@@ -38,11 +38,8 @@ def find_obstacles(missing: Iterable[Missing], workload: Ref, spec: Json) -> Obs
 
     A deleted claim stays while a pod uses it, but the scheduler binds no other pod that names it.
     """
-    required = {*find_references(workload.namespace, spec)}
-    obstacles = Obstacles(start=_find_root_user(spec))
-    for removed in missing:
-        if removed.reference not in required or removed.user not in (None, workload):
-            continue
+    obstacles = Obstacles(start=find_root_user(spec))
+    for removed in list_lacking(missing, workload, spec):
         obstacle = Obstacle(removed.message, removed.advice or _advise_on_reference(removed))
         kind = removed.reference.target.kind
         if kind in SOURCES:
@@ -52,6 +49,12 @@ def find_obstacles(missing: Iterable[Missing], workload: Ref, spec: Json) -> Obs
         else:
             obstacles = obstacles._replace(creation=obstacle)
     return obstacles
+
+
+def list_lacking(missing: Iterable[Missing], workload: Ref, spec: Json) -> list[Missing]:
+    """Return the missing objects and keys that a pod requires."""
+    required = {*find_references(workload.namespace, spec)}
+    return [entry for entry in missing if entry.reference in required and entry.user in (None, workload)]
 
 
 def _advise_on_reference(missing: Missing) -> str:
@@ -78,7 +81,7 @@ def find_failing_probe(spec: Json) -> Obstacle | None:
     return None
 
 
-def _find_root_user(spec: Json) -> Obstacle | None:
+def find_root_user(spec: Json) -> Obstacle | None:
     """Return why the kubelet refuses to create a container (verifyRunAsNonRoot in pkg/kubelet/kuberuntime), if it does."""
     for container in (*spec.get("initContainers", ()), *spec["containers"]):
         context = spec.get("securityContext", {}) | container.get("securityContext", {})

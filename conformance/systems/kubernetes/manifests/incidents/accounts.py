@@ -63,7 +63,7 @@ def build_account(outcome: Outcome, inputs: Inputs, inheritance: Inheritance, *,
 
 
 def _select_reported(outcome: Outcome, inheritance: Inheritance) -> Iterator[Counterexample]:
-    """Yield one counterexample for each property and object. Of several offences against an invariant, it is a new one."""
+    """Yield one counterexample for each property and object. Of several causes or offences, it is a new one."""
     alike: dict[Hashable, list[Counterexample]] = {}
     for example in outcome.counterexamples:
         alike.setdefault(example.identity[:3], []).append(example)

@@ -1,8 +1,9 @@
 """Finds out which violations of a new release the deployed one already has, for `--from` and `--only-new`.
 
 A pull request should not fail for problems that it did not introduce. A violation is *inherited* if the same property fails for
-the same object in the same event in the deployed version. Two shortcuts avoid most of the work: the change is evidently the
-cause, or nothing that the search has read has changed. For the remaining violations, the deployed version is explored.
+the same object in the same event in the deployed version, and for the same cause (`causes`). Two shortcuts avoid most of the
+work: the change is evidently the cause, or nothing that the search has read has changed. For the remaining violations, the
+deployed version is explored.
 
 Only a counterexample excuses a violation, and only a finished search shows that it is new. Any other is *undecided*, and is
 a gap of its property.
@@ -17,7 +18,8 @@ from functools import cached_property
 
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.verdict import Verdict
-from kubeproof.conformance.systems.kubernetes.invariants.offences import is_no_worse
+from kubeproof.conformance.systems.kubernetes.invariants.offences import CODE_PREFIX, is_no_worse
+from kubeproof.conformance.systems.kubernetes.manifests.causes import Reason, decode_cause
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.groups import list_claims
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.obstacles import find_obstacles
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.workloads import KINDS
@@ -57,6 +59,11 @@ class Inheritance:
         if is_inherited:
             self.inherited.add(identity)
 
+    def select_doubtful(self, examples: Sequence[Counterexample]) -> list[Counterexample]:
+        """Return the undecided violations, except for those that are known to have another, new cause."""
+        new = {identity[:3] for identity in {example.identity for example in examples} - self.inherited - self.undecided}
+        return [example for example in examples if example.identity in self.undecided and example.identity[:3] not in new]
+
 
 def find_inherited(
     problem: Problem, former_change: Change, counterexamples: Sequence[Counterexample], limits: Limits, executor: Executor | None
@@ -77,7 +84,7 @@ def find_inherited(
                 inheritance.record(example.identity, is_inherited=False)
         # Most violations are found long before a search could finish.
         for effort in FIRST_EFFORT, None:
-            doubtful = [example for example in counterexamples if example.identity in inheritance.undecided]
+            doubtful = inheritance.select_doubtful(counterexamples)
             for identity, is_inherited in comparison.search_deployed(doubtful, limits, executor, effort):
                 inheritance.record(identity, is_inherited=is_inherited)
     return inheritance
@@ -110,7 +117,9 @@ class _Comparison:
             *inventory.former_selectors,
         ):
             return True
-        if counterexample.violation.property == "drain_ends" and self._forbids_evictions(counterexample.subject):
+        cause = decode_cause(counterexample.violation.code)
+        is_static = cause is not None and cause.reason in (Reason.STRICT_BUDGET, Reason.SEVERAL_BUDGETS)
+        if is_static and self._forbids_evictions(counterexample.subject):
             return True
         missing = [entry for entry in self._problem.change.missing if entry not in self._deployed.change.missing]
         for workload in inventory.workloads:
@@ -131,7 +140,7 @@ class _Comparison:
 
     def is_unchanged(self, counterexample: Counterexample) -> bool:
         """Return whether a search of the deployed version would be the same one. An invariant may read any object."""
-        if counterexample.identity[3] and self._problem.former_invariants is not None:
+        if counterexample.violation.code.startswith(CODE_PREFIX) and self._problem.former_invariants is not None:
             return False
         if self._problem.invariants or counterexample.violation.property in WIRING:
             return self._problem.objects == self._deployed.objects
@@ -156,6 +165,7 @@ class _Comparison:
             events.setdefault((refs, self._problem.former_invariants is None or applies_change(event)), []).append(event)
         for (refs, is_current), names in events.items():
             deployed = self._deployed if is_current else replace(self._deployed, invariants=self._problem.former_invariants or ())
+            deployed = replace(deployed, tells_causes=True, sought=tuple([example.identity for example in doubtful]))
             for outcome in explore(deployed, names, limits, executor=executor, only=refs, effort=effort).outcomes:
                 for example in by_event[outcome.event]:
                     codes = [found.identity[3] for found in outcome.counterexamples if found.identity[:3] == example.identity[:3]]

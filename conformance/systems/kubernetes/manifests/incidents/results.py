@@ -95,7 +95,8 @@ def check_manifests(
     own_limits = limits.share(NEW_VERSION_SHARE) if is_compared else limits
     exploration = Exploration(())
     if inputs.has_workloads:
-        exploration = explore(problem, chosen, own_limits, executor=executor or InProcess(), progress=progress)
+        searched = replace(problem, tells_causes=is_compared)
+        exploration = explore(searched, chosen, own_limits, executor=executor or InProcess(), progress=progress)
     outcomes = [outcome for outcome in exploration.outcomes if outcome.checked]
     if LEFT_OUT in inputs.forbidden and (events or not outcomes):
         outcomes = [*exploration.outcomes]

@@ -17,6 +17,7 @@ from collections.abc import Iterator, Sequence
 from functools import cached_property
 from math import ceil
 
+from kubeproof.conformance.systems.kubernetes.manifests.causes import Cause, Reason
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.capacity import ZONE
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.groups import list_claims
 from kubeproof.conformance.systems.kubernetes.manifests.effort import Effort
@@ -39,11 +40,14 @@ from kubeproof.conformance.systems.kubernetes.manifests.state import (
     Promise,
     change_phase,
 )
+from kubeproof.conformance.systems.kubernetes.manifests.world.filters import AFFINITY, SPREAD, name_rule
 from kubeproof.conformance.systems.kubernetes.manifests.world.world import Scope, World
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, make_ref
 from kubeproof.impl.controllers.limits import pods_of_limit
 from kubeproof.impl.controllers.rollout import Rollout
 from kubeproof.impl.scheduler.framework import ObjectInfo
+from kubeproof.impl.scheduler.plugins.affinity_terms import affinity_of
+from kubeproof.impl.scheduler.plugins.node_ports import host_ports
 from kubeproof.impl.scheduler.plugins.spread_constraints import HOSTNAME, Constraint
 from kubeproof.impl.scheduler.plugins.tolerations import strict_taints, untolerated
 
@@ -157,6 +161,26 @@ class Bounds:
             yield "drain_ends", ref
         if not all(map(self._keeps_spread, self._constraints)):
             yield "spread_kept", ref
+
+    def may_hide(self, cause: Cause) -> bool:
+        """Return whether a suspect may have a cause that its first counterexample lacks. A strict budget shows in each."""
+        if cause.reason is Reason.SKEW:
+            return any(constraint.key in cause.details for constraint in self._constraints)
+        if cause.reason is Reason.SPENT_BUDGET:
+            return not self._is_replaced and self._missing_max > 0
+        if cause.reason is not Reason.UNSCHEDULABLE:
+            return cause.reason in (Reason.DEAD_NODE, Reason.CONTROL_PLANE)
+        is_restricted = len(self._new.usable) < len(self._nodes)
+        rules = {
+            AFFINITY: bool(affinity_of(self._new.pods[0]).required_anti),
+            "NodePorts": bool(host_ports(self._new.pods[0])),
+            "NodeResourcesFit": not self._world.scope.capacity.is_ample,
+            "VolumeBinding": bool(self._template.claims),
+            "VolumeRestrictions": self._world.traits.keeps_pods_apart,
+            **dict.fromkeys(("NodeAffinity", "TaintToleration", "VolumeZone"), is_restricted),
+            **{name_rule(SPREAD, constraint.key): True for constraint in self._new.constraints},
+        }
+        return all(map(rules.get, cause.details))
 
     # ---- how many pods are missing
 

@@ -20,14 +20,15 @@ from time import process_time
 
 from kubeproof.conformance.run.gaps import GapKind
 from kubeproof.conformance.run.limits import LimitReached, Limits
+from kubeproof.conformance.systems.kubernetes.manifests.causes import decode_cause
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.workloads import REPLICAS_MAX
 from kubeproof.conformance.systems.kubernetes.manifests.counterexamples import build_counterexample
 from kubeproof.conformance.systems.kubernetes.manifests.effort import Effort, Exhausted
 from kubeproof.conformance.systems.kubernetes.manifests.losses import list_losses
 from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Counterexample, Loss, Target
-from kubeproof.conformance.systems.kubernetes.manifests.properties import SINGLE_REPLICA, list_applicable
-from kubeproof.conformance.systems.kubernetes.manifests.search.bounds import find_bounds
-from kubeproof.conformance.systems.kubernetes.manifests.search.search import Search
+from kubeproof.conformance.systems.kubernetes.manifests.properties import SINGLE_REPLICA, WITH_CAUSES, list_applicable
+from kubeproof.conformance.systems.kubernetes.manifests.search.bounds import Bounds, find_bounds
+from kubeproof.conformance.systems.kubernetes.manifests.search.search import Findings, Search
 from kubeproof.conformance.systems.kubernetes.manifests.state import Promise
 from kubeproof.conformance.systems.kubernetes.manifests.world.crowding import Doubts, Mode, NeedsDepth, NeedsNodes
 from kubeproof.conformance.systems.kubernetes.manifests.world.traits import Reductions
@@ -105,11 +106,12 @@ class _Examiner:
     def examine(self, event: str) -> Examination:
         limit = ""
         try:
-            self._search()
+            self._search(event)
         except LimitReached as reached:
             limit = str(reached)
         self._effort.lift()
-        paths = self._real.findings.paths if self._real else {}
+        findings = self._real.findings if self._real else Findings()
+        paths = findings.paths
         counterexamples: list[Counterexample] = []
         unreported = set()
         for target in filter(self._is_reported, paths):
@@ -132,7 +134,7 @@ class _Examiner:
         if self._suspects is None:
             undecided = checked
         else:
-            undecided = checked & {target[0] for target in self._suspects if target not in paths}
+            undecided = checked & {target[0] for target in self._suspects if not findings.include(target)}
         is_finished = self._real is not None and self._real.findings.is_complete and self._suspects is not None
         if doubts.has_untried_victims:
             limit = "too many possible victims of a preemption to try each order"
@@ -169,9 +171,9 @@ class _Examiner:
         name, subject = target[:2]
         return name != SINGLE_REPLICA and not (name == "available" and subject in self._scope.group.shared)
 
-    def _search(self) -> None:
+    def _search(self, event: str) -> None:
         if self._reductions.bounds and (bounds := find_bounds(self._scope, self._effort)):
-            self._suspect([*bounds.find_suspects()], [bounds.promise])
+            self._adopt(bounds, event)
         self._walks_first = self._suspects is not None
         if self._suspects is None and self._reductions.merging and self._scope.traits.can_merge:
             with suppress(NeedsNodes):
@@ -184,6 +186,15 @@ class _Examiner:
         self._narrow(search)
         if self._doubts.is_crowded and (self._suspects is None or self._suspects):
             self._search_in_mode("alone")
+
+    def _adopt(self, argument: Bounds, event: str) -> None:
+        """Take the suspects of an argument. For those that name no cause, add the causes that another version has."""
+        suspects = [*argument.find_suspects()]
+        for sought_in, name, subject, code in self._scope.inventory.problem.sought:
+            cause = decode_cause(code)
+            if sought_in == event and (name, subject) in suspects and cause and argument.may_hide(cause):
+                suspects.append((name, subject, code))
+        self._suspect(suspects, [argument.promise])
 
     def _narrow(self, search: Search) -> None:
         if search.findings.is_complete:
@@ -224,7 +235,9 @@ class _Examiner:
         if self._walks_first:
             with suppress(Exhausted):
                 self._effort.allow(max(self._units, DIRECTED_MIN))
-                search.walk_directed(self._suspects)
+                # The first cause that a walk meets may be an old one.
+                is_open = any(len(target) == 2 and target[0] in WITH_CAUSES for target in self._suspects or ())
+                search.walk_directed(None if is_open and self._scope.inventory.problem.tells_causes else self._suspects)
         for units in sorted({min(FIRST_EFFORT, self._units), self._units}):
             with suppress(Exhausted):
                 self._effort.allow(units)

@@ -41,6 +41,10 @@ class Findings:
     is_complete: bool = False
     states: int = 0
 
+    def include(self, target: Target) -> bool:
+        """Return whether a violation has been found. If it names no cause, any will do."""
+        return target in self.paths or any(found[:2] == target for found in self.paths)
+
 
 @dataclass
 class _Graph:
@@ -102,7 +106,7 @@ class Search:
 
     def has_found(self, wanted: Collection[Target] | None) -> bool:
         """Whether nothing is left to look for. If `wanted` is None, that takes a complete search."""
-        return self.findings.is_complete or (wanted is not None and all(target in self.findings.paths for target in wanted))
+        return self.findings.is_complete or (wanted is not None and all(map(self.findings.include, wanted)))
 
     def search_breadth_first(self, wanted: Collection[Target] | None) -> None:
         """Continue the breadth-first search until it is complete, or has found all that is `wanted`. Raises Exhausted."""

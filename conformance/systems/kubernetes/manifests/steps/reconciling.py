@@ -156,8 +156,8 @@ class Reconciling:
 
     def list_obstacles(self, state: State, reconcile: Reconcile) -> Iterator[Obstacle]:
         """Yield what the pods that a reconcile creates lack for their admission."""
-        for operation in _choose_first(reconcile):
-            if isinstance(operation, Creation) and (obstacle := self._templates.get_obstacles(state, operation.pod).creation):
+        for pod in list_created(reconcile):
+            if obstacle := self._templates.get_obstacles(state, pod).creation:
                 yield obstacle
 
     def perform(self, state: State, reconcile: Reconcile, operations: Sequence[Operation]) -> Move | None:
@@ -257,7 +257,7 @@ class Reconciling:
         if not created:
             return operations, ""
         is_limited = world.group.workloads[reconcile.workload].ref.namespace in world.group.limited
-        present = self._list_for_quota(state) if is_limited else []
+        present = self.list_for_quota(state) if is_limited else []
         for number, operation in enumerate(created):
             template = self._templates.get(operation.pod)
             rejection = template.rejection or (
@@ -278,7 +278,7 @@ class Reconciling:
             present.append(change_phase(operation.pod, AVAILABLE))
         return operations, ""
 
-    def _list_for_quota(self, state: State) -> list[int]:
+    def list_for_quota(self, state: State) -> list[int]:
         """Return the pods as quotas count them. One whose grace period has passed, on an unreachable node, counts as
         completed.
         """
@@ -310,6 +310,11 @@ def _select(classes: Sequence[Sequence[Operation]], size: int) -> Iterator[list[
         for count in range(min(size, len(members)), max(1, size - spare) - 1, -1):
             for rest in _select(classes[index + 1 :], size - count):
                 yield [*members[:count], *rest]
+
+
+def list_created(reconcile: Reconcile) -> list[int]:
+    """Return the pods that a reconcile tries to create."""
+    return [operation.pod for operation in _choose_first(reconcile) if isinstance(operation, Creation)]
 
 
 def _choose_first(reconcile: Reconcile) -> list[Operation]:

@@ -7,6 +7,8 @@ webhook's Service is down, it rejects the requests that it intercepts.
 
 from __future__ import annotations
 
+from collections.abc import Iterator
+
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.groups import Group
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.inventory import Inventory
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.webhooks import Operation, Webhook
@@ -74,16 +76,21 @@ class WebhookGates:
 
     def find_rejection(self, state: State, operation: Operation, subject: Template | int) -> str:
         """Return why a request for a pod of a template, or for the workload with a number, is rejected, or ""."""
+        for webhook in self.list_rejecting(state, operation, subject):
+            return f"the webhook {webhook.name} of {webhook.configuration} waits for a ready pod of {webhook.service}"
+        return ""
+
+    def list_rejecting(self, state: State, operation: Operation, subject: Template | int) -> Iterator[Webhook]:
+        """Yield each webhook that rejects such a request."""
         if not (state.is_installed or self._is_registered):
-            return ""
+            return
         for webhook, operations in self._group.webhooks.items():
             if operation not in operations or not self._endpoints.is_down(state, webhook.service):
                 continue
             if not state.is_installed and self._precedes(subject, webhook):
                 continue
             if operation in self._intercepted[webhook, subject]:
-                return f"the webhook {webhook.name} of {webhook.configuration} waits for a ready pod of {webhook.service}"
-        return ""
+                yield webhook
 
     def _precedes(self, subject: Template | int, webhook: Webhook) -> bool:
         """Whether an installation applies a workload before it registers a webhook."""

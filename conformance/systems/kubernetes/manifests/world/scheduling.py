@@ -30,6 +30,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.state import (
     PHASE,
     STARTING,
     TERMINATING,
+    UP,
     Host,
     Hosts,
     Memo,
@@ -39,6 +40,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.state import (
 from kubeproof.conformance.systems.kubernetes.manifests.world.budgets import Statuses
 from kubeproof.conformance.systems.kubernetes.manifests.world.controllers import CALL_EFFORT
 from kubeproof.conformance.systems.kubernetes.manifests.world.crowding import Crowding
+from kubeproof.conformance.systems.kubernetes.manifests.world.filters import find_blocking_rules
 from kubeproof.conformance.systems.kubernetes.manifests.world.templates import Template, Templates
 from kubeproof.conformance.systems.kubernetes.manifests.world.topology import VISIBLE_PHASE, Topology
 from kubeproof.conformance.systems.kubernetes.objects.references import Json
@@ -148,12 +150,28 @@ class Scheduling:
         self._namespaces = inventory.api.list_namespaces()
         self._seen = Memo(self._reduce_host)
         self._outlooks = Memo(self._decide)
+        self._blocking_rules = Memo(self._find_blocking_rules)
         self._infos = Memo(self._build_node_info)
         self._pods = Memo(self._build_pod_info)
         self._objects = Memo(self._build_objects)
 
     def compute_outlook(self, state: State, slot: int, pod: int, budgets: Statuses) -> tuple[Outlook, list[int]]:
         """Return what may happen to a pending pod, and the contents of each node as far as they matter to the scheduler."""
+        question, contents = self._pose_question(state, slot, pod, budgets)
+        return self._outlooks[question], contents
+
+    def list_blocking_rules(self, state: State, slot: int, pod: int) -> list[tuple[str, ...]]:
+        """Return each minimal set of rules that keeps a pending pod off the nodes which the event has left."""
+        return self._blocking_rules[self._pose_question(state, slot, pod, ())[0]]
+
+    def _find_blocking_rules(self, question: DecisionKey) -> list[tuple[str, ...]]:
+        self._effort.spend(CALL_EFFORT + 2 * len(question.seen))
+        numbers = [~host if host < 0 else host for host in question.seen]
+        nodes = {name for name, number in zip(self._topology.names, numbers, strict=True) if self._hosts.all[number].phase == UP}
+        profile = _build_profile("any", self._inventory.problem.release, has_room=self._crowding.mode != "merged")
+        return find_blocking_rules(profile, *self._build_snapshot(question, numbers), nodes)
+
+    def _pose_question(self, state: State, slot: int, pod: int, budgets: Statuses) -> tuple[DecisionKey, list[int]]:
         contents = [*map(self._seen.__getitem__, state.nodes)]
         if slot != NOWHERE:
             contents[slot] = ~contents[slot]
@@ -161,7 +179,7 @@ class Scheduling:
         zones = self._topology.zones
         pins = [(claim, ZONE, zones[zone]) for zone, in_zone in enumerate(state.zones) for claim in in_zone if claim in claims]
         ordered = tuple(self._topology.sort_in_blocks(contents))
-        return self._outlooks[DecisionKey(pod, ordered, tuple(pins), state.volumes if claims else (), budgets)], contents
+        return DecisionKey(pod, ordered, tuple(pins), state.volumes if claims else (), budgets), contents
 
     def get_node_info(self, node: int, host: int) -> NodeInfo:
         """Return a node with the pods that are bound to it."""

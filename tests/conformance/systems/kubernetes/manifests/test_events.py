@@ -242,7 +242,7 @@ def test_copies_of_pods_add_up_in_a_quota(copies, is_exceeded):
     namespace = quota["metadata"]["namespace"]
     spec = {"containers": [{"name": "a", "resources": {"requests": {"cpu": "250m"}}}]}
     pod = {"kind": "Pod", "metadata": {"name": "a", "namespace": namespace}, "spec": spec, "status": {}}
-    assert Api([quota]).exceeds_quota(namespace, [(pod, 4), (pod, copies)]) is is_exceeded
+    assert bool(Api([quota]).list_exceeded(namespace, [(pod, 4), (pod, copies)])) is is_exceeded
 
 
 def test_many_changes_at_once_equal_the_single_ones():
