@@ -11,7 +11,7 @@ The safety check runs for every state, so it is memoized, and packs the ready po
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Collection, Iterable, Iterator, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from itertools import chain
 
 from kubeproof.conformance.run.findings import Finding
@@ -221,6 +221,11 @@ class PropertyChecker:
         """Return the violations of the properties that must hold in every state."""
         broken = self._broken[state.promise, sum(map(self._ready.__getitem__, state.nodes))]
         return [*broken, *self._check_invariants(state, self._always, is_converged=False)] if self._always else broken
+
+    def check_counts(self, promise: Promise, ready: Mapping[Ref, int]) -> Sequence[Violation]:
+        """Return the violations if the Services and budgets have so many ready pods."""
+        refs = map(make_ref, (*self._group.services, *self._group.budgets))
+        return self._broken[promise, sum(ready[ref] << BITS * counter for counter, ref in enumerate(refs))]
 
     def check_converged(self, state: State, stage: Stage) -> Iterator[Violation]:
         """Yield the violations in a converged state."""

@@ -85,8 +85,15 @@ class Relations:
 
     def partition(self, stages: tuple[Stage, ...]) -> list[tuple[Workload, ...]]:
         """Return the smallest sets of workloads that depend on no others, in the order of the input."""
-        joined = {workload: [workload] for workload in self._inventory.workloads if workload.takes_part(stages)}
-        for linked in (*self._links, *[self._by_namespace[namespace] for namespace in sorted(self.limited(stages))]):
+        workloads = [workload for workload in self._inventory.workloads if workload.takes_part(stages)]
+        return self.dependencies.complete(self.split(workloads, stages, [covered for _, covered in self._budgets]))
+
+    def split(
+        self, workloads: Sequence[Workload], stages: tuple[Stage, ...], links: Sequence[list[Workload]] = ()
+    ) -> list[tuple[Workload, ...]]:
+        """Return the sets of some workloads that placement, quotas or further `links` connect."""
+        joined = {workload: [workload] for workload in workloads}
+        for linked in (*self._links, *links, *[self._by_namespace[namespace] for namespace in sorted(self.limited(stages))]):
             link = [member for member in linked if member in joined]
             if all(member.is_load for member in link):
                 continue
@@ -99,8 +106,7 @@ class Relations:
         ordered: dict[int, list[Workload]] = {}
         for workload, members in joined.items():
             ordered.setdefault(id(members), []).append(workload)
-        groups = [tuple(members) for members in ordered.values() if not all(member.is_load for member in members)]
-        return self.dependencies.complete(groups)
+        return [tuple(members) for members in ordered.values() if not all(member.is_load for member in members)]
 
     def build_group(self, workloads: Sequence[Workload], stages: tuple[Stage, ...]) -> Group:
         """Return the `Group` of some workloads, with the Services, budgets and webhooks that concern them."""
@@ -198,13 +204,13 @@ class Relations:
         ]
 
     def _find_links(self) -> list[list[Workload]]:
-        """Return all links. A transient pod that no hard rule relates to others runs wherever the scores put it."""
+        """Return the links of placement. A transient pod that no hard rule relates to others runs wherever the scores put it."""
         hard = [*self._link_by_selectors(self._list_hard_selectors), *self._link_by_sharing()]
         related = {member for link in hard if len({*link}) > 1 for member in link}
         free = {workload for workload in self._inventory.workloads if workload.is_transient} - related
         soft = [link for link in self._link_by_selectors(self._list_soft_selectors) if link[0] not in free]
         soft = [[member for member in link if member not in free] for link in soft]
-        return [*self._link_by_services(), *[covered for _, covered in self._budgets], *hard, *soft]
+        return [*self._link_by_services(), *hard, *soft]
 
     def _link_by_services(self) -> Iterator[list[Workload]]:
         """Yield the links of default spreading: for a pod without a ReplicaSet or StatefulSet, it counts all Service peers."""

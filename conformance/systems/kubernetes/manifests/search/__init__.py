@@ -1,6 +1,7 @@
 """Decides the properties of one group of workloads under one event, for `kubeproof manifests`.
 
-`examination` is the entry point, and chooses the cheapest method that suffices: counting arguments (`bounds`, `replicas`), a
-breadth-first `search` of the states, or random and directed walks (`walkers`). `observation` converts a state to API objects
-for users' invariants, and `narration` gives names to the pods of a path that was found.
+`examination` is the entry point, and chooses the cheapest method that suffices: counting arguments (`bounds`, `replicas`),
+separate searches of what shares only a budget (`sharing`, `parts`), a breadth-first `search` of the states, or random and
+directed walks (`walkers`). `diagnosis` finds the causes of a violation, `observation` converts a state to API objects for users'
+invariants, and `narration` gives names to the pods of a path that was found.
 """

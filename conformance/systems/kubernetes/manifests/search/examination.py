@@ -3,7 +3,7 @@
 An over-approximation has more behaviours than the cluster, so it can only prove a property. What it finds is merely a
 *suspect*. A search whose steps are all real then looks for just the suspects, and yields the counterexamples. In order:
 
-1. Counting arguments (`bounds`), or else a search in which similar nodes are *merged*. Both over-approximate.
+1. Counting arguments (`bounds`, `sharing`), or else a search in which similar nodes are *merged*. All over-approximate.
 2. A search on the real nodes. If other groups compete for capacity, it is *widened* by the placements that they could force.
 3. If that widening made a difference, a search of the group *alone*.
 
@@ -29,6 +29,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Countere
 from kubeproof.conformance.systems.kubernetes.manifests.properties import SINGLE_REPLICA, WITH_CAUSES, list_applicable
 from kubeproof.conformance.systems.kubernetes.manifests.search.bounds import Bounds, find_bounds
 from kubeproof.conformance.systems.kubernetes.manifests.search.search import Findings, Search
+from kubeproof.conformance.systems.kubernetes.manifests.search.sharing import Sharing, find_sharing
 from kubeproof.conformance.systems.kubernetes.manifests.state import Promise
 from kubeproof.conformance.systems.kubernetes.manifests.world.crowding import Doubts, Mode, NeedsDepth, NeedsNodes
 from kubeproof.conformance.systems.kubernetes.manifests.world.traits import Reductions
@@ -41,6 +42,8 @@ MERGED_MIN = 4 * FIRST_EFFORT
 """The least effort that a merged search gets."""
 DIRECTED_MIN = 20 * FIRST_EFFORT
 """The least effort that directed walks get. It is enough for 100 pods."""
+JOINT_MAX = 2
+"""So many workloads can usually be searched together, which gives shorter counterexamples than walks."""
 
 
 @dataclass(frozen=True)
@@ -102,6 +105,7 @@ class _Examiner:
         self._walks_first = False
         """Whether the suspects are likely to fail, in a world that is too large to search."""
         self._doubts = Doubts()
+        self._sharing: Sharing | None = None
 
     def examine(self, event: str) -> Examination:
         limit = ""
@@ -121,14 +125,7 @@ class _Examiner:
             except LimitReached:
                 limit = limit or "a limit was reached while a counterexample was written"
                 unreported.add(target[0])
-        # A search for the suspects alone stops at the last of them, maybe before it comes to an outage.
-        searches = [search for search in self._searches if search.findings.is_complete] or self._searches
-        outages = [
-            subject
-            for search in searches[-1:]
-            for name, subject, *_ in search.findings.paths
-            if name == SINGLE_REPLICA and subject
-        ]
+        outages = self._list_outages()
         checked = self._list_checked(outages)
         doubts = self._doubts
         if self._suspects is None:
@@ -157,10 +154,18 @@ class _Examiner:
             crowded,
             doubts.is_entangled,
             limit,
-            sum(search.findings.states for search in self._searches),
+            sum(search.findings.states for search in self._searches) + (self._sharing.states if self._sharing else 0),
             process_time() - self._began,
             frozenset() if doubts.is_entangled or doubts.has_untried_victims else frozenset(self._kept),
         )
+
+    def _list_outages(self) -> list[Ref]:
+        # A search for the suspects alone stops at the last of them, maybe before it comes to an outage.
+        complete = [search for search in self._searches if search.findings.is_complete]
+        found = [target for search in (complete or self._searches)[-1:] for target in search.findings.paths]
+        if self._sharing and not complete:
+            found = [*self._sharing.find_suspects()]
+        return [subject for name, subject, *_ in found if name == SINGLE_REPLICA and subject]
 
     def _get_promises(self) -> list[Promise]:
         return [promise for search in self._searches for promise in search.findings.promises]
@@ -175,7 +180,16 @@ class _Examiner:
         if self._reductions.bounds and (bounds := find_bounds(self._scope, self._effort)):
             self._adopt(bounds, event)
         self._walks_first = self._suspects is not None
-        if self._suspects is None and self._reductions.merging and self._scope.traits.can_merge:
+        scope = self._scope
+        can_merge = self._suspects is None and self._reductions.merging and scope.traits.can_merge
+        changed = sum(bool(workload.count_changes(scope.stages)) for workload in scope.group.workloads)
+        if self._reductions.sharing and not (can_merge and changed <= JOINT_MAX):
+            self._sharing = find_sharing(scope, self._effort, max(self._units, MERGED_MIN), self._reductions)
+        if self._sharing:
+            self._adopt(self._sharing, event)
+            self._walks_first |= len(self._sharing.parts) > JOINT_MAX
+            can_merge = can_merge and bool(self._suspects) and self._units > FIRST_EFFORT
+        if can_merge:
             with suppress(NeedsNodes):
                 self._narrow(self._search_in_mode("merged"))
         if self._suspects is not None and not self._suspects:
@@ -187,7 +201,7 @@ class _Examiner:
         if self._doubts.is_crowded and (self._suspects is None or self._suspects):
             self._search_in_mode("alone")
 
-    def _adopt(self, argument: Bounds, event: str) -> None:
+    def _adopt(self, argument: Bounds | Sharing, event: str) -> None:
         """Take the suspects of an argument. For those that name no cause, add the causes that another version has."""
         suspects = [*argument.find_suspects()]
         for sought_in, name, subject, code in self._scope.inventory.problem.sought:
@@ -238,6 +252,8 @@ class _Examiner:
                 # The first cause that a walk meets may be an old one.
                 is_open = any(len(target) == 2 and target[0] in WITH_CAUSES for target in self._suspects or ())
                 search.walk_directed(None if is_open and self._scope.inventory.problem.tells_causes else self._suspects)
+                if self._sharing and self._sharing.evicts:
+                    search.walk_against_each(self._suspects)
         for units in sorted({min(FIRST_EFFORT, self._units), self._units}):
             with suppress(Exhausted):
                 self._effort.allow(units)

@@ -45,7 +45,7 @@ class Generation(NamedTuple):
 
 def create_generation(world: World, version: Version) -> Generation | None:
     """Return the pods of a version in a merged world, or None if there are none."""
-    state = _create_pods(world, version)
+    state = create_pods(world, version)
     if not state.waiting:
         return None
     found, _ = compute_outlook(world, state, NOWHERE, state.waiting[0])
@@ -54,7 +54,7 @@ def create_generation(world: World, version: Version) -> Generation | None:
     return Generation(workload, state, [world.scheduling.get_pod_info(pod) for pod in state.waiting], usable)
 
 
-def _create_pods(world: World, version: Version) -> State:
+def create_pods(world: World, version: Version) -> State:
     """Run the controllers, without a scheduler, until they have created all pods of a version."""
     objects = world.controllers.apply_version(0, (), version)
     if world.group.workloads[0].ref.kind == "StatefulSet":
@@ -114,7 +114,7 @@ class Installation:
         """Search depth-first for pod counts that satisfy `is_goal`, or for a pod without a node. `is_settled` prunes a branch."""
         world = self._world
         counts_only_blocks = world.traits.ignores_pods_per_node
-        stack = [_create_pods(world, INSTALLED)]
+        stack = [create_pods(world, INSTALLED)]
         visited: set[tuple[int, ...]] = set()
         while stack:
             state = stack.pop()

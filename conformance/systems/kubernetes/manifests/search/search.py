@@ -18,7 +18,7 @@ from random import Random
 from kubeproof.conformance.systems.kubernetes.manifests.effort import Exhausted
 from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Target, Violation, get_target
 from kubeproof.conformance.systems.kubernetes.manifests.properties import PropertyChecker
-from kubeproof.conformance.systems.kubernetes.manifests.search.walkers import RandomWalker, Walker, list_directed
+from kubeproof.conformance.systems.kubernetes.manifests.search.walkers import HASTY, Directed, RandomWalker, Walker, list_directed
 from kubeproof.conformance.systems.kubernetes.manifests.state import Move, Promise, State
 from kubeproof.conformance.systems.kubernetes.manifests.steps.moves import Moves
 from kubeproof.conformance.systems.kubernetes.manifests.steps.reconciling import Reconciling
@@ -127,6 +127,12 @@ class Search:
         while self._directed and not self.has_found(wanted):
             self.findings.states += self._walk(self._directed[0](), wanted)
             del self._directed[0]
+
+    def walk_against_each(self, wanted: Collection[Target] | None) -> None:
+        """Take a walk for each workload in which its pods are evicted first, until all is found. Raises Exhausted."""
+        for number in reversed(range(len(self.world.group.workloads))):
+            if not self.has_found(wanted):
+                self.findings.states += self._walk(Directed(self.world, HASTY, [number]), wanted)
 
     def walk(self, wanted: Collection[Target] | None) -> None:
         """Take directed walks, then random ones, until all is found. Raises Exhausted."""

@@ -7,13 +7,13 @@ random kinds of actors slow or fast for a whole walk. A walk can find a violatio
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Collection, Iterable, Sequence
 from functools import partial
 from itertools import islice
 from random import Random
 from typing import Protocol
 
-from kubeproof.conformance.systems.kubernetes.manifests.state import AVAILABLE, PHASE, READY, UP, Move
+from kubeproof.conformance.systems.kubernetes.manifests.state import AVAILABLE, PHASE, READY, UP, Move, PodChange
 from kubeproof.conformance.systems.kubernetes.manifests.world.world import World
 
 Sources = Sequence[tuple[str, Iterable[Move]]]
@@ -40,10 +40,12 @@ class Walker(Protocol):
 class Directed:
     """Always runs the first enabled actor of a fixed order, packs pods on few nodes, and disrupts the fullest nodes.
 
-    With many pods, random choices hardly ever produce such a run.
+    With many pods, random choices hardly ever produce such a run. The pods of the `victims`, which are the numbers of workloads,
+    are the first to use up a budget.
     """
 
-    def __init__(self, world: World, order: Sequence[str]) -> None:
+    def __init__(self, world: World, order: Sequence[str], victims: Collection[int] = ()) -> None:
+        self._victims = victims
         self._world = world
         self._order = order
         self._disruptions = 0
@@ -59,11 +61,17 @@ class Directed:
                     self._disruptions += 1
             elif kind == "nodes" and self._disruptions >= len(self._world.topology.nodes):
                 move = _end_upgrade(source)
+            elif kind == "nodes" and self._victims:
+                move = max(source, key=self._hits_victim, default=None)
             else:
                 move = next(iter(source), None)
             if move:
                 return move
         return None
+
+    def _hits_victim(self, move: Move) -> bool:
+        change = move.changes[0]
+        return isinstance(change, PodChange) and self._world.templates.get(change.before).workload in self._victims
 
     def _count_disrupted(self, move: Move) -> int:
         hosts = [self._world.hosts.all[number] for number in move.state.nodes]

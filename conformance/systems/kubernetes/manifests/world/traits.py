@@ -56,6 +56,10 @@ class Reductions(NamedTuple):
     """A deleted pod that nothing reads is removed immediately."""
     bounds: bool = True
     """Properties of one workload with many equal pods are proven by counting."""
+    sharing: bool = True
+    """Workloads that share only budgets are searched apart, and their ready pods are added up."""
+    twins: bool = True
+    """Of such workloads that differ only by name, one is searched."""
 
 
 ALL = Reductions()
@@ -172,6 +176,19 @@ class Traits:
         if self._is_upset_by_change():
             return False
         return self._has_plain_nodes() and self._has_plain_claims() and all(map(_has_plain_rules, self._pods))
+
+    @property
+    def is_separable(self) -> bool:
+        """Whether only evictions read the budgets, and nothing else observes several workloads, under one default event.
+
+        The arguments of search/sharing.py rest on this.
+        """
+        group = self._group
+        if len(self._stages) > 2 or self._stages[-1].name not in DEFAULT_EVENTS or self._invariants or group.dependents:
+            return False
+        if self._inventory.is_dump or "Pod" in self._kinds or self._has_expiring_taints or not self._capacity.is_ample:
+            return False
+        return not any(make_ref(budget) in self._inventory.former_selectors for budget in group.budgets)
 
     def _is_upset_by_change(self) -> bool:
         """Whether a change resets replicas, gives a budget another selector, or removes what the pods require."""

@@ -75,6 +75,7 @@ class Scope:
     """Some workloads during an event."""
 
     def __init__(self, cluster: Cluster, workloads: Sequence[Workload], stages: tuple[Stage, ...]) -> None:
+        self.cluster = cluster
         self.inventory = cluster.inventory
         self.stages = stages
         may_stop = cluster.inventory.problem.failing is None and cluster.stoppages.can_happen(stages)
