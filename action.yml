@@ -93,8 +93,12 @@ runs:
           # A folder or a file of requirements may have changed under the same name.
           "${install[@]}" "${packages[@]}"
         fi
-        cache=$("$venv/bin/python" -I -c 'from kubeproof.conformance.run.cache import cache_folder; print(cache_folder())')
-        echo "cache=$cache" >> "$GITHUB_OUTPUT"
+        "$venv/bin/kubeproof" doctor --json | "$PYTHON" -I -c '
+        import json, sys
+
+        states = {row["part"]: row["state"] for row in map(json.loads, sys.stdin)}
+        print("cache=" + states["cache"])
+        ' >> "$GITHUB_OUTPUT"
 
     - if: steps.environment.outputs.cache-hit != 'true'
       uses: actions/cache/save@v4
