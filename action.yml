@@ -8,6 +8,7 @@ inputs:
   base:
     description: >-
       The commit or branch that manifests are compared with, so that only new violations fail. Empty checks all of them.
+      If the merge commit of a pull request is checked out, its first parent replaces the event's `base.sha`.
     default: >-
       ${{ github.event.pull_request.base.sha || github.event.merge_group.base_sha
       || (!github.event.created && github.event.before) || '' }}
@@ -122,6 +123,8 @@ runs:
       working-directory: ${{ inputs.working-directory }}
       env:
         BASE: ${{ inputs.base }}
+        PULL_BASE: ${{ github.event.pull_request.base.sha }}
+        PULL_HEAD: ${{ github.event.pull_request.head.sha }}
         TOKEN: ${{ github.token }}
       run: |
         if ! git rev-parse --git-dir > /dev/null 2>&1; then
@@ -133,6 +136,12 @@ runs:
           credentials=$(printf 'x-access-token:%s' "$TOKEN" | base64 | tr -d '\n')
           export GIT_CONFIG_COUNT=1 GIT_CONFIG_KEY_0="$header" GIT_CONFIG_VALUE_0="AUTHORIZATION: basic $credentials"
         fi
+        # In a shallow clone, only the commit's own header names its parents.
+        read -r -d '' -a parents <<< "$(git cat-file commit HEAD | sed -n '1,/^$/s/^parent //p')" || true
+        # GitHub may have merged into a later commit than the event names (actions/checkout#27).
+        if [[ $BASE == "$PULL_BASE" && ${#parents[@]} == 2 && ${parents[1]} == "$PULL_HEAD" ]]; then
+          BASE=${parents[0]}
+        fi
         is_shallow=$(git rev-parse --is-shallow-repository)
         if ! commit=$(git rev-parse --quiet --verify --end-of-options "$BASE^{commit}"); then
           options=(--quiet --no-tags)
@@ -143,7 +152,7 @@ runs:
           commit=$(git rev-parse FETCH_HEAD)
         fi
         # Unless the base is a parent of HEAD, only the history tells where HEAD has left it.
-        if [[ $is_shallow == true && $(git cat-file commit HEAD) != *"parent $commit"* ]]; then
+        if [[ $is_shallow == true && ${parents[*]} != *"$commit"* ]]; then
           git merge-base "$commit" HEAD > /dev/null || git fetch --quiet --no-tags --unshallow origin "$commit" "$(git rev-parse HEAD)"
         fi
         echo "commit=$commit" >> "$GITHUB_OUTPUT"
