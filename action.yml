@@ -157,6 +157,30 @@ runs:
         fi
         echo "commit=$commit" >> "$GITHUB_OUTPUT"
 
+    # Code scanning takes an upload for the whole state of a branch, and closes each alert that it lacks.
+    # This step comes first, so that a file which `arguments` names keeps the results of the next one.
+    - id: branch
+      name: Collect all findings of the branch
+      if: >-
+        inputs.upload-sarif == 'true' && steps.base.outputs.commit != ''
+        && github.event_name != 'pull_request' && github.event_name != 'merge_group'
+      shell: bash
+      working-directory: ${{ inputs.working-directory }}
+      env:
+        ARGUMENTS: ${{ inputs.arguments }}
+      run: |
+        read -r -d '' -a arguments <<< "$ARGUMENTS" || true
+        folder=$(mktemp -d "$RUNNER_TEMP/kubeproof-branch-XXXXXX")
+        code=0
+        # An old violation gets no annotation, and does not fail the job.
+        GITHUB_ACTIONS=false "$RUNNER_TEMP/kubeproof/bin/kubeproof" verify --no-shipped "${arguments[@]}" \
+          --base "" --out "$folder" --sarif "$folder/kubeproof.sarif" || code=$?
+        if [[ $code -le 3 && -s $folder/kubeproof.sarif ]]; then
+          echo "sarif=$folder/kubeproof.sarif" >> "$GITHUB_OUTPUT"
+        else
+          echo "::warning::kubeproof could not check the branch (exit code $code), so code scanning keeps its alerts."
+        fi
+
     - id: verify
       name: kubeproof verify
       shell: bash
@@ -193,8 +217,10 @@ runs:
         name: ${{ inputs.artifact }}
         path: ${{ steps.prepare.outputs.evidence }}
 
-    - if: always() && inputs.upload-sarif == 'true' && steps.verify.outputs.sarif != ''
+    - if: >-
+        always() && inputs.upload-sarif == 'true'
+        && (steps.branch.outputs.sarif != '' || (steps.branch.outcome == 'skipped' && steps.verify.outputs.sarif != ''))
       uses: github/codeql-action/upload-sarif@v4
       with:
-        sarif_file: ${{ steps.verify.outputs.sarif }}
+        sarif_file: ${{ steps.branch.outputs.sarif || steps.verify.outputs.sarif }}
         category: ${{ inputs.artifact }}
