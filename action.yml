@@ -16,6 +16,10 @@ inputs:
     description: >-
       With `true`, results go to code scanning, in the category of `artifact`. The job needs `security-events: write`.
     default: "false"
+  upload-counterexamples:
+    description: >-
+      With `true`, a failed run also uploads its counterexamples. They contain confidential values, such as those of `env`.
+    default: "true"
   arguments:
     description: Further arguments of `kubeproof verify`, separated by white space, such as `--time-limit 600`.
     default: ""
@@ -211,11 +215,36 @@ runs:
         path: ${{ steps.install.outputs.cache }}
         key: ${{ steps.restore.outputs.cache-primary-key }}
 
-    - if: always() && steps.verify.outcome == 'failure'
+    - id: artifact
+      name: Select the files of the artifact
+      if: always() && steps.verify.outcome == 'failure'
+      shell: bash
+      env:
+        EVIDENCE: ${{ steps.prepare.outputs.evidence }}
+        HAS_COUNTEREXAMPLES: ${{ inputs.upload-counterexamples == 'true' }}
+      run: |
+        reports=$(mktemp -d "$RUNNER_TEMP/kubeproof-reports-XXXXXX")
+        count=0
+        while IFS= read -r -d '' file; do
+          case ${file#"$EVIDENCE/"} in
+            kubeproof.html | kubeproof.md | kubeproof.sarif | kubeproof.xml) cp "$file" "$reports" ;;
+            *) count=$((count + 1)) ;;
+          esac
+        done < <(find "$EVIDENCE" -type f -print0)
+        if [[ $HAS_COUNTEREXAMPLES == true && $count != 0 ]]; then
+          echo "::warning title=Confidential values::The artifact will contain counterexamples (files: $count)." \
+            "They keep confidential values of your objects, such as those of env and args," \
+            "and every reader of the repository can download them. To omit them, set upload-counterexamples: false."
+          echo "folder=$EVIDENCE" >> "$GITHUB_OUTPUT"
+        else
+          echo "folder=$reports" >> "$GITHUB_OUTPUT"
+        fi
+
+    - if: always() && steps.artifact.outcome == 'success'
       uses: actions/upload-artifact@v4
       with:
         name: ${{ inputs.artifact }}
-        path: ${{ steps.prepare.outputs.evidence }}
+        path: ${{ steps.artifact.outputs.folder }}
 
     - if: >-
         always() && inputs.upload-sarif == 'true'
