@@ -1,0 +1,43 @@
+"""Fixtures for the tests that install kubeproof as its users do, with pip and its package index."""
+
+import os
+import re
+import shutil
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+from tests.blocks import ROOT
+from tests.packaging.repositories import commit
+
+
+@pytest.fixture(scope="session")
+def published(tmp_path_factory):
+    """A repository whose branch `main` has the working tree of kubeproof."""
+    folder = tmp_path_factory.mktemp("published")
+    for path in ROOT.iterdir():
+        if path.is_file() and path.name != ".git":
+            shutil.copy(path, folder)
+    for name in ("conformance", "docs", "impl", "models", "traces"):
+        shutil.copytree(ROOT / name, folder / name, ignore=shutil.ignore_patterns("__pycache__"))
+    commit(folder, {})
+    return folder
+
+
+@pytest.fixture(scope="session")
+def user_variables(tmp_path_factory):
+    """The environment of a user who lacks kubeproof. pip takes the pinned versions, and only imported modules are compiled."""
+    folder = tmp_path_factory.mktemp("user")
+    pins = re.findall(r"^(\S+==.*) \\$", (ROOT / "requirements.txt").read_text(), re.MULTILINE)
+    (folder / "pins.txt").write_text("\n".join(pins))
+    downloads = subprocess.run([sys.executable, "-m", "pip", "cache", "dir"], capture_output=True, text=True, check=False)
+    inherited = {name: value for name, value in os.environ.items() if not name.startswith(("CI_", "GIT_", "PYTHON"))}
+    return inherited | {
+        "PATH": os.pathsep.join(path for path in os.get_exec_path() if not Path(path, "kubeproof").exists()),
+        "PIP_CACHE_DIR": downloads.stdout.strip(),
+        "PIP_COMPILE": "false",
+        "PIP_CONSTRAINT": str(folder / "pins.txt"),
+        "PYTHONPYCACHEPREFIX": str(folder / "bytecode"),
+    }

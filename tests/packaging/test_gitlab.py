@@ -1,0 +1,62 @@
+"""The script of the manual's job for GitLab checks a repository. An empty virtual environment stands for its image."""
+
+import os
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+import yaml
+
+from tests.blocks import read_block
+from tests.packaging.repositories import BLOCKS_DRAINS, CONFIGURATION, DRAINABLE, commit
+
+pytestmark = [
+    pytest.mark.long,
+    pytest.mark.xdist_group("installations"),
+    pytest.mark.skipif(sys.platform != "linux", reason="GitLab's job runs in a Linux image"),
+]
+
+JOB = yaml.safe_load(read_block("docs/ci.md", "$CI_PROJECT_DIR"))["kubeproof"]
+INSTALL, VERIFY = JOB["script"]
+
+
+def run_script(script, folder, variables):
+    own = {name: value.replace("$CI_PROJECT_DIR", str(folder)) for name, value in JOB["variables"].items()}
+    variables = {"CI_PROJECT_DIR": str(folder), "CI_COMMIT_BEFORE_SHA": "0" * 40} | variables | own
+    return subprocess.run(["sh", "-ec", script], cwd=folder, env=variables, capture_output=True, text=True, check=False)
+
+
+@pytest.fixture(scope="module", params=["checkout", pytest.param("installed", marks=pytest.mark.slow)])
+def variables(request, user_variables, tmp_path_factory):
+    """The environment after the first line of the script. Only the slow tier takes the time to run that line."""
+    if request.param == "checkout":
+        return user_variables | {"PATH": f"{Path(sys.executable).parent}:{os.environ['PATH']}", "PYTHONPYCACHEPREFIX": ""}
+    image = tmp_path_factory.mktemp("image")
+    subprocess.run([sys.executable, "-m", "venv", image], check=True)
+    variables = user_variables | {"PATH": f"{image}/bin:{user_variables['PATH']}"}
+    source = request.getfixturevalue("published").as_uri()
+    done = run_script(INSTALL.replace("https://github.com/OWNER/kubeproof@REF", f"{source}@main"), image, variables)
+    assert done.returncode == 0, done.stderr
+    return variables
+
+
+@pytest.mark.parametrize(
+    ("variable", "added", "code"),
+    [
+        pytest.param("CI_MERGE_REQUEST_DIFF_BASE_SHA", DRAINABLE, 0, id="a right merge request"),
+        pytest.param("CI_MERGE_REQUEST_TARGET_BRANCH_SHA", BLOCKS_DRAINS, 1, id="a wrong merged result"),
+        pytest.param("CI_COMMIT_BEFORE_SHA", DRAINABLE, 0, id="a push", marks=pytest.mark.slow),
+        pytest.param("CI_COMMIT_SHA", DRAINABLE, 1, id="a schedule", marks=pytest.mark.slow),
+    ],
+)
+def test_a_pipeline_fails_for_what_its_base_lacks(variables, variable, added, code, tmp_path):
+    base = commit(tmp_path, {"kubeproof.toml": CONFIGURATION, "old/web.yaml": BLOCKS_DRAINS})
+    commit(tmp_path, {"new/web.yaml": added})
+    done = run_script(VERIFY, tmp_path, variables | {variable: base})
+    assert done.returncode == code, done.stdout + done.stderr
+    assert ("<failure" in (tmp_path / JOB["artifacts"]["reports"]["junit"]).read_text()) == bool(code)
+
+
+def test_the_job_keeps_the_folder_that_kubeproof_uses(variables, tmp_path):
+    assert str(tmp_path / JOB["cache"]["paths"][0]) in run_script("kubeproof doctor", tmp_path, variables).stdout
