@@ -51,6 +51,7 @@ from kubeproof.impl.scheduler.framework import (
 )
 from kubeproof.impl.scheduler.framework.bugs import CORRECT
 from kubeproof.impl.scheduler.plugins.claims import all_claim_names, claim, is_bound, storage_class
+from kubeproof.impl.scheduler.plugins.volume_binding import VolumeBinding, has_unusable_claim
 from kubeproof.impl.scheduler.plugins.volume_matching import NO_PROVISIONER
 
 KIND = "placement"
@@ -63,8 +64,6 @@ NEEDED = {
 """The resources on which a decision depends if the pod has a field."""
 NAMED_MAX = 3
 VERSION_LABELS = ("pod-template-hash", "controller-revision-hash")
-UNBOUND = "unbound immediate PersistentVolumeClaims"
-"""Part of kube-scheduler's message about a pod that waits for the volume controller."""
 
 
 class AllEqual(Plugin):
@@ -245,11 +244,12 @@ def _awaits_volume(decision: Decision) -> bool:
     """Whether a pod is only pending because no provisioner runs here."""
     pod = decision.state.pod
     snapshot = decision.state.snapshot
+    is_rejected_for_claims = decision.rejection is not None and decision.rejection.plugin == VolumeBinding.name
+    if not is_rejected_for_claims or has_unusable_claim(snapshot, pod):
+        return False
     claims = [claim(snapshot, pod.namespace, name) for name in all_claim_names(pod)]
     classes = [storage_class(snapshot, found) for found in claims if found and not is_bound(found)]
-    return UNBOUND in decision.message and all(
-        class_ and class_.object.get("provisioner", "") not in NO_PROVISIONER for class_ in classes
-    )
+    return all(class_ and class_.object.get("provisioner", "") not in NO_PROVISIONER for class_ in classes)
 
 
 def _name_pod(attempt: Attempt) -> str:

@@ -143,6 +143,11 @@ class VolumeBinding(Plugin):
         return None
 
 
+def has_unusable_claim(snapshot: Snapshot, pod: PodInfo) -> bool:
+    """Return whether a claim of a pod is missing, lost, terminating or another pod's, so that no new volume helps."""
+    return any(_why_unusable(pod, name, claim(snapshot, pod.namespace, name)) for name in all_claim_names(pod))
+
+
 def _why_unusable(pod: PodInfo, name: str, claim: ObjectInfo | None) -> str | None:
     """The reason why a pod cannot use a claim on any node."""
     is_own = name not in claim_names(pod)

@@ -231,6 +231,12 @@ def test_claim_templates(placed, mode, replicas, verdict):
     assert result.verdict.value == verdict, result.message
 
 
+@pytest.mark.parametrize("name", ["data", "unbound immediate PersistentVolumeClaims"])
+def test_a_missing_claim_awaits_no_provisioner_whatever_the_message_quotes(placed, name):
+    volumes = [{"name": "data", "persistentVolumeClaim": {"claimName": name}}]
+    assert placed([], pod("web", volumes=volumes)).verdict is Verdict.VIOLATED
+
+
 @needs_recordings
 @pytest.mark.parametrize(
     ("name", "fits"),
