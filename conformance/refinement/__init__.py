@@ -5,9 +5,7 @@ states and steps of an explored model into their terms. Each step must then be a
 *stutter*, which changes nothing that it mentions. So the proven invariants apply to the code, within the explored bounds.
 
 - maps.py defines mappings, which each system supplies. conformance/scenarios applies them to explorations.
-- judge.py checks one step of one component, and locality.py justifies looking at that component alone. scope.py and once.py
-  serve its caches.
+- judge.py checks one step of one component. scope.py and once.py serve its caches.
 - whole.py handles mappings of whole global states.
 - goals.py and mapped_graph.py check the liveness theorems, which refinement does not carry over.
-- inductive.py cross-checks the invariants of a proof on reachable states.
 """

@@ -6,7 +6,7 @@ A step without actions is a *stutter*, and must change nothing.
 
 A step changes one component, and an action reads only that component's tuples and the messages sent. So a step is checked with
 the knowledge of its component alone, once for all global states: everything else is unknown, and a guard must hold for all of
-its values (three-valued logic). locality.py checks that a specification meets this condition.
+its values (three-valued logic). tests/conformance/refinement/locality.py checks that a specification meets this condition.
 """
 
 from __future__ import annotations

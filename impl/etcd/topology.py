@@ -11,10 +11,6 @@ class Topology(NamedTuple):
 
     hosts: tuple[tuple[str, tuple[int, ...]], ...]
 
-    def members_on(self, host: str) -> tuple[int, ...]:
-        """Return the members that fail when this host crashes. Raises KeyError if there is no such host."""
-        return dict(self.hosts)[host]
-
 
 def stacked(masters: Sequence[str]) -> Topology:
     """Place a member on each master (kubeadm's default): losing a master loses a member."""

@@ -298,14 +298,6 @@ class Record(NamedTuple):
     locks: tuple[Lock, ...] = ()
     cut: Cut | None = None
 
-    @property
-    def violated_rules(self) -> dict[str, RuleFinding]:
-        """The first finding of each rule."""
-        first: dict[str, RuleFinding] = {}
-        for finding in self.rule_findings:
-            first.setdefault(finding.property, finding)
-        return first
-
 
 class OnlineChecker(Protocol):
     """The checks that the harness calls while a test runs."""

@@ -7,5 +7,5 @@ command.py is the entry point, and chooses one of three recorders:
 - shared.py records a store that is already running, to which endpoint.py connects.
 
 server.py manages the etcd processes on loopback, and client.py is the gRPC client. differential.py compares a live etcd with
-the reference store, also on the random watch requests of watches.py.
+the reference store.
 """

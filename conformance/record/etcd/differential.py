@@ -21,7 +21,6 @@ import msgspec
 
 from kubeproof.conformance.record.etcd.client import JSON, Client, Stream
 from kubeproof.conformance.record.etcd.server import Member
-from kubeproof.conformance.record.etcd.watches import CANCEL, CREATE, PROGRESS
 from kubeproof.conformance.systems.etcd.recording import UNAVAILABLE
 from kubeproof.conformance.systems.store.answers import recorded
 from kubeproof.conformance.systems.store.answers.checker import Replay
@@ -37,6 +36,9 @@ EXIT_TIMEOUT_S = 10.0
 UNSYNCED = "etcd_debugging_mvcc_slow_watcher_total"
 """The metric that counts the watchers that lag behind."""
 
+CREATE = "create"
+CANCEL = "cancel"
+PROGRESS = "progress"
 _ON_STREAM = {CREATE: (recorded.Create, "create_request"), CANCEL: (recorded.Cancel, "cancel_request")}
 
 

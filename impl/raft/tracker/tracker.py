@@ -112,10 +112,6 @@ class ProgressTracker:
         """The voters of either half, ascending."""
         return sorted(self.config.voters.ids())
 
-    def learner_nodes(self) -> list[int]:
-        """The learners, ascending."""
-        return sorted(self.config.learners or ())
-
     def reset_votes(self) -> None:
         self.votes = {}
 

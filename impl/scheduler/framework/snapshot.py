@@ -91,15 +91,6 @@ class Snapshot:
         node_objects = self.node_objects if old and old.node is node.node else None
         return Snapshot({**self.nodes, node.name: node}, self.nominated, self.objects, node_objects)
 
-    def without_node(self, name: str) -> Snapshot:
-        """Without a node and its pods."""
-        return Snapshot({each: node for each, node in self.nodes.items() if each != name}, self.nominated, self.objects)
-
-    def with_nominated(self, node: str, pods: tuple[PodInfo, ...]) -> Snapshot:
-        """With other pods that are nominated for a node."""
-        others = {name: each for name, each in self.nominated.items() if name != node}
-        return Snapshot(self.nodes, {**others, node: pods} if pods else others, self.objects, self.node_objects)
-
     def with_object(self, resource: str, info: ObjectInfo) -> Snapshot:
         """With a new object, or a changed one."""
         known = self.objects.get(resource, {})

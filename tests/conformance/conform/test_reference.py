@@ -17,6 +17,7 @@ from kubeproof.impl.client.candidate import Candidate
 from kubeproof.impl.node import Kubelet
 from kubeproof.impl.release import SUPPORTED, Release
 from tests.conformance.conform.reference_runs import patch, run, workload
+from tests.conformance.operators.violated_rules import find_violated_rules
 from tests.internal_errors import PLANTED
 
 SCALING = json.dumps(
@@ -120,13 +121,13 @@ def test_a_wrong_write_is_a_violation_with_its_field():
 @pytest.mark.long
 def test_a_fault_does_not_excuse_a_wrong_write():
     wrong, _ = explain(plant_another_image(run(SCALING, Fault("kill-before", 1, CREATION))[1]))
-    assert EXPLAINED in wrong.violated_rules
+    assert EXPLAINED in find_violated_rules(wrong)
 
 
 def test_the_writes_of_an_older_version_are_not_blamed_on_the_newer():
     starts = [Entry(0, 0, "log", f'"Starting" version="{version}"') for version in ("v1.32.2", "v1.34.3")]
     record, _ = explain(plant_another_image(run(SCALING)[1])._replace(timeline=starts))
-    assert not record.violated_rules
+    assert not find_violated_rules(record)
 
 
 def test_a_search_that_was_cut_off_is_named(monkeypatch):
@@ -137,7 +138,7 @@ def test_a_search_that_was_cut_off_is_named(monkeypatch):
 
 def test_a_difference_of_an_unknown_release_only_keeps_the_property_from_holding():
     record, [difference] = explain(plant_another_image(run(SCALING)[1]), is_modelled=False)
-    assert not record.violated_rules
+    assert not find_violated_rules(record)
     assert record.unchecked_rules[EXPLAINED].startswith(difference)
 
 
@@ -190,7 +191,7 @@ def test_the_late_write_of_a_paused_leader_continues_its_sync():
     plan = json.dumps({"replaces": "cronjob-controller", "nodes": 1, "steps": [{"create": cron_job}, {"wait": 3}]})
     _, record, _ = run(plan, Fault("pause", 2, Point(2, "update", "cronjobs.batch/status", "*", 1)))
     assert POSTPONED in [call.code for call in list_calls(record.journal, Release.MIXED)]
-    assert EXPLAINED not in explain(record)[0].violated_rules
+    assert EXPLAINED not in find_violated_rules(explain(record)[0])
 
 
 @pytest.mark.long

@@ -8,6 +8,7 @@ from kubeproof.conformance.operators.plan import format_step, read_plan
 from kubeproof.conformance.operators.reference import Reference
 from kubeproof.conformance.run.verdict import InvalidInput
 from tests.conformance.conform.reference_runs import patch, run, workload
+from tests.conformance.operators.violated_rules import find_violated_rules
 
 POD = {"apiVersion": "v1", "kind": "Pod"}
 STEPS = [
@@ -57,7 +58,7 @@ def test_an_added_node_runs_pods_and_a_revived_one_registers_again(record):
     assert (added["metadata"]["labels"]["zone"], revived["metadata"]["name"]) == ("b", "node-1")
     pods = [pod for key, pod in record.states[-1].items() if key.resource == "pods"]
     assert [(pod["spec"]["nodeName"], pod["status"]["phase"]) for pod in pods] == [("extra", "Running")] * 2
-    assert not record.violated_rules
+    assert not find_violated_rules(record)
 
 
 def test_a_wait_passes_on_the_clock_of_the_component(record):

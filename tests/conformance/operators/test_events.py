@@ -16,6 +16,7 @@ from kubeproof.conformance.operators.harness.events import compose_object, list_
 from kubeproof.conformance.operators.harness.inputs import Fault, Operator, Point, Step
 from kubeproof.conformance.operators.harness.record import OTHER_PARTY, USER
 from tests.conformance.operators.test_oracles import History, oracles_of
+from tests.conformance.operators.violated_rules import find_violated_rules
 
 widgets = pytest.importorskip("tests.conformance.operators.harness.widgets", exc_type=ImportError)
 STEPS = widgets.CREATE, widgets.GROW, widgets.DELETE
@@ -213,7 +214,7 @@ def test_a_flaw_of_the_namespace_controller_is_not_blamed_on_the_operator() -> N
     pod["spec"] = {"containers": [{"name": "a", "image": "a"}]}
     operator = widgets.operator(steps=[Step("create", namespace), Step("create", pod), Step("delete", namespace)], nodes=1)
     record = widgets.run(operator)
-    assert (record.ending.reason, record.violated_rules) == ("completed", {})
+    assert (record.ending.reason, find_violated_rules(record)) == ("completed", {})
 
 
 def test_what_a_restart_repairs_hides_nothing_that_it_does_not() -> None:

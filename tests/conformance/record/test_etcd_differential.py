@@ -15,17 +15,17 @@ from typing import Any, NamedTuple
 
 import pytest
 
-from kubeproof.conformance.record.etcd.differential import Differential, Differs
+from kubeproof.conformance.record.etcd.differential import CREATE, Differential, Differs
 from kubeproof.conformance.record.etcd.server import read_etcd_version as binary_version
 from kubeproof.conformance.record.etcd.server import run_etcd_cluster
 from kubeproof.conformance.record.etcd.traffic import OddTraffic
-from kubeproof.conformance.record.etcd.watches import CREATE, EVERYTHING, OddWatches
 from kubeproof.conformance.systems.store.answers.checker import Replay
 from kubeproof.conformance.systems.store.answers.reading import parse_release_line
 from kubeproof.impl.store import Version, WatchHub
 from kubeproof.impl.store.records import Event, EventType
 from kubeproof.impl.store.requests import WatchResponse
 from tests.conformance.record.etcd import BINARY, needs_etcd
+from tests.conformance.record.odd_watches import EVERYTHING, OddWatches
 
 pytestmark = [pytest.mark.long, pytest.mark.xdist_group("processes")]
 

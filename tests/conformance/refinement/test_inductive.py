@@ -12,7 +12,6 @@ import pytest
 from kubeproof.conformance.catalogue import load_first_mapping
 from kubeproof.conformance.explore.explorer import Exploration
 from kubeproof.conformance.explore.system import Model, Transition
-from kubeproof.conformance.refinement.inductive import Disproved, hold_along, hold_in_every_state
 from kubeproof.conformance.refinement.judge import Abstract
 from kubeproof.conformance.refinement.maps import Reading, RefinementMap
 from kubeproof.conformance.run.limits import Limits
@@ -21,6 +20,7 @@ from kubeproof.conformance.systems.raft.refinement.raft import RAFT
 from kubeproof.models import raft as spec
 from kubeproof.models.logic import Formula, forall
 from kubeproof.models.logic.specification import Kind, Property
+from tests.conformance.refinement.inductive import Disproved, hold_along, hold_in_every_state
 from tests.sampling import sample
 
 SMALL = {

@@ -17,7 +17,7 @@ def serves_without(topology: Topology, failed: tuple[str, ...]) -> bool:
     """Whether writes go on when these hosts are gone."""
     cluster = Cluster(3)
     for host in failed:
-        for id_ in topology.members_on(host):
+        for id_ in dict(topology.hosts)[host]:
             cluster.crash(id_)
     cluster.ticks(25)
     id_ = next(iter(cluster.members), 0)
@@ -36,8 +36,3 @@ def serves_without(topology: Topology, failed: tuple[str, ...]) -> bool:
 )
 def test_who_serves(topology: Topology, failed: tuple[str, ...], serves: bool) -> None:
     assert serves_without(topology, failed) == serves
-
-
-def test_an_unknown_host() -> None:
-    with pytest.raises(KeyError):
-        STACKED.members_on("worker-1")

@@ -313,7 +313,7 @@ def test_tracker_takes_the_first_vote_of_a_voter() -> None:
 
 def test_tracker_members() -> None:
     tracker = with_learner(make_tracker(), 4)
-    assert (tracker.voter_nodes(), tracker.learner_nodes(), tracker.is_singleton()) == ([1, 2, 3], [4], False)
+    assert (tracker.voter_nodes(), sorted(tracker.config.learners), tracker.is_singleton()) == ([1, 2, 3], [4], False)
     assert make_tracker(1).is_singleton()
     assert tracker.conf_state() == ConfState(voters=(1, 2, 3), learners=(4,))
     seen: list[int] = []

@@ -99,4 +99,3 @@ def test_snapshots_share_what_is_the_same():
 
     cordoned = ObjectInfo(node("a", unschedulable=True))
     assert schedule(DEFAULT_PROFILE, PodInfo(pod("3")), changed.with_node(NodeInfo(cordoned))).node == ""
-    assert [*changed.without_node("a").nodes] == ["b"]

@@ -63,10 +63,6 @@ class MemberView(NamedTuple):
     removed: Changes
     watchers: tuple[WatcherView, ...]
 
-    def find_watcher(self, watcher: Watcher) -> WatcherView | None:
-        """Return the view of a watch, or None if this member does not serve its stream."""
-        return next((served for served in self.watchers if served.watcher == watcher), None)
-
 
 def view_member(number: int, state: Member, capacity: int, positions: Positions) -> MemberView:
     """Return the view of a member whose streams each buffer up to `capacity` responses."""

@@ -23,6 +23,7 @@ from kubeproof.conformance.run.verdict import Verdict
 from tests import commands
 from tests.conformance.conform import reference_runs
 from tests.conformance.conform.generated.examples import build_plan
+from tests.conformance.operators.violated_rules import find_violated_rules
 from tests.timing import expire_after
 
 MANAGER = ComponentUnderTest(COMPONENTS["controller-manager"], (REFERENCE,))
@@ -97,7 +98,7 @@ def test_a_planted_bug_becomes_a_short_plan_and_a_report(planted, tmp_path):
     [plan] = result.details.plans
     assert len(plan["steps"]) == 2
     [file] = tmp_path.glob("*.yaml")
-    assert "replicas_are_reached" in reference_runs.run(file.read_text())[1].violated_rules
+    assert "replicas_are_reached" in find_violated_rules(reference_runs.run(file.read_text())[1])
     report = file.with_suffix(".md").read_text()
     assert [report] == result.details.reports
     assert "| kubectl create -f -" in report

@@ -18,6 +18,7 @@ from kubeproof.conformance.systems.kubernetes.rules.checker import load_all_rule
 from kubeproof.conformance.systems.kubernetes.rules.rule import CONFORM
 from kubeproof.impl.release import Release
 from tests.conformance.conform.generated.examples import build_plan
+from tests.conformance.operators.violated_rules import find_violated_rules
 
 ROWS = yaml.safe_load(Path(__file__).with_name("planted_mistakes.yaml").read_text())["rules"]
 MANAGER = COMPONENTS["controller-manager"]
@@ -43,7 +44,7 @@ def test_the_rule_holds_and_finds_its_mistake(runner, rule):
     file, old, new = ROWS[rule]["mistake"]
     replaced = apply(Mutation.of(os.path.normpath(f"impl/controllers/{file}"), old, new))
     try:
-        assert rule in runner.run(plan, 2).record.violated_rules
+        assert rule in find_violated_rules(runner.run(plan, 2).record)
     finally:
         for function, code in replaced:
             function.__code__ = code
@@ -57,4 +58,4 @@ def test_the_rule_finds_the_bug_of_a_release(rule):
     if not program.is_file():
         pytest.skip(f"KUBERNETES_RELEASES has no {ROWS[rule]['release']}")
     with closing(Runner(ComponentUnderTest(MANAGER, (str(program),)), Options())) as runner:
-        assert rule in runner.run(build_plan(*ROWS[rule]["plan"]), 3).record.violated_rules
+        assert rule in find_violated_rules(runner.run(build_plan(*ROWS[rule]["plan"]), 3).record)

@@ -22,6 +22,7 @@ from kubeproof.conformance.systems.kubernetes.rules.checker import load_all_rule
 from kubeproof.conformance.systems.kubernetes.rules.rule import CONVERGED
 from kubeproof.impl.control_plane.names import ALL_ACCOUNTS, SCHEDULER
 from kubeproof.impl.controllers.deployment import Rollout
+from tests.conformance.operators.violated_rules import find_violated_rules
 
 CONTAINER = {"name": "c", "image": "app"}
 TEMPLATE = {"metadata": {"labels": {"app": "a"}}, "spec": {"containers": [CONTAINER]}}
@@ -103,7 +104,7 @@ def test_the_rules_of_a_controller_check_its_replacement(plan, monkeypatch, is_p
     record = run(plan(["deployment-controller"], [{"patch": update}], setup=[make_workload("Deployment")]))
     assert {each.controller for each in record.writes if each.actor == OPERATOR} == {"deployment-controller"}
     assert {"surge_is_kept", "rollouts_complete"} <= record.checked_rules
-    assert {id_: each.evidence[0].involves_former_leader for id_, each in record.violated_rules.items()} == (
+    assert {id_: each.evidence[0].involves_former_leader for id_, each in find_violated_rules(record).items()} == (
         {"surge_is_kept": False} if is_planted else {}
     )
 
@@ -120,7 +121,7 @@ def test_each_wrong_object_has_a_finding_after_each_step(plan):
 @pytest.mark.long
 def test_a_replacement_that_does_nothing_violates_a_rule_about_converged_states(plan):
     operator = plan(["replicaset-controller"], [{"create": make_workload("ReplicaSet")}], (REFERENCE, "job-controller"))
-    assert [*run(operator).violated_rules] == ["replicas_are_reached", "replica_sets_report_their_pods"]
+    assert [*find_violated_rules(run(operator))] == ["replicas_are_reached", "replica_sets_report_their_pods"]
 
 
 @pytest.mark.long
@@ -129,7 +130,7 @@ def test_a_mirroring_controller_that_does_nothing_is_noticed(plan):
     steps = [{"create": {"apiVersion": "v1", "kind": "Endpoints", "metadata": {"name": "a"}, "subsets": subsets}}]
     setup = [make("Service", "v1", ports=[{"port": 80}])]
     operator = plan(["endpointslice-mirroring-controller"], steps, (REFERENCE, "job-controller"), setup=setup)
-    assert [*run(operator).violated_rules] == ["endpoints_are_ready_pods"]
+    assert [*find_violated_rules(run(operator))] == ["endpoints_are_ready_pods"]
 
 
 @pytest.mark.long
@@ -138,7 +139,7 @@ def test_a_stale_cache_justifies_a_write(plan):
     operator = plan(["replicaset-controller"], steps, setup=[make_workload("ReplicaSet")])
     record = run(operator, Fault("hold", 1, resource="replicasets.apps", span=2))
     pods = [each.verb for each in record.writes if each.actor == OPERATOR and each.key.resource == "pods"]
-    assert (pods, record.violated_rules) == (["create", "delete"], {})
+    assert (pods, find_violated_rules(record)) == (["create", "delete"], {})
 
 
 @pytest.mark.long
@@ -148,7 +149,7 @@ def test_the_violation_of_a_former_leader_is_marked(plan):
     operator = plan(["kube-scheduler"], [{"patch": make("Node", "v1", "node-1", unschedulable=False)}], setup=setup)
     record = run(operator, Fault("pause", 1, Point(1, "create", "pods/binding", "default/a", 1)))
     bound = [each.replica for each in record.writes if each.controller and each.new["spec"].get("nodeName")]
-    assert (bound[:2], record.violated_rules["capacity_is_kept"].evidence[0].involves_former_leader) == ([2, 1], True)
+    assert (bound[:2], find_violated_rules(record)["capacity_is_kept"].evidence[0].involves_former_leader) == ([2, 1], True)
 
 
 @pytest.mark.long
@@ -163,7 +164,7 @@ def test_the_cluster_goes_on_during_an_outage(plan):
         record = run(operator, fault)
         restart = next(each.position for each in record.timeline if each.text == "the controller manager restarts")
         assert [each.new for each in record.writes[:restart] if each.key.resource == "pods"][-1]["status"]["phase"] == phase
-        assert record.violated_rules == {}
+        assert find_violated_rules(record) == {}
 
 
 @pytest.mark.long
@@ -199,4 +200,4 @@ def test_the_real_node_controller_notices_only_the_lost_node(plan):
     assert not has(record.states[-1][Key("nodes", "", "node-1")], "Ready")
     assert Key("nodes", "", "node-2") not in record.states[-1]
     assert "only_silent_nodes_are_unknown" in record.checked_rules
-    assert record.violated_rules == {}
+    assert find_violated_rules(record) == {}

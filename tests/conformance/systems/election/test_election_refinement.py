@@ -15,7 +15,6 @@ import pytest
 
 from kubeproof.conformance.explore.system import Event, Model, Step, Transition
 from kubeproof.conformance.refinement.judge import find_ghost_guards
-from kubeproof.conformance.refinement.locality import Locality
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.scenarios.refine import Refinement, refine
 from kubeproof.conformance.scenarios.scenario import list_shipped, load
@@ -27,6 +26,7 @@ from kubeproof.models import election as spec
 from kubeproof.models.logic.evaluator import after, enabled
 from kubeproof.models.logic.formulas import Function, Real, Relation, Sort, Symbol
 from kubeproof.models.logic.structures import Structure
+from tests.conformance.refinement.locality import Locality
 from tests.conformance.refinement.steps import explored
 from tests.conformance.refinement.weight import require_weight
 from tests.sampling import sample

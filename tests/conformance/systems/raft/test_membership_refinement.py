@@ -13,9 +13,7 @@ import pytest
 
 from kubeproof.conformance.explore.explorer import Broken, Exploration
 from kubeproof.conformance.explore.system import Event, Message, Model, Step, Transition
-from kubeproof.conformance.refinement.inductive import hold_along
 from kubeproof.conformance.refinement.judge import find_ghost_guards
-from kubeproof.conformance.refinement.locality import Locality
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.scenarios.refine import Refinement, refine
 from kubeproof.conformance.scenarios.scenario import Scenario, list_shipped, load
@@ -28,6 +26,8 @@ from kubeproof.impl.raft.types import Entry, MessageType, StateType
 from kubeproof.impl.raft.types import Message as RaftMessage
 from kubeproof.models import membership as spec
 from kubeproof.models.logic.formulas import Symbol
+from tests.conformance.refinement.inductive import hold_along
+from tests.conformance.refinement.locality import Locality
 from tests.conformance.refinement.weight import require_weight
 
 pytestmark = pytest.mark.long

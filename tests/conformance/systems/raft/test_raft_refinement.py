@@ -13,7 +13,6 @@ import pytest
 from kubeproof.conformance.explore.explorer import Exploration
 from kubeproof.conformance.explore.system import Event, Message, Model, Step, Transition
 from kubeproof.conformance.refinement.judge import find_ghost_guards
-from kubeproof.conformance.refinement.locality import Locality
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput, Verdict
 from kubeproof.conformance.scenarios.explore import NOT_REFINED, How, explore
@@ -26,6 +25,7 @@ from kubeproof.impl.raft.types import Message as RaftMessage
 from kubeproof.models import raft as spec
 from kubeproof.models.logic.actions import Action
 from kubeproof.models.logic.formulas import Relation, Symbol, ite
+from tests.conformance.refinement.locality import Locality
 from tests.conformance.refinement.steps import explored
 from tests.conformance.refinement.weight import require_weight
 from tests.sampling import sample

@@ -9,7 +9,6 @@ from typing import Any
 import pytest
 
 from kubeproof.conformance.explore.system import Event, Message, Step
-from kubeproof.conformance.refinement.inductive import Disproved, hold_in_every_state
 from kubeproof.conformance.refinement.judge import NotAllowed, StepChecker
 from kubeproof.conformance.refinement.maps import Reading
 from kubeproof.conformance.scenarios.scenario import load
@@ -25,6 +24,7 @@ from kubeproof.impl.store.watch_group import Batch, Group
 from kubeproof.impl.store.watch_state import Queued
 from kubeproof.models import watch as spec
 from kubeproof.models.logic.formulas import Symbol
+from tests.conformance.refinement.inductive import Disproved, hold_in_every_state
 from tests.conformance.refinement.steps import explored
 
 PUT = menu.PUT

@@ -40,11 +40,6 @@ class StorageModel(Model):
         return f"{read.op} {read.key} -> {answer}"
 
 
-def encode_storage_request(fields: Mapping[str, Any]) -> str:
-    """Encode a recorded request as canonical JSON text, which is how the model takes it."""
-    return msgspec.json.encode(fields, order="sorted").decode()
-
-
 @lru_cache(maxsize=10_000)
 def _read(request: str) -> StepRequest:
     return msgspec.json.decode(request, type=StepRequest)

@@ -9,12 +9,12 @@ import pytest
 
 from kubeproof.conformance.catalogue import load_first_mapping, load_model_factory
 from kubeproof.conformance.explore.explorer import Broken, Exploration
-from kubeproof.conformance.refinement.inductive import hold_in_every_state
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.scenarios.refine import refine
 from kubeproof.impl.cloud import node_lifecycle, services
 from kubeproof.impl.cloud.calls import GetLoadBalancer, InstanceExists
 from kubeproof.impl.controllers import deployment
+from tests.conformance.refinement.inductive import hold_in_every_state
 
 FIXES = {"failed-ordinal": "deletes_with_uid"}
 """The released controller deletes by name, which `stateful_set` forbids."""

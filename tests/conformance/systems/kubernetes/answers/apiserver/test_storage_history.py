@@ -5,15 +5,21 @@ from __future__ import annotations
 import json
 from typing import Any
 
+import msgspec
 import pytest
 
 from kubeproof.conformance.histories import REJECTED, UNKNOWN, Operation, judge
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.systems.kubernetes.answers.apiserver.storage_history import StorageModel, encode_storage_request
+from kubeproof.conformance.systems.kubernetes.answers.apiserver.storage_history import StorageModel
 from tests.recorded import TESTDATA, needs_recordings
 
 CASES = TESTDATA / "kubernetes-answers" / "storage" / "storage.ndjson"
 KEY = "/pods/ns1/a"
+
+
+def encode_storage_request(fields):
+    """Encode a recorded request as canonical JSON text, which is how the model takes it."""
+    return msgspec.json.encode(fields, order="sorted").decode()
 
 
 def pod(uid: str, version: int | None = None) -> dict[str, Any]:

@@ -8,12 +8,10 @@ generator.
 from __future__ import annotations
 
 from kubeproof.conformance.record.etcd.client import JSON
+from kubeproof.conformance.record.etcd.differential import CANCEL, CREATE, PROGRESS
 from kubeproof.conformance.record.etcd.traffic import END, MethodAndRequest, OddTraffic
 from kubeproof.impl.store.requests import WatchResponse
 
-CREATE = "create"
-CANCEL = "cancel"
-PROGRESS = "progress"
 WATCHES_MAX = 8
 """The greatest number of watches at a time."""
 EVERYTHING: JSON = {"key": "\0", "range_end": END, "start_revision": 1, "prev_kv": True}
