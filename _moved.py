@@ -128,6 +128,7 @@ MOVED = {
     "conformance.nodes.ways": "conformance.nodes.random_walks",
     "conformance.nodes.words": "conformance.nodes.encoding",
     "conformance.adapters.etcd.beside": "conformance.record.etcd.differential",
+    "conformance.operators.harness.guard": "conformance.run.orphans",
     "conformance.record.etcd.watches": "conformance.record.etcd.differential",
     "conformance.refinement.inductive": "conformance.refinement.judge",
     "conformance.refinement.locality": "conformance.refinement.judge",

@@ -89,7 +89,7 @@ class Election:
         process = subprocess.Popen(
             [launcher], env=variables, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True, process_group=0
         )
-        self._plane.guard.tell(process.pid)
+        self._plane.guard.watch(process.pid)
         self._cleanup.callback(process.kill)
         candidate = Candidate(name, process, relay)
         Thread(target=self._follow, args=(candidate,), daemon=True).start()
@@ -152,7 +152,7 @@ class Election:
                     self.note(candidate.name, line.strip())
         self.note(candidate.name, "EXITED")
         candidate.process.wait()
-        self._plane.guard.tell(-candidate.process.pid)
+        self._plane.guard.release(candidate.process.pid)
 
 
 def describe_rival(clock_offset_s: float = 0) -> Object:

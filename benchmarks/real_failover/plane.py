@@ -127,13 +127,13 @@ class Plane:
         kubeconfig = self._write_kubeconfig(self.balancer.port)
         command = ["kubectl", "proxy", f"--kubeconfig={kubeconfig}", f"--address={LOOPBACK}", f"--port={self._proxy_port}"]
         self._proxy = subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, start_new_session=True)
-        self._guard.tell(self._proxy.pid)
+        self._guard.watch(self._proxy.pid)
 
     def _stop_proxy(self) -> None:
         if self._proxy:
             self._proxy.kill()
             self._proxy.wait()
-            self._guard.tell(-self._proxy.pid)
+            self._guard.release(self._proxy.pid)
 
     def start(self, node: int, program: str) -> None:
         """Start a program, unless it runs."""

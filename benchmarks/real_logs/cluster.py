@@ -111,8 +111,6 @@ class RealCluster:
 
     def _start_server(self, log: Path) -> None:
         (member,) = self._stack.enter_context(etcd.run_etcd_cluster(ETCD, 1, ETCD_FLAGS)).members
-        assert member.process is not None
-        self._guard.tell(member.process.pid)
         flags = make_server_flags(self._port, [member.client_port], self._certificate, self._key, self._tokens["admin"])
         with Path(str(flags["token-auth-file"])).open("a") as users:
             users.writelines(f"{self._tokens[name]},system:{name},{name}\n" for name in (CONTROLLER_MANAGER, SCHEDULER))

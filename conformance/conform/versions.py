@@ -12,13 +12,15 @@ import re
 import signal
 import subprocess
 from collections.abc import Iterator
-from contextlib import suppress
+from contextlib import closing, suppress
 from functools import cache
 from tempfile import TemporaryDirectory
 
 from kubeproof.conformance.conform.configuration import find_configuration
 from kubeproof.conformance.operators.harness.inputs import Operator
 from kubeproof.conformance.operators.harness.replacement import AUTOSCALER, Replacement
+from kubeproof.conformance.run.children import Watchdog
+from kubeproof.conformance.run.orphans import signal_group
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.impl.control_plane.names import FURTHER_ACCOUNTS
 from kubeproof.impl.release import FEATURES_SINCE, Older
@@ -74,11 +76,14 @@ def _require_supported(program: str, minor: int) -> int:
 
 def _read_output(words: list[str], environment: dict[str, str]) -> bytes:
     null = subprocess.DEVNULL
-    with subprocess.Popen(words, env=environment, stdin=null, stdout=subprocess.PIPE, stderr=null, start_new_session=True) as run:
+    with (
+        subprocess.Popen(words, env=environment, stdin=null, stdout=subprocess.PIPE, stderr=null, start_new_session=True) as run,
+        closing(Watchdog(run.pid)),
+    ):
         try:
             return run.communicate(timeout=VERSION_S)[0]
         except BaseException:
-            os.killpg(run.pid, signal.SIGKILL)
+            signal_group(run.pid, signal.SIGKILL)
             raise
 
 

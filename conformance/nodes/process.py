@@ -18,6 +18,7 @@ from contextlib import suppress
 from typing import IO
 
 from kubeproof.conformance.run.children import Watchdog
+from kubeproof.conformance.run.orphans import signal_group
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.raft.trace.violation import shortened
 
@@ -155,7 +156,7 @@ def _stop(child: subprocess.Popen[bytes], watchdog: Watchdog, starter: int) -> N
     stdin.close()
     with suppress(subprocess.TimeoutExpired):
         child.wait(STOP_S)
-    watchdog.send_signal(signal.SIGKILL)
+    signal_group(child.pid, signal.SIGKILL)
     child.wait()
     stdout.close()
     stderr.close()

@@ -9,11 +9,18 @@ from __future__ import annotations
 import os
 import signal
 import subprocess
+import sys
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager, suppress
 from multiprocessing import parent_process
+from pathlib import Path
 from threading import Thread
 from typing import Any
+
+from kubeproof.conformance.run import orphans
+
+_AWAIT_EXIT = 'pids=; while read -r pid; do pids="$pids $pid"; done; echo "$pids" | "$@"'
+"""A shell does the waiting, since a Python for each command would cost more time than many commands do."""
 
 
 def exit_with_parent() -> None:
@@ -29,25 +36,41 @@ def exit_with_parent() -> None:
 
 
 class Watchdog:
-    """A process that kills a command when this process exits. With `has_group` it kills the command's process group."""
+    """A process that kills the watched processes and their groups when this process exits.
 
-    def __init__(self, pid: int, *, has_group: bool = True) -> None:
-        self._target = -pid if has_group else pid
+    With a `folder`, it also kills their sessions and each process whose `orphans.MARKER` is in it, and removes the folder.
+    """
+
+    def __init__(self, *pids: int, folder: Path | None = None) -> None:
+        command = [sys.executable, "-P", orphans.__file__]
+        if folder:
+            command.append(str(folder))
         self._process = subprocess.Popen(
-            ["/bin/sh", "-c", f"read line; kill -9 {self._target}"],
+            ["/bin/sh", "-c", _AWAIT_EXIT, "watchdog", *command],
             stdin=subprocess.PIPE,
             stdout=subprocess.DEVNULL,
             stderr=subprocess.DEVNULL,
+            bufsize=0,
             start_new_session=True,  # A signal to our own group must not end it.
         )
+        for pid in pids:
+            self.watch(pid)
 
-    def send_signal(self, number: int) -> None:
-        """Send a signal to what is left of the command."""
-        with suppress(ProcessLookupError, PermissionError):  # macOS refuses signals to a group of zombies.
-            os.kill(self._target, number)
+    def watch(self, pid: int) -> None:
+        """Have a process killed when this one exits."""
+        self._send(pid)
+
+    def release(self, pid: int) -> None:
+        """Forget a process that has exited, since another may get its id."""
+        self._send(-pid)
+
+    def _send(self, number: int) -> None:
+        assert self._process.stdin
+        with suppress(OSError):
+            self._process.stdin.write(b"%d\n" % number)
 
     def close(self) -> None:
-        """End the watchdog, and leave the command alone."""
+        """End the watchdog, and leave the watched processes alone."""
         self._process.kill()
         self._process.communicate()
 
@@ -64,13 +87,13 @@ def start_command(
     """
     has_group = not is_in_foreground()
     with subprocess.Popen(arguments, process_group=0 if has_group else None, **options) as process:
-        watchdog = Watchdog(process.pid, has_group=has_group)
+        watchdog = Watchdog(process.pid)
         try:
             yield process
         finally:
             keeps_children = leaves_children and process.returncode is not None
             if has_group and not keeps_children:
-                watchdog.send_signal(signal.SIGKILL)
+                orphans.signal_group(process.pid, signal.SIGKILL)
             process.kill()
             watchdog.close()
 

@@ -7,7 +7,6 @@ controller manager and the scheduler.
 
 from __future__ import annotations
 
-import os
 import secrets
 import shutil
 import signal
@@ -27,6 +26,7 @@ from kubeproof.conformance.operators.harness.process import Guard
 from kubeproof.conformance.record.etcd import server as etcd
 from kubeproof.conformance.record.interruption import defer_signals
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.orphans import signal_group
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.serve.credentials import generate_certificate, write_certificate
 from kubeproof.conformance.systems.kubernetes.model.objects import DEFAULT
@@ -93,7 +93,7 @@ class Process:
                 )
             except OSError as error:
                 raise InvalidInput(executable, None, f"cannot be run: {error.strerror}") from None
-        guard.tell(self.popen.pid)
+        guard.watch(self.popen.pid)
 
     def require_running(self) -> None:
         """Raise Inconclusive if the process has exited."""
@@ -103,15 +103,14 @@ class Process:
 
     def send_signal(self, number: int) -> None:
         """Signal the process and its children, since it may be a script around the real program."""
-        with suppress(ProcessLookupError, PermissionError):  # macOS refuses signals to a group of zombies.
-            os.killpg(self.popen.pid, number)
+        signal_group(self.popen.pid, number)
 
     def kill(self) -> None:
         """End the process, even if it is paused."""
         with defer_signals():
             self.send_signal(signal.SIGKILL)
             self.popen.wait()
-            self._guard.tell(-self.popen.pid)
+            self._guard.release(self.popen.pid)
 
 
 class ControlPlane:
@@ -132,9 +131,6 @@ class ControlPlane:
 
     def start_server(self, limits: Limits) -> None:
         """Start the API server, and wait until pods can be created."""
-        for member in self.members:
-            assert member.process is not None
-            self.guard.tell(member.process.pid)
         store_ports = [member.client_port for member in self.members]
         flags = {
             **SERVER_DEFAULTS,
@@ -182,10 +178,7 @@ class ControlPlane:
         """Start a new cluster of etcd from the backup, and the API server on it."""
         self.stop_server()
         for member in self.members:
-            if member.is_running:
-                member.kill()
-            assert member.process is not None
-            self.guard.tell(-member.process.pid)
+            member.close()
         member = self.members[0]
         self.members = (member,)
         data = member.folder / member.name

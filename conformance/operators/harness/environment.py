@@ -17,11 +17,11 @@ from pathlib import Path
 from typing import NamedTuple
 from urllib.parse import urlsplit
 
-from kubeproof.conformance.operators.harness.guard import MARKER
 from kubeproof.conformance.operators.harness.inputs import Operator
 from kubeproof.conformance.operators.harness.namespaces import SERVICE_ACCOUNT
 from kubeproof.conformance.operators.harness.pod import Host, Pod
 from kubeproof.conformance.operators.harness.surroundings import Stub
+from kubeproof.conformance.run.orphans import MARKER
 from kubeproof.conformance.serve.credentials import NAME, Certificate, write_certificate, write_kubeconfig
 
 LOOPBACK = "127.0.0.1"

@@ -2,8 +2,7 @@
 
 The command may be a wrapper such as `go run` or a shell script, so the real operator can be a grandchild or a daemon. A crash
 or a pause must hit all of them, and none may outlive the test. `ProcessTree` finds them by session, by parent, and by a marker
-in their environment. It also collects their output and processor time. `Guard` starts the watchdog (guard.py) that kills them
-if the harness itself dies.
+in their environment. It also collects their output and processor time. A `Guard` kills them if the harness itself dies.
 """
 
 from __future__ import annotations
@@ -12,8 +11,6 @@ import asyncio
 import os
 import shutil
 import signal
-import subprocess
-import sys
 import tempfile
 import time
 from collections import deque
@@ -23,11 +20,12 @@ from pathlib import Path
 
 import psutil
 
-from kubeproof.conformance.operators.harness import guard
 from kubeproof.conformance.operators.harness.activity import filter_processes, read_latest_pid
 from kubeproof.conformance.operators.harness.environment import Launch
 from kubeproof.conformance.operators.harness.last_error import GO_CRASH, find_last_error
 from kubeproof.conformance.operators.harness.pod import Host
+from kubeproof.conformance.run.children import Watchdog
+from kubeproof.conformance.run.orphans import MARKER
 from kubeproof.conformance.run.verdict import InvalidInput
 
 LINE_MAX = 4000
@@ -38,31 +36,17 @@ DEATH_S = 10
 """How long a killed process may take to close its ports."""
 
 
-class Guard:
-    """A private folder, and the process that cleans up if this one is killed (guard.py)."""
+class Guard(Watchdog):
+    """A watchdog with a private `folder`."""
 
     def __init__(self) -> None:
         self.folder = Path(tempfile.mkdtemp(prefix="kubeproof-"))
-        self._process = subprocess.Popen(
-            [sys.executable, "-P", guard.__file__, str(self.folder)],
-            stdin=subprocess.PIPE,
-            stdout=subprocess.DEVNULL,
-            stderr=subprocess.DEVNULL,
-            bufsize=0,
-            start_new_session=True,
-        )
-
-    def tell(self, pid: int) -> None:
-        """Register a process of the operator with the watchdog, or unregister it by its negative id."""
-        assert self._process.stdin
-        with suppress(OSError):
-            self._process.stdin.write(b"%d\n" % pid)
+        super().__init__(folder=self.folder)
 
     def close(self) -> None:
-        """Remove the folder, and end the guard. Forked processes may have its input open, so closing that is not enough."""
+        """Remove the folder, and end the watchdog."""
         shutil.rmtree(self.folder, ignore_errors=True)
-        self._process.kill()
-        self._process.communicate()
+        super().close()
 
 
 class ProcessTree:
@@ -73,7 +57,7 @@ class ProcessTree:
     ) -> None:
         self.host = host
         self._guard = guarded
-        self._marker = started.environment[guard.MARKER]
+        self._marker = started.environment[MARKER]
         self._on_line = on_line
         self._others = set(psutil.pids())
         self._newest_pids = deque[int](maxlen=4)
@@ -90,7 +74,7 @@ class ProcessTree:
         finally:
             os.close(writable)
         self.pids = {self._process.pid}
-        guarded.tell(self._process.pid)
+        guarded.watch(self._process.pid)
         self._output = os.fdopen(readable, "rb", buffering=0)
         self._loop = asyncio.get_running_loop()
         os.set_blocking(self._output.fileno(), False)
@@ -122,13 +106,13 @@ class ProcessTree:
         else:
             present = set(psutil.pids())
         for pid in self.pids - present:
-            self._guard.tell(-pid)
+            self._guard.release(pid)
         self.pids &= present
         count = len(self.pids)
         for pid in sorted(present - self._others - self.pids):
             if self._is_descendant(pid):
                 self.pids.add(pid)
-                self._guard.tell(pid)
+                self._guard.watch(pid)
         self._others = present - self.pids
         return len(self.pids) > count
 
@@ -185,7 +169,7 @@ class ProcessTree:
         while any(map(_is_alive, self.pids - {self._process.pid})) and time.monotonic() < end:
             time.sleep(0.002)
         for pid in self.pids:
-            self._guard.tell(-pid)
+            self._guard.release(pid)
         self.pids = set()
         self.read_output()
         self._take_line(self._partial)
@@ -202,7 +186,7 @@ class ProcessTree:
             if session in self._others:
                 return False  # No process can join another's session.
             process = psutil.Process(pid)
-            return process.ppid() in self.pids or process.environ().get(guard.MARKER) == self._marker
+            return process.ppid() in self.pids or process.environ().get(MARKER) == self._marker
         except (OSError, psutil.Error):
             return False
 

@@ -5,11 +5,13 @@ from __future__ import annotations
 import signal
 import subprocess
 import sys
+from contextlib import ExitStack
 
 import psutil
 import pytest
 
-from tests.timing import TIMEOUT_S
+from kubeproof.conformance.run.orphans import MARKER
+from tests.timing import TIMEOUT_S, wait_until
 
 pytestmark = pytest.mark.fast
 
@@ -30,6 +32,15 @@ from kubeproof.conformance.run.children import start_command
 with start_command(["sh", "-c", "trap '' TERM HUP; sleep 300 & sleep 1; echo started; wait"]) as process:
     process.wait()
 """
+WATCHER = """
+import os, sys
+from kubeproof.conformance.run.children import Watchdog
+
+watched, released = map(int, sys.argv[2:])
+watchdog = Watchdog(watched, released, folder=sys.argv[1])
+watchdog.release(released)
+os._exit(0)
+"""
 
 
 @pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGHUP, signal.SIGKILL])
@@ -46,3 +57,17 @@ def test_no_descendant_survives(script, number):
                 each.kill()
             raise
     assert descendants
+
+
+def test_the_watchdog_kills_watched_and_marked_processes_and_no_other(tmp_path):
+    folder = tmp_path / "the folder"
+    folder.mkdir()
+    with ExitStack() as stack:
+
+        def start(marker):
+            return stack.enter_context(subprocess.Popen(["cat"], stdin=subprocess.PIPE, env={MARKER: marker}))
+
+        watched, released, marked, foreign = map(start, ["", "", f"{folder}/1", f"{folder}-2/1"])
+        subprocess.run([sys.executable, "-c", WATCHER, folder, str(watched.pid), str(released.pid)], check=True)
+        wait_until(lambda: not folder.exists())
+    assert [process.returncode for process in (watched, marked, released, foreign)] == [-signal.SIGKILL, -signal.SIGKILL, 0, 0]
