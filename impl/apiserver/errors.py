@@ -80,10 +80,12 @@ class ApiError(Exception):
         causes: Iterable[Cause] = (),
         retry_after: int = 0,
         continue_: str = "",
+        denied_verb: str = "",
     ) -> None:
         super().__init__(message)
         self.code, self.reason, self.message = code, reason, message
         self.continue_, self.retry_after = continue_, retry_after
+        self.denied_verb = denied_verb
         shown = [{name: each for name, each in cause._asdict().items() if each} for cause in causes]
         details = {"name": name, "group": group, "kind": kind, "uid": uid, "causes": shown, "retryAfterSeconds": retry_after}
         self.details = {field: value for field, value in details.items() if value}

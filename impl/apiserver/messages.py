@@ -48,6 +48,7 @@ class Response(NamedTuple):
 
     Objects in lists may be shared: do not change them. `awaited_version` is not 0 if the server has not seen the version that
     the client wants. The real server waits for it for 3 seconds: whoever has a clock repeats the request when it may be there.
+    `denied_verb` is the verb that RBAC would have to grant, if it has refused the request. It is not sent to the client.
     """
 
     code: int
@@ -55,3 +56,4 @@ class Response(NamedTuple):
     warnings: tuple[str, ...] = ()
     headers: Mapping[str, str] = {}
     awaited_version: int = 0
+    denied_verb: str = ""

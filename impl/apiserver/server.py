@@ -102,7 +102,7 @@ class ApiServer:
         except ApiError as error:
             headers = {"Retry-After": str(error.retry_after)} if error.retry_after else {}
             awaited = error.version if isinstance(error, TooEarly) else 0
-            return Response(error.code, error.status(), _distinct(context.warnings), headers, awaited)
+            return Response(error.code, error.status(), _distinct(context.warnings), headers, awaited, error.denied_verb)
 
     def _answered(self, request: Request, target: Target, context: Context) -> Operation[tuple[int, Object | Watch]]:
         action = action_of(target)

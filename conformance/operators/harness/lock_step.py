@@ -24,7 +24,7 @@ from kubeproof.conformance.operators.harness.record import ErrorResponse, Key, R
 from kubeproof.conformance.operators.harness.replica import Replica
 from kubeproof.conformance.operators.harness.requests import Requests
 from kubeproof.conformance.operators.harness.server import LEASES, UNRECORDED
-from kubeproof.conformance.operators.harness.service import DENIAL, Outcome, Service
+from kubeproof.conformance.operators.harness.service import Outcome, Service
 from kubeproof.conformance.operators.harness.silence import Silence
 from kubeproof.conformance.serve.manifests import message_of
 from kubeproof.conformance.systems.kubernetes.objects.fields import items
@@ -354,7 +354,7 @@ class LockStep:
         verb = call.attributes.verb
         if response.code < 400 or (response.code == 404 and verb not in ("create", "list", "watch")):
             self._log.note_success(_name_call(call))
-        elif call.resource and (response.code, verb) != (409, "create") and not DENIAL.search(message_of(response)):
+        elif call.resource and (response.code, verb) != (409, "create") and not response.denied_verb:
             self._log.note_failure(_name_call(call), response.code, message_of(response))
         if response.code >= 400 and verb not in ("get", "watch") and self._cluster.replacement.names:
             self._log.errors[self._make_error(call, response)] = None

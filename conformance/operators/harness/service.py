@@ -8,7 +8,6 @@ the requests reveal about the operator: its leader locks, its milestones of star
 from __future__ import annotations
 
 import asyncio
-import re
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from functools import partial
@@ -29,7 +28,6 @@ from kubeproof.conformance.operators.harness.server import (
     is_lock,
     only_updates_times,
 )
-from kubeproof.conformance.serve.manifests import message_of
 from kubeproof.conformance.systems.kubernetes.objects.writes import Served, Write, identify_actor
 from kubeproof.impl.apiserver.errors import ApiError
 from kubeproof.impl.apiserver.messages import Request, Response
@@ -37,7 +35,6 @@ from kubeproof.impl.apiserver.watch import Event, Watch
 
 NOT_APPLIED = ("kill-before", "reject", "pause")
 """The faults that keep a write from taking effect."""
-DENIAL = re.compile(r'is forbidden: User "[^"]*" cannot |^forbidden: User |is attempting to grant RBAC permissions')
 TOO_OLD = Event("ERROR", ApiError(410, "Expired", "too old resource version").status())
 
 
@@ -112,14 +109,10 @@ class Service:
 
     def respond(self, replica: Replica, call: Call, number: int, response: Response) -> None:
         """Send a response to a replica."""
-        if response.code == 403 and DENIAL.search(message := message_of(response)):
+        if response.denied_verb:
             attributes = call.attributes
-            verb = attributes.verb
-            if "attempting to grant" in message:  # RBAC's prevention of escalation requires one of these verbs.
-                verb = "bind" if "binding" in attributes.resource else "escalate"
-            self.denied[Denied(verb, attributes.group, attributes.full_resource or call.request.path, attributes.namespace)] = (
-                None
-            )
+            resource = attributes.full_resource or call.request.path
+            self.denied[Denied(response.denied_verb, attributes.group, resource, attributes.namespace)] = None
         is_built_in = "." not in call.attributes.group or call.attributes.group.endswith(".k8s.io")
         if response.code == 404 and call.attributes.verb in ("list", "watch") and is_built_in:
             self.unserved[call.request.path] = None

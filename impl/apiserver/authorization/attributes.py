@@ -29,11 +29,12 @@ class Attributes(NamedTuple):
         """The error for a user who may not do this."""
         cannot, why = f"User {quoted(self.user.name)} cannot {self.verb}", reason and f": {reason}"
         if self.path is not None:
-            return ApiError(403, "Forbidden", f"forbidden: {cannot} path {quoted(self.path)}{why}")
+            return ApiError(403, "Forbidden", f"forbidden: {cannot} path {quoted(self.path)}{why}", denied_verb=self.verb)
         scope = f"in the namespace {quoted(self.namespace)}" if self.namespace else "at the cluster scope"
         return self.refusal(f"{cannot} resource {quoted(self.full_resource)} in API group {quoted(self.group)} {scope}{why}")
 
     def refusal(self, message: str) -> ApiError:
-        """A 403 about the object or the collection."""
+        """A 403 about the object or the collection, which a grant of this verb would prevent."""
         what = ".".join(filter(None, (self.resource, self.group))) + (self.name and f" {quoted(self.name)}")
-        return ApiError(403, "Forbidden", f"{what} is forbidden: {message}", group=self.group, kind=self.resource, name=self.name)
+        text = f"{what} is forbidden: {message}"
+        return ApiError(403, "Forbidden", text, group=self.group, kind=self.resource, name=self.name, denied_verb=self.verb)

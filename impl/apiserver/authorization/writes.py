@@ -75,7 +75,7 @@ def _check_role(write: Write, role: Object, context: Context) -> None:
     _require_held(role.get("rules") or (), write, context)
     aggregates = any((each.get("aggregationRule") or {}).get("clusterRoleSelectors") for each in (role, write.old or {}))
     if aggregates and _not_held(EVERYTHING, write, context):
-        raise _refusal(write, context, "must have cluster-admin privileges to use the aggregationRule")
+        raise _refusal(write, context, "must have cluster-admin privileges to use the aggregationRule", "escalate")
 
 
 def _require_held(rules: Iterable[Object], write: Write, context: Context) -> None:
@@ -84,7 +84,8 @@ def _require_held(rules: Iterable[Object], write: Write, context: Context) -> No
         lines = "\n".join(_described(missing))
         if error := context.authorizer.grants(context.user, write.target.namespace).error:
             lines += f"; resolution errors: [{error}]"
-        raise _refusal(write, context, f"{user} is attempting to grant RBAC permissions not currently held:\n{lines}")
+        verb = "bind" if write.target.kind.name.endswith("Binding") else "escalate"
+        raise _refusal(write, context, f"{user} is attempting to grant RBAC permissions not currently held:\n{lines}", verb)
 
 
 def _not_held(rules: Iterable[Object], write: Write, context: Context) -> list[Attributes]:
@@ -118,6 +119,6 @@ def _attributes(write: Write, verb: str, context: Context) -> Attributes:
     return Attributes(context.user, verb, target.kind.group, target.kind.plural, namespace=target.namespace, name=target.name)
 
 
-def _refusal(write: Write, context: Context, message: str) -> ApiError:
+def _refusal(write: Write, context: Context, message: str, verb: str) -> ApiError:
     name = (write.value or {})["metadata"].get("name") or ""
-    return _attributes(write, "", context)._replace(name=name).refusal(message)
+    return _attributes(write, verb, context)._replace(name=name).refusal(message)

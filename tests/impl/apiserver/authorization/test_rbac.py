@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+import json
 from typing import Any
 
 import pytest
 
 from kubeproof.impl.apiserver.access import OPEN, Access, digest
 from kubeproof.impl.apiserver.bugs import AS_RELEASED
+from kubeproof.impl.apiserver.messages import Request
 from tests.impl.apiserver.client import MAPS, Client, in_default
 
 pytestmark = pytest.mark.long
@@ -174,3 +176,20 @@ def test_without_rbac_the_first_other_user_gets_a_warning() -> None:
     for expected in (1, 0):
         assert client.send("GET", MAPS, None, ANN)[0] == 200
         assert len([each for each in client.warnings if "--authorization RBAC" in each]) == expected
+
+
+@pytest.mark.parametrize(
+    ("path", "fields", "verb"),
+    [
+        (MAPS, {}, "create"),
+        (ROLES, {"rules": [rule("get", "secrets")]}, "escalate"),
+        (f"{RBAC}/clusterroles", {"aggregationRule": {"clusterRoleSelectors": [{"matchLabels": {"a": "b"}}]}}, "escalate"),
+        (BINDINGS, {"roleRef": {"kind": "ClusterRole", "name": "cluster-admin"}}, "bind"),
+        (in_default("pods"), {"spec": {"priorityClassName": "missing", "containers": [{"name": "a", "image": "a"}]}}, ""),
+    ],
+)
+def test_only_a_refusal_by_rbac_names_the_verb_to_grant(path: str, fields: dict[str, Any], verb: str) -> None:
+    client = granting(rule("create", "*", GROUP), rule("create", "pods"), scope="ClusterRole")
+    body = json.dumps({"metadata": {"name": "new"}, **fields}).encode()
+    response = client.server.handle(Request.to("POST", path, ANN, body))
+    assert (response.code, response.denied_verb) == (403, verb)
