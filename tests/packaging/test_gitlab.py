@@ -51,7 +51,7 @@ def variables(request, user_variables, tmp_path_factory):
     ],
 )
 def test_a_pipeline_fails_for_what_its_base_lacks(variables, variable, added, code, tmp_path):
-    base = commit(tmp_path, {"kubeproof.toml": CONFIGURATION, "old/web.yaml": BLOCKS_DRAINS})
+    base = commit(tmp_path, {"kubeproof.toml": CONFIGURATION, "old/web.yaml": BLOCKS_DRAINS.replace("web", "old")})
     commit(tmp_path, {"new/web.yaml": added})
     done = run_script(VERIFY, tmp_path, variables | {variable: base})
     assert done.returncode == code, done.stdout + done.stderr
