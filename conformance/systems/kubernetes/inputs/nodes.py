@@ -20,6 +20,7 @@ from kubeproof.conformance.systems.kubernetes.inputs.files import BY_RESOURCE
 from kubeproof.conformance.systems.kubernetes.inputs.replicas import find_autoscalers
 from kubeproof.conformance.systems.kubernetes.objects.fields import HOSTNAME, REQUIRED, ZONE
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count, join_with_and
+from kubeproof.conformance.systems.kubernetes.outages import CONTROL_PLANE_ROLES, ROLE
 from kubeproof.impl.apiserver.quantities import InvalidQuantity, Quantity, parse
 from kubeproof.impl.apiserver.strategy import Object
 from kubeproof.impl.scheduler.framework import ObjectInfo, PodInfo
@@ -33,6 +34,9 @@ OF_KUBELET = {"kubernetes.io/os": "linux", "kubernetes.io/arch": "amd64"}
 USUAL = OF_KUBELET | {"topology.kubernetes.io/region": "region-1"}
 SIZE = {"cpu": "16", "memory": "64Gi", "ephemeral-storage": "500Gi", "pods": "110"}
 ZONES = 3
+CONTROL_PLANE_NODES = 3
+ROLES = (*CONTROL_PLANE_ROLES, f"{ROLE}etcd")
+"""Only the first nodes have these labels. A control plane has no node to spare."""
 NODES_MAX = 5_000
 """Kubernetes supports no more nodes."""
 GENERATIONS = 4
@@ -78,16 +82,22 @@ def generate_nodes(wanted: Nodes, objects: Sequence[Found]) -> tuple[list[Found]
     pools = _form_pools([*of_others, *of_volumes], of_daemons, (*zone_keys, *host_keys))
     # The pod of a volume may be in any pool.
     pools = [_form_pools(of_volumes, (), (*zone_keys, *host_keys))[0] | pool for pool in pools]
-    labelled = [dict.fromkeys(zone_keys, zone_names[number % zones]) | pool for pool in pools for number in range(count)]
+    labelled = [
+        dict.fromkeys(zone_keys, zone_names[number % zones]) | _label_node(pool, number)
+        for pool in pools
+        for number in range(count)
+    ]
     names = _name_nodes(labelled, [*of_volumes, *selections], host_keys)
     nodes = [_make_node(name, own | dict.fromkeys(host_keys, name), size) for name, own in zip(names, labelled, strict=True)]
     spare = "" if wanted.number else ", one to spare in each zone"
     capacity = wanted.size or "capacity for all pods"
     assumptions = [f"the cluster has {format_count(count, 'node')} in {format_count(zones, 'zone')}{spare}, each with {capacity}"]
     for number, pool in enumerate(pools):
-        if labels := ", ".join(f"{key}={value}" for key, value in pool.items() if USUAL.get(key) != value):
+        if labels := ", ".join(f"{key}={value}" for key, value in pool.items() if USUAL.get(key) != value and key not in ROLES):
             noun = "more nodes" if number > 0 else "nodes"
             assumptions.append(f"{count} {noun} have the labels {labels}")
+        if roles := ", ".join(f"{key}={pool[key]}" for key in ROLES if key in pool):
+            assumptions.append(f"the control plane has {format_count(min(count, CONTROL_PLANE_NODES), 'node')}, with {roles}")
     topology_keys = {key for demand in demands for key in _list_topology_keys(demand.pod)}
     if unknown := sorted(topology_keys - nodes[0].value["metadata"]["labels"].keys()):
         assumptions.append(f"no node has the topologyKey {join_with_and(unknown)}: if yours do, add them to the input")
@@ -210,6 +220,10 @@ def _pack(demands: Sequence[_Demand], size: Mapping[str, str]) -> int:
 
 
 # ---- labels
+
+
+def _label_node(pool: Mapping[str, str], number: int) -> dict[str, str]:
+    return {key: value for key, value in pool.items() if number < CONTROL_PLANE_NODES or key not in ROLES}
 
 
 def _is_zone(key: str) -> bool:

@@ -18,9 +18,11 @@ from tests.conformance.systems.kubernetes.manifests.incidents.shops import (
     STUCK_DRAIN,
     STUCK_ROLLOUT,
     UNPROTECTED,
+    alone_on_node,
     budget,
     explored,
     kubeproof,
+    results,
     saved,
     service,
     workload,
@@ -120,3 +122,13 @@ def test_output_of_helm_is_annotated_at_its_template(tmp_path: Path) -> None:
     stdin = f"---\n# Source: shop/templates/web.yaml\n{text}"
     done = commands.run(["manifests", "-", "--event", "drain", *QUICK], tmp_path, {"GITHUB_ACTIONS": "true"}, stdin)
     assert "::error file=templates/web.yaml,line=1," in done.stderr
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(
+    ("role", "replicas", "verdict"), [("control-plane", 3, "violated"), ("control-plane", 2, "holds"), ("worker", 3, "holds")]
+)
+def test_an_invented_control_plane_has_three_nodes(tmp_path, role, replicas, verdict):
+    objects = [workload(replicas=replicas, affinity=alone_on_node(), nodeSelector={f"node-role.kubernetes.io/{role}": ""})]
+    [result] = results("manifests", saved(tmp_path, objects), "--event", "rollout", "--no-suggestions")
+    assert result["properties"]["rollout_ends"] == verdict
