@@ -1,4 +1,4 @@
-"""Finds what a change takes from programs and their clients: memory, permissions, connections, addresses and claims.
+"""Finds what a change takes from programs and their clients: replicas, memory, permissions, connections, addresses and claims.
 
 Only the program knows whether it needs what it loses, and most withdrawals are intended. So they are warnings.
 """
@@ -12,6 +12,7 @@ from kubeproof.conformance.systems.kubernetes.inputs.decoding import Found, find
 from kubeproof.conformance.systems.kubernetes.inputs.documents import Key
 from kubeproof.conformance.systems.kubernetes.inputs.fields import walk
 from kubeproof.conformance.systems.kubernetes.inputs.references import Reference
+from kubeproof.conformance.systems.kubernetes.inputs.replicas import collect_replicas, find_autoscalers
 from kubeproof.conformance.systems.kubernetes.manifests.app_version import AppVersion
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.workloads import ROLLING
 from kubeproof.conformance.systems.kubernetes.manifests.fields import permissions, policies
@@ -26,6 +27,7 @@ def find_withdrawals(old: AppVersion, new: AppVersion, pruned: Collection[Ref]) 
     """Yield a warning for each such thing that the deployed version provides, and the new one does not."""
     kept = {ref: manifest for ref, manifest in old.unread.items() if ref not in pruned}
     applied = replace(new, unread={**kept, **new.unread})
+    yield from _compare_replicas(old, new)
     for before in old.objects:
         ref = before.ref
         after = new.by_ref.get(ref)
@@ -45,6 +47,22 @@ def find_withdrawals(old: AppVersion, new: AppVersion, pruned: Collection[Ref]) 
         if host not in served:
             route = new.unread.get(ref) or old.unread[ref]
             yield make_withdrawal(ref, locate(route.origin), f"removes the host {host}", ("host", host))
+
+
+def _compare_replicas(old: AppVersion, new: AppVersion) -> Iterator[Risk]:
+    """Yield a warning for each workload that is left with one pod or none. The search takes such an outage for intended."""
+    former = _find_fewest_replicas(old)
+    for ref, replicas in _find_fewest_replicas(new).items():
+        if replicas < min(2, former.get(ref, 0)):
+            effect = "each drain of its node is an outage" if replicas else "it has no pod"
+            action = f"lowers its replicas from {former[ref]} to {replicas}, so that {effect}"
+            yield make_withdrawal(ref, locate(new.by_ref[ref].origin, "spec", "replicas"), action, "replicas")
+
+
+def _find_fewest_replicas(version: AppVersion) -> dict[Ref, int]:
+    fewest = {ref: replicas for ref, replicas in collect_replicas(version.objects).items() if ref.kind in ROLLING}
+    autoscalers = find_autoscalers(version.objects)
+    return fewest | {ref: spec.get("minReplicas") or 1 for ref, spec in autoscalers.items() if fewest.get(ref)}
 
 
 def _compare_services(before: Found, after: Found) -> Iterator[Risk]:

@@ -40,6 +40,9 @@ def compare(old, new):
 
 
 CASES = {
+    "from 3 to 1": (3, 1, lambda x: [b.workload("web", x)]),
+    "from 1 to 0": (1, 0, lambda x: [b.workload("web", x)]),
+    "from 2 to 1": (2, 1, lambda x: [b.workload("web", 3), b.autoscaler("web", x, 5)]),
     "from 1Gi to 1G": ("1Gi", "1G", lambda x: [web(resources={"limits": {"memory": x}})]),
     "to list pods": (["get", "list"], ["get"], lambda x: [web(pod=ACCOUNT), *grant(verbs=x)]),
     "to get pods": (ACCOUNT, {}, lambda x: [web(pod=x), *grant()]),
