@@ -177,3 +177,21 @@ def test_a_mistake_fails_the_change_that_makes_it():
     write(rule(REPLICAS.replace("replicas", "replica")))
     with pytest.raises(InvalidInput, match=r"kubeproof\.toml:2: invariants\.rule: undefined field 'replica'"):
         invoke("verify --base HEAD")
+
+
+@pytest.mark.parametrize(
+    ("phase", "event", "verdict"),
+    [("PreSync", "rollout", "holds"), ("PreSync", "next_rollout", "holds"), ("PostSync", "rollout", "violated")],
+)
+def test_a_hook_has_succeeded_in_the_events_after_its_release(phase, event, verdict):
+    for tag in "12":
+        pod = {"containers": [{"name": "main", "image": f"web:{tag}"}]}
+        hook = b.namespaced(
+            "Job", "migrate", template={"spec": {"containers": [{"name": "main", "image": "migrate"}], "restartPolicy": "Never"}}
+        )
+        hook["metadata"]["annotations"] = {"argocd.argoproj.io/hook": phase}
+        write({f"{tag}.yaml": dump(web(1, pod=pod), hook)})
+    old = 'objects("pods").all(p, p.spec.containers[0].image != "web:2")'
+    write(rule(f"""'{old} || objects("jobs").exists(j, has(j.status.succeeded))'"""))
+    _, [result] = invoke(f"manifests 2.yaml --from 1.yaml --event {event} --no-suggestions")
+    assert result["properties"]["rule"] == verdict

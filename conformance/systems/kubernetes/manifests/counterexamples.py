@@ -15,7 +15,6 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.invariants.static import evaluate
 from kubeproof.conformance.systems.kubernetes.manifests.effort import Effort
-from kubeproof.conformance.systems.kubernetes.manifests.events import parse_event
 from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Counterexample, Step, Target, Violation, get_target
 from kubeproof.conformance.systems.kubernetes.manifests.problem import Problem
 from kubeproof.conformance.systems.kubernetes.manifests.search.narration import Narration
@@ -88,7 +87,7 @@ def walk(
     workloads = [workload for workload in cluster.inventory.workloads if workload.ref in members]
     if not workloads or len(workloads) < len(members):
         raise InvalidInput("group", None, "expected workloads that are among the objects")
-    scope = Scope(cluster, workloads, parse_event(event))
+    scope = Scope(cluster, workloads, event)
     run = _Replay(Search(World(scope, Effort(limits or Limits()), reductions=ALL._replace(symmetry=False, order=False))), event)
     for index, key in enumerate(keys):
         while run.can_start_next_stage():

@@ -74,8 +74,8 @@ class Examiner:
         except LimitReached as limit:
             return task, self.abandon(GapKind.LIMIT, str(limit))
         workloads = [self.cluster.inventory.workloads[number] for number in task.workloads]
-        scope = Scope(self.cluster, workloads, parse_event(task.event))
-        return task, examine(scope, task.event, units, limits, reductions, task.services)
+        scope = Scope(self.cluster, workloads, task.event)
+        return task, examine(scope, units, limits, reductions, task.services)
 
     def abandon(self, kind: GapKind, reason: str) -> Examination:
         """Return the examination of a task that was not done."""

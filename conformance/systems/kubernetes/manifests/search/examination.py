@@ -72,15 +72,13 @@ class Examination:
     """Why it is unfinished, if it is."""
 
 
-def examine(
-    scope: Scope, event: str, units: int, limits: Limits, reductions: Reductions, services: Collection[Ref] = ()
-) -> Examination:
+def examine(scope: Scope, units: int, limits: Limits, reductions: Reductions, services: Collection[Ref] = ()) -> Examination:
     """Examine a group, with `units` of effort for each search. With `services`, check only whether these stay available."""
     for workload in scope.group.workloads:
         if workload.is_too_large(scope.stages):
             checked = frozenset(list_applicable(scope))
             return Examination(checked, unfinished=checked, limit=f"{workload.ref} has more than {REPLICAS_MAX:,} pods")
-    return _Examiner(scope, units, limits, reductions, services).examine(event)
+    return _Examiner(scope, units, limits, reductions, services).examine()
 
 
 class _Examiner:
@@ -107,10 +105,10 @@ class _Examiner:
         self._doubts = Doubts()
         self._sharing: Sharing | None = None
 
-    def examine(self, event: str) -> Examination:
+    def examine(self) -> Examination:
         limit = ""
         try:
-            self._search(event)
+            self._search()
         except LimitReached as reached:
             limit = str(reached)
         self._effort.lift()
@@ -121,7 +119,7 @@ class _Examiner:
         for target in filter(self._is_reported, paths):
             assert self._real is not None
             try:
-                counterexamples.append(build_counterexample(self._real, event, target, paths[target]))
+                counterexamples.append(build_counterexample(self._real, self._scope.event, target, paths[target]))
             except LimitReached:
                 limit = limit or "a limit was reached while a counterexample was written"
                 unreported.add(target[0])
@@ -176,9 +174,9 @@ class _Examiner:
         name, subject = target[:2]
         return name != SINGLE_REPLICA and not (name == "available" and subject in self._scope.group.shared)
 
-    def _search(self, event: str) -> None:
+    def _search(self) -> None:
         if self._reductions.bounds and (bounds := find_bounds(self._scope, self._effort)):
-            self._adopt(bounds, event)
+            self._adopt(bounds)
         self._walks_first = self._suspects is not None
         scope = self._scope
         can_merge = self._suspects is None and self._reductions.merging and scope.traits.can_merge
@@ -186,7 +184,7 @@ class _Examiner:
         if self._reductions.sharing and not (can_merge and changed <= JOINT_MAX):
             self._sharing = find_sharing(scope, self._effort, max(self._units, MERGED_MIN), self._reductions)
         if self._sharing:
-            self._adopt(self._sharing, event)
+            self._adopt(self._sharing)
             self._walks_first |= len(self._sharing.parts) > JOINT_MAX
             can_merge = can_merge and bool(self._suspects) and self._units > FIRST_EFFORT
         if can_merge:
@@ -201,12 +199,12 @@ class _Examiner:
         if self._doubts.is_crowded and (self._suspects is None or self._suspects):
             self._search_in_mode("alone")
 
-    def _adopt(self, argument: Bounds | Sharing, event: str) -> None:
+    def _adopt(self, argument: Bounds | Sharing) -> None:
         """Take the suspects of an argument. For those that name no cause, add the causes that another version has."""
         suspects = [*argument.find_suspects()]
-        for sought_in, name, subject, code in self._scope.inventory.problem.sought:
+        for event, name, subject, code in self._scope.inventory.problem.sought:
             cause = decode_cause(code)
-            if sought_in == event and (name, subject) in suspects and cause and argument.may_hide(cause):
+            if event == self._scope.event and (name, subject) in suspects and cause and argument.may_hide(cause):
                 suspects.append((name, subject, code))
         self._suspect(suspects, [argument.promise])
 

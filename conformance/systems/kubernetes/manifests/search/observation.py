@@ -12,6 +12,7 @@ from functools import cache, partial
 
 from kubeproof.conformance.systems.kubernetes.invariants.offences import View
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.api import RESOURCES, encode_budget_status
+from kubeproof.conformance.systems.kubernetes.manifests.events import applies_change
 from kubeproof.conformance.systems.kubernetes.manifests.state import AVAILABLE, DEAD, NOWHERE, PHASE, READY, UNREACHABLE, State
 from kubeproof.conformance.systems.kubernetes.manifests.steps.reconciling import Pods, Reconciling
 from kubeproof.conformance.systems.kubernetes.manifests.world.world import World
@@ -61,8 +62,22 @@ def _build_objects(world: World, reconciling: Reconciling, state: State, owners:
             for value in _build_workload(world, reconciling, state, number, own):
                 owners[make_ref(value)] = world.group.workloads[number].ref
                 found.append(value)
+        if resource == "jobs":
+            found = _add_earlier_hooks(world, found)
         return [value for value in found if RESOURCES[value["kind"]].plural == resource]
     return [value for value in world.inventory.objects if RESOURCES[value["kind"]].plural == resource]
+
+
+def _add_earlier_hooks(world: World, objects: list[Json]) -> list[Json]:
+    """Let hooks count as succeeded in an event that follows their release. Its installation has skipped them."""
+    if len(world.scope.stages) == 1 or applies_change(world.scope.event):
+        return objects
+    by_ref = {make_ref(value): value for value in objects}
+    for hook in world.inventory.workloads:
+        if hook.is_recurring and (hook.order.install or hook.order.upgrade):
+            job = by_ref.get(hook.ref, hook.versions[-1])
+            by_ref[hook.ref] = job | {"status": job["status"] | {"succeeded": job["spec"].get("completions", 1)}}
+    return [*by_ref.values()]
 
 
 def _build_pods(world: World, state: State, owners: dict[Ref, Ref]) -> Iterator[Json]:

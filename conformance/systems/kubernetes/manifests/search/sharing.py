@@ -27,7 +27,7 @@ def find_sharing(scope: Scope, effort: Effort, units: int, reductions: Reduction
     if len(scope.group.workloads) < 2 or not scope.group.budgets or not scope.traits.is_separable:
         return None
     parts = [
-        Scope(scope.cluster, members, scope.stages)
+        Scope(scope.cluster, members, scope.event)
         for members in scope.cluster.relations.split(scope.group.workloads, scope.stages)
     ]
     if len(parts) < 2 or any(part.traits.preempts or not part.capacity.is_ample for part in parts):

@@ -20,7 +20,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.cluster.inventory import
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.stoppages import Stoppages
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.workloads import Workload
 from kubeproof.conformance.systems.kubernetes.manifests.effort import Effort
-from kubeproof.conformance.systems.kubernetes.manifests.events import Stage, includes_any
+from kubeproof.conformance.systems.kubernetes.manifests.events import Stage, includes_any, parse_event
 from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Verb
 from kubeproof.conformance.systems.kubernetes.manifests.problem import Problem
 from kubeproof.conformance.systems.kubernetes.manifests.state import (
@@ -74,7 +74,9 @@ class Cluster:
 class Scope:
     """Some workloads during an event."""
 
-    def __init__(self, cluster: Cluster, workloads: Sequence[Workload], stages: tuple[Stage, ...]) -> None:
+    def __init__(self, cluster: Cluster, workloads: Sequence[Workload], event: str) -> None:
+        stages = parse_event(event)
+        self.event = event
         self.cluster = cluster
         self.inventory = cluster.inventory
         self.stages = stages

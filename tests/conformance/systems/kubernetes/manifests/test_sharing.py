@@ -8,7 +8,6 @@ import pytest
 
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.kubernetes.manifests.effort import Effort
-from kubeproof.conformance.systems.kubernetes.manifests.events import parse_event
 from kubeproof.conformance.systems.kubernetes.manifests.exploration import explore
 from kubeproof.conformance.systems.kubernetes.manifests.problem import Problem
 from kubeproof.conformance.systems.kubernetes.manifests.search import sharing
@@ -37,7 +36,7 @@ def find(problem, event, reductions):
 def list_missed(problem, event, found):
     """Return the violations that the parts rule out. The search for another suspect might come across them by luck."""
     cluster = Cluster(problem)
-    scope = Scope(cluster, cluster.inventory.workloads, parse_event(event))
+    scope = Scope(cluster, cluster.inventory.workloads, event)
     argument = sharing.find_sharing(scope, Effort(Limits()), 100_000, ALL)
     return {tuple(filter(None, identity[1:])) for identity in found} - {*argument.find_suspects()} if argument else set()
 
