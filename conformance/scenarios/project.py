@@ -167,7 +167,7 @@ def _get_tool_table(value: dict[str, Any] | None) -> Any:
 
 def read_expectations(folder: Path) -> tuple[tuple[Invariant, ...], list[Acceptance]]:
     """Return the invariants for manifests and the accepted violations from the configuration in a folder."""
-    from kubeproof.conformance.systems.kubernetes.invariants import READABLE, read_invariants
+    from kubeproof.conformance.systems.kubernetes.invariants import read_invariants
     from kubeproof.conformance.systems.kubernetes.manifests.accepted import parse_configured
 
     if (project := read_project(folder)) is None:
@@ -184,12 +184,12 @@ def read_expectations(folder: Path) -> tuple[tuple[Invariant, ...], list[Accepta
 
     accepted = [parse_configured(entry, str(path), find_pattern(re.escape(entry.reason[:40]))) for entry in project.accept]
     invariants = read_invariants(project.invariants, str(path), find_key, has_tables=True)
-    return tuple(invariant.resolve(READABLE) for invariant in invariants), accepted
+    return tuple(invariant.resolve() for invariant in invariants), accepted
 
 
 def read_former_invariants(folder: Path, current: Sequence[Invariant]) -> Sequence[Invariant]:
     """Return the valid invariants of a base. Without a usable configuration, it gets the current ones."""
-    from kubeproof.conformance.systems.kubernetes.invariants import READABLE, read_invariants
+    from kubeproof.conformance.systems.kubernetes.invariants import read_invariants
 
     project = None
     with suppress(InvalidInput):
@@ -200,7 +200,7 @@ def read_former_invariants(folder: Path, current: Sequence[Invariant]) -> Sequen
     for name, given in project.invariants.items():
         with suppress(InvalidInput):
             [invariant] = read_invariants({name: given}, "the base", has_tables=True)
-            valid.append(invariant.resolve(READABLE))
+            valid.append(invariant.resolve())
     return valid
 
 

@@ -77,6 +77,7 @@ def read_plan(
 ) -> tuple[ClusterFiles, SearchPlan]:
     """Read the files of a scenario, and the invariants of the configuration. Raises InvalidInput and LimitReached."""
     configured, accepted = read_expectations(Path())
+    configured = tuple(invariant for invariant in configured if not invariant.written_kinds)
     applying = [invariant for path in scenario.files for invariant in select_for(Application(path), configured)]
     own = read_invariants(scenario.invariants, name, has_tables=True)
     invariants = [*dict.fromkeys(applying), *[invariant.resolve(READABLE) for invariant in (*own, *invariants)]]

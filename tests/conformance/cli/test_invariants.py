@@ -195,3 +195,40 @@ def test_a_hook_has_succeeded_in_the_events_after_its_release(phase, event, verd
     write(rule(f"""'{old} || objects("jobs").exists(j, has(j.status.succeeded))'"""))
     _, [result] = invoke(f"manifests 2.yaml --from 1.yaml --event {event} --no-suggestions")
     assert result["properties"]["rule"] == verdict
+
+
+def make_route(name, parent, **spec):
+    return b.namespaced("HTTPRoute", name, parentRefs=[{"name": parent}], **spec) | {"apiVersion": "gateway.networking.k8s.io/v1"}
+
+
+@pytest.mark.parametrize("kind", ["httproutes", "HTTPRoute", "httproutes.v1.gateway.networking.k8s.io"])
+def test_an_invariant_reads_a_custom_kind(kind):
+    text = f"""{{ resources = "{kind}", always = 'object.spec.parentRefs.all(p, p.name != "public")' }}"""
+    commit(rule(text) | {"web.yaml": dump(web(1), make_route("old", "public", jobTemplate=1), make_route("new", "internal"))})
+    write({"web.yaml": dump(web(1), make_route("old", "public"), make_route("new", "public"))})
+    assert find_offenders() == {"HTTPRoute new"}
+
+
+def test_a_search_and_its_run_have_the_custom_objects():
+    text = """{ resources = "deployments", always = 'readyPods.size() > objects("httproutes").size()' }"""
+    commit(rule(text) | {"web.yaml": dump(web(1))})
+    write({"web.yaml": dump(web(1), make_route("web", "public"))})
+    assert find_offenders("--base HEAD --out runs") == {"Deployment web"}
+    assert invoke(f"replay {next(Path('runs').glob('*-rule-*'))}")[0] == 0
+
+
+@pytest.mark.parametrize("kind", ["httprouts", "httproutes.example.com"])
+def test_an_invariant_about_an_absent_custom_kind_does_not_hold(kind):
+    write({"web.yaml": dump(web(1), make_route("web", "public"))})
+    [result] = kubeproof.manifests("web.yaml", events=["install"], invariants={"rule": f'objects("{kind}").all(r, false)'})
+    assert "rule" not in result.properties
+
+
+def test_no_run_has_a_secret_that_an_invariant_reads():
+    secret = {"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "db"}, "stringData": {"password": "opensesame"}}
+    write({"web.yaml": dump(web(1), secret)})
+    given = {"long": 'objects("secrets").all(s, s.stringData.password.size() > 20)', "none": 'objects("deploy").size() == 0'}
+    [result] = kubeproof.manifests("web.yaml", events=["install"], invariants=given, out="runs")
+    assert {violation["object"] for violation in result.violations} == {"Secret db", "Deployment web"}
+    [run] = Path("runs").iterdir()
+    assert "opensesame" not in run.read_text()

@@ -4,7 +4,8 @@
 `offences` finds the objects that make it false, and `static` evaluates it on manifests where no search is needed.
 """
 
-from kubeproof.conformance.systems.kubernetes.invariants.invariant import READABLE, Invariant
+from kubeproof.conformance.systems.kubernetes.invariants.invariant import Invariant
+from kubeproof.conformance.systems.kubernetes.invariants.kinds import READABLE
 from kubeproof.conformance.systems.kubernetes.invariants.reading import (
     ALWAYS,
     EVENTUALLY,

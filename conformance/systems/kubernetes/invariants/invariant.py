@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from fnmatch import fnmatchcase
 from typing import Any
@@ -10,7 +10,7 @@ from typing import Any
 from kubeproof.conformance.run.names import explain_unknown_value
 from kubeproof.conformance.run.verdict import InvalidInput, shortened
 from kubeproof.conformance.systems.kubernetes.host.libraries import LIBRARIES
-from kubeproof.conformance.systems.kubernetes.inputs.decoding import DECISIVE, find_pod_template
+from kubeproof.conformance.systems.kubernetes.inputs.decoding import find_pod_template
 from kubeproof.conformance.systems.kubernetes.invariants.expressions import (
     FUNCTION,
     OBJECT,
@@ -23,17 +23,15 @@ from kubeproof.conformance.systems.kubernetes.invariants.expressions import (
     parse_expression,
 )
 from kubeproof.conformance.systems.kubernetes.invariants.fields import check_fields, make_list
+from kubeproof.conformance.systems.kubernetes.invariants.kinds import is_as_written, list_kinds_of_manifests, list_names
 from kubeproof.impl.apiserver import schema
 from kubeproof.impl.apiserver.cel import types
 from kubeproof.impl.apiserver.cel.programs import Budget, Program, checked
 from kubeproof.impl.apiserver.cel.syntax import CompileError, Node
 from kubeproof.impl.apiserver.cel.values import EvaluationError, type_of
-from kubeproof.impl.apiserver.registry.kinds import KINDS
 from kubeproof.impl.apiserver.selectors import Selector
 from kubeproof.impl.apiserver.strategy import Kind, Object
 
-READABLE = tuple(kind for kind in KINDS if kind.plural in (*DECISIVE, "configmaps", "ingresses", "networkpolicies"))
-"""The kinds that invariants may read in a search. States lack others, such as EndpointSlices, so one would hold vacuously."""
 WITH_PODS = ("Deployment", "StatefulSet", "DaemonSet")
 """The kinds whose invariants have the variables `pods` and `readyPods`."""
 WITH_STATUS = (*WITH_PODS, "ReplicaSet", "Job", "PodDisruptionBudget")
@@ -75,6 +73,11 @@ class Invariant:
     def names(self) -> tuple[str, ...]:
         """The arguments of objects()."""
         return compile_expression(self.expression, has_object=bool(self.resources))[1]
+
+    @property
+    def written_kinds(self) -> list[Kind]:
+        """The kinds that it reads as they are written."""
+        return [*filter(is_as_written, (*self.kinds, *self.subjects))]
 
     @property
     def reads_own_pods(self) -> bool:
@@ -124,11 +127,11 @@ class Invariant:
         names = list_words(tree, ("select",))
         return field in names and (key is None or key in names or any(map(_computes_key, tree.walk())))
 
-    def resolve(self, kinds: Iterable[Kind]) -> Invariant:
-        """Find the kinds that it names among these, and check its fields. Raises InvalidInput."""
-        known = [*kinds]
+    def resolve(self, kinds: Iterable[Kind] | None = None) -> Invariant:
+        """Find the kinds that it names among these, or among all of manifests, and check its fields. Raises InvalidInput."""
+        known = [*(list_kinds_of_manifests([*self.names, *self.resources]) if kinds is None else kinds)]
         # The core group comes last, so that `events` means what it means to kubectl.
-        by_name = {name: kind for kind in sorted(known, key=lambda kind: not kind.group) for name in _list_names(kind)}
+        by_name = {name: kind for kind in sorted(known, key=lambda kind: not kind.group) for name in list_names(kind)}
 
         def find_kind(name: str, where: str) -> Kind:
             if not (kind := by_name.get(name.lower())):
@@ -213,12 +216,6 @@ def _computes_key(node: Node) -> bool:
     if node.kind == "loop":
         return len(node.names) > 1
     return node.name in ("_[_]", "_[?_]") and node.parts[1].kind != "literal"
-
-
-def _list_names(kind: Kind) -> Iterator[str]:
-    """Yield the names by which kubectl knows a kind."""
-    for name in (kind.plural, kind.singular, *kind.short_names):
-        yield from (name, f"{name}.{kind.group}", f"{name}.{kind.version}.{kind.group}")
 
 
 def _convert_kept_fields(kept: Any, name: str = "object") -> types.Type:

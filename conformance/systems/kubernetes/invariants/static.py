@@ -10,7 +10,7 @@ from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 from fnmatch import fnmatchcase
 from os.path import normpath
-from typing import Any
+from typing import Any, NamedTuple
 
 from kubeproof.conformance.run.findings import Finding
 from kubeproof.conformance.run.gaps import Gap, GapKind
@@ -22,12 +22,20 @@ from kubeproof.conformance.systems.kubernetes.inputs.gitops.neighbours import LI
 from kubeproof.conformance.systems.kubernetes.inputs.references import find_scale_target
 from kubeproof.conformance.systems.kubernetes.invariants.expressions import list_words
 from kubeproof.conformance.systems.kubernetes.invariants.invariant import Invariant
+from kubeproof.conformance.systems.kubernetes.invariants.kinds import has_kind, is_as_written, is_modelled
 from kubeproof.conformance.systems.kubernetes.invariants.offences import View, find_offences, is_no_worse
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, make_ref
 
 AUTOSCALER = "HorizontalPodAutoscaler"
 CREATORS = {"Job": "CronJob", "PersistentVolumeClaim": "StatefulSet"}
 """Only a search has the objects that these create. An invariant that also reads the creators has their templates instead."""
+
+
+class Written(NamedTuple):
+    """The objects of both versions that a search has only for its invariants."""
+
+    new: tuple[Json, ...] = ()
+    old: tuple[Json, ...] = ()
 
 
 @dataclass(slots=True)
@@ -39,6 +47,7 @@ class Assessment:
     """What the base has in place of those that are `searched`, if any of them is new or changed."""
     evaluated: list[Invariant] = field(default_factory=list)
     objects: Sequence[Json] = field(default=(), compare=False)
+    written: Written = field(default=Written(), compare=False)
     findings: list[Finding[Ref, Any]] = field(default_factory=list)
     inherited: set[Finding[Ref, Any]] = field(default_factory=set)
 
@@ -57,8 +66,24 @@ class Assessment:
 
 
 def list_resources(invariants: Iterable[Invariant]) -> list[str]:
-    """Return the resources that some invariants read."""
-    return [kind.plural for invariant in invariants for kind in (*invariant.kinds, *invariant.subjects)]
+    """Return the resources that must be decoded for some invariants."""
+    return [
+        kind.plural for invariant in invariants for kind in (*invariant.kinds, *invariant.subjects) if not is_as_written(kind)
+    ]
+
+
+def read_as_written(given: Iterable[tuple[Ref, Manifest]], invariants: Iterable[Invariant]) -> Iterator[Manifest]:
+    """Yield the objects of all other kinds that some invariants read, each with its name and namespace."""
+    kinds = [kind for invariant in invariants for kind in invariant.written_kinds]
+    for ref, manifest in given:
+        if kind := next((kind for kind in kinds if has_kind(manifest.value, kind)), None):
+            metadata = {name: field for name, field in manifest.metadata.items() if field is not None}
+            metadata |= {"name": ref.name, "namespace": ref.namespace}
+            if not kind.namespaced:
+                del metadata["namespace"]
+            if not isinstance(metadata.get("labels", {}), dict):
+                raise manifest.invalid("metadata.labels: expected a map", "metadata", "labels")
+            yield Manifest(manifest.value | {"metadata": metadata}, manifest.origin)
 
 
 def select_for(application: Application, invariants: Iterable[Invariant]) -> list[Invariant]:
@@ -68,10 +93,8 @@ def select_for(application: Application, invariants: Iterable[Invariant]) -> lis
 
 def list_handed_over(application: Application, invariants: Sequence[Invariant]) -> list[Manifest]:
     """Return what an application hands over to others, and must still check: those may lack its invariants, or not exist."""
-    kinds = {
-        kind.name for each in invariants for kind in (*each.kinds, *each.subjects) if each.applications or kind.name in LIMITS
-    }
-    return [manifest for manifest in application.handed_over if manifest.value["kind"] in kinds]
+    kinds = [kind for each in invariants for kind in (*each.kinds, *each.subjects) if each.applications or kind.name in LIMITS]
+    return [manifest for manifest in application.handed_over if any(has_kind(manifest.value, kind) for kind in kinds)]
 
 
 def _is_named(application: Application, pattern: str) -> bool:
@@ -114,7 +137,7 @@ def assess(
     predecessors += [invariant for invariant in former if invariant.name in {other.name for other in changed}]
     # A count is false of a base that has nothing to count. That must not excuse the first objects that match.
     predecessors = [each for each in predecessors if each.resources or not old or _covers(each, old)]
-    has_pods = any(map(find_pod_template, new))
+    has_pods = any(map(find_pod_template, filter(is_modelled, new)))
     for invariant in invariants:
         if not _covers(invariant, [*old, *new]):
             continue
@@ -125,6 +148,8 @@ def assess(
         if needs_search and invariant.may_read("status") and "poddisruptionbudgets" in list_resources([invariant]):
             continue  # Their pods are in another application.
         findings = evaluate(invariant, new)
+        if not findings and _lacks_custom_objects(invariant, new):
+            continue
         before = [other for other in predecessors if other.name == invariant.name and findings and old]
         codes = [finding.code for other in before for finding in evaluate(other, old)]
         is_same = bool(codes) and invariant not in changed and _list_read(invariant, old) == _list_read(invariant, new)
@@ -137,11 +162,23 @@ def assess(
     if any(invariant not in predecessors for invariant in assessment.searched):
         names = [invariant.name for invariant in assessment.searched]
         assessment.former = tuple(invariant for invariant in predecessors if invariant.name in names)
+    kinds = [kind for invariant in (*assessment.searched, *(assessment.former or ())) for kind in invariant.written_kinds]
+    sides = [tuple(value for value in side if any(has_kind(value, kind) for kind in kinds)) for side in (new, old)]
+    assessment.written = Written(*sides)
     return assessment
+
+
+def _lacks_custom_objects(invariant: Invariant, objects: Sequence[Json]) -> bool:
+    """Whether an invariant reads a custom kind without objects. Its name may be misspelt, so the invariant does not hold."""
+    return any(not kind.version and not _make_view(objects).objects(kind) for kind in invariant.kinds)
 
 
 def _covers(invariant: Invariant, objects: Sequence[Json]) -> bool:
     """Whether some objects have anything that an invariant is about."""
+    written = [*filter(is_as_written, invariant.subjects or invariant.kinds)]
+    if any(has_kind(value, kind) and invariant.matches(value) for kind in written for value in objects):
+        return True
+    objects = [*filter(is_modelled, objects)]
     matching = {value["kind"] for value in objects if invariant.matches(value)}
     if any(map(invariant.may_match_pods, objects)):
         matching |= {"Pod", "ReplicaSet", *[created for created, kind in CREATORS.items() if kind in matching]}
@@ -156,6 +193,8 @@ def _needs_search(invariant: Invariant, present: Collection[str], events: Sequen
     kinds = [kind.name for kind in (*invariant.kinds, *invariant.subjects)]
     if any(kind in ("Pod", "Node", "ReplicaSet") or CREATORS.get(kind) in {*present} - {*kinds} for kind in kinds):
         return True
+    if kinds and len(invariant.written_kinds) == len(kinds):
+        return False
     is_scaled = AUTOSCALER in present and any("scale" in event for event in (*events, *invariant.events))
     return invariant.reads_own_pods or invariant.may_read("status") or (is_scaled and invariant.may_read("replicas"))
 
@@ -176,7 +215,7 @@ def evaluate(invariant: Invariant, objects: Sequence[Json]) -> list[Finding[Ref,
 
 
 def _make_view(objects: Sequence[Json]) -> View:
-    return View(lambda kind: [value for value in objects if value["kind"] == kind.name])
+    return View(lambda kind: [value for value in objects if has_kind(value, kind)])
 
 
 def _list_read(invariant: Invariant, objects: Sequence[Json]) -> object:

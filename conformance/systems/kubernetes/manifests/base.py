@@ -167,7 +167,9 @@ class Base:
             inputs = decode_rendered(new.application, settings, [*invariants, *former])
             if old:
                 before = inputs if is_same else decode_rendered(old.application, settings, [*invariants, *former])
-                inputs = replace(inputs, old=before.objects, origins={**before.origins, **inputs.origins})
+                inputs = replace(
+                    inputs, old=before.objects, formerly_given=before.given, origins={**before.origins, **inputs.origins}
+                )
             self.assessed[new.application.name] = inputs = inputs.assess(invariants, former, settings.events)
         except InvalidInput:
             return None

@@ -35,7 +35,7 @@ from kubeproof.conformance.systems.kubernetes.inputs.nodes import Nodes
 from kubeproof.conformance.systems.kubernetes.inputs.rendering import run_command
 from kubeproof.conformance.systems.kubernetes.inputs.updates import NotReplaced
 from kubeproof.conformance.systems.kubernetes.inputs.values import add_values, find_chart
-from kubeproof.conformance.systems.kubernetes.invariants import READABLE, Invariant
+from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 from kubeproof.conformance.systems.kubernetes.invariants.static import list_resources, select_for
 from kubeproof.conformance.systems.kubernetes.manifests.accepted import (
     EXTERNAL,
@@ -122,7 +122,7 @@ def check_applications(
         names.append(invariant.name)
         for event in invariant.events:
             _require_event(event, invariant)
-    invariants = [invariant.resolve(READABLE) for invariant in invariants]
+    invariants = [invariant.resolve() for invariant in invariants]
     try:
         versions = base.find_changed(settings, limits, invariants) if base else find_versions(settings, limits)
     except LimitReached as limit:
@@ -246,6 +246,8 @@ def _check_application(
         deployer=inputs.deployer,
         has_invented_nodes=inputs.has_invented_nodes,
         former_invariants=inputs.assessment.former,
+        written=inputs.assessment.written.new,
+        formerly_written=inputs.assessment.written.old,
     )
     events = [*dict.fromkeys(settings.events)]
     finder = _create_finder(settings, limits, invariants, application, None if inputs.old is None else old, inputs)

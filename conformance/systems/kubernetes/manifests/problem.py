@@ -56,7 +56,7 @@ class Problem:
     old: tuple[Json, ...] | None = None
     """The version that is deployed. If it is given, it is what gets installed, and a rollout applies `objects`."""
     invariants: tuple[Invariant, ...] = ()
-    """The user's CEL invariants, whose kinds are resolved among `READABLE`."""
+    """The user's CEL invariants, whose kinds are resolved."""
     single_replicas: bool = False
     """Whether a workload with one replica and no budget has to be available, too."""
     scores: Scores = "even"
@@ -76,6 +76,9 @@ class Problem:
     has_invented_nodes: bool = False
     former_invariants: tuple[Invariant, ...] | None = None
     """The invariants of the deployed version, if they differ."""
+    written: tuple[Json, ...] = ()
+    """The objects of other kinds, which only invariants read."""
+    formerly_written: tuple[Json, ...] = ()
     tells_causes: bool = False
     """Whether a violation is found once for each of its causes, so that two versions can be compared."""
     sought: tuple[tuple[str, str, Ref | None, str], ...] = ()

@@ -25,14 +25,21 @@ from kubeproof.conformance.systems.kubernetes.inputs.decoding import DECISIVE, W
 from kubeproof.conformance.systems.kubernetes.inputs.deployers import Deployer
 from kubeproof.conformance.systems.kubernetes.inputs.descriptions import Description
 from kubeproof.conformance.systems.kubernetes.inputs.documents import Origin
-from kubeproof.conformance.systems.kubernetes.inputs.files import Readable, get_mapping, read_manifests
+from kubeproof.conformance.systems.kubernetes.inputs.files import Manifest, Readable, get_mapping, read_manifests
 from kubeproof.conformance.systems.kubernetes.inputs.hooks import guess_deployer, is_applied, is_hook
 from kubeproof.conformance.systems.kubernetes.inputs.jobs import add_hooks, revive_finished_jobs
 from kubeproof.conformance.systems.kubernetes.inputs.merging import read_written
 from kubeproof.conformance.systems.kubernetes.inputs.nodes import Nodes, complete_node, generate_nodes
 from kubeproof.conformance.systems.kubernetes.inputs.replicas import collect_replicas, resolve_replicas
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
-from kubeproof.conformance.systems.kubernetes.invariants.static import Assessment, assess, list_handed_over, list_resources
+from kubeproof.conformance.systems.kubernetes.invariants.kinds import is_modelled
+from kubeproof.conformance.systems.kubernetes.invariants.static import (
+    Assessment,
+    assess,
+    list_handed_over,
+    list_resources,
+    read_as_written,
+)
 from kubeproof.conformance.systems.kubernetes.manifests.accepted import (
     EXTERNAL,
     LEFT_OUT,
@@ -119,11 +126,25 @@ class Inputs:
     forbidden: Collection[str] = (LEFT_OUT,)
     """The pseudo properties whose risks and omissions are gaps."""
     assessment: Assessment = field(default_factory=Assessment)
+    given: Sequence[tuple[Ref, Manifest]] = ()
+    """All objects as they are written, of any kind."""
+    formerly_given: Sequence[tuple[Ref, Manifest]] = ()
 
     def assess(self, invariants: Sequence[Invariant], former: Sequence[Invariant], events: Sequence[str]) -> Inputs:
         """Add what the invariants say of the objects that are written, and not merely assumed. Raises InvalidInput."""
-        new, old = [[value for value in side if make_ref(value) in self.origins] for side in (self.objects, self.old or ())]
-        return replace(self, assessment=assess(invariants, former, new, old, events))
+        new, old = [
+            [value for value in filter(is_modelled, side) if make_ref(value) in self.origins]
+            for side in (self.objects, self.old or ())
+        ]
+        written = [*read_as_written(self.given, invariants)]
+        new += [manifest.value for manifest in written]
+        old += [manifest.value for manifest in read_as_written(self.formerly_given, [*invariants, *former])]
+        origins = dict(self.origins)
+        accepted = [*self.accepted]
+        for manifest in written:
+            origins.setdefault(make_ref(manifest.value), manifest.origin)
+            accepted += read_annotations(make_ref(manifest.value), manifest.origin, manifest.metadata.get("annotations"))
+        return replace(self, origins=origins, accepted=tuple(accepted), assessment=assess(invariants, former, new, old, events))
 
     def find_acceptance_reason(self, property_: str, event: str, refs: Iterable[Ref]) -> str | None:
         """Return the user's reason for accepting a violation that concerns these objects, or None if it is not accepted."""
@@ -246,6 +267,8 @@ def read_inputs(
         has_invented_nodes=not has_nodes,
         has_workloads=has_workloads,
         changed=changed,
+        given=decoder.given,
+        formerly_given=old_decoder.given,
         lost=_find_lost(before, old_decoder, left_out, refs),
     )
 
@@ -289,7 +312,12 @@ def decode_rendered(application: Application, settings: Settings, invariants: Se
         accepted += read_annotations(ref, manifest.origin, manifest.metadata.get("annotations"))
     origins = {found.ref: found.origin for found in objects if found.origin}
     return Inputs(
-        tuple(found.value for found in objects), None, origins, accepted=tuple(accepted), stand_ins=tuple(expansion.stand_ins)
+        tuple(found.value for found in objects),
+        None,
+        origins,
+        accepted=tuple(accepted),
+        stand_ins=tuple(expansion.stand_ins),
+        given=decoder.given,
     )
 
 

@@ -72,7 +72,9 @@ def find_inherited(
     if problem.old is None:
         return Inheritance()
     inheritance = Inheritance(undecided={example.identity for example in counterexamples})
-    comparison = _Comparison(problem, replace(problem, objects=problem.old, old=None, change=former_change))
+    comparison = _Comparison(
+        problem, replace(problem, objects=problem.old, old=None, change=former_change, written=problem.formerly_written)
+    )
     with suppress(LimitReached):
         for example in counterexamples:
             limits.check()
@@ -143,7 +145,7 @@ class _Comparison:
         if counterexample.violation.code.startswith(CODE_PREFIX) and self._problem.former_invariants is not None:
             return False
         if self._problem.invariants or counterexample.violation.property in WIRING:
-            return self._problem.objects == self._deployed.objects
+            return (self._problem.objects, self._problem.written) == (self._deployed.objects, self._deployed.written)
         return _describe_search(self._before, counterexample) == _describe_search(self._after, counterexample)
 
     def find_predecessors(self, counterexample: Counterexample) -> set[Ref]:

@@ -29,6 +29,7 @@ from kubeproof.conformance.run.findings import AnyFinding
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Result, Verdict
 from kubeproof.conformance.systems.kubernetes.inputs.files import BY_RESOURCE
+from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 from kubeproof.conformance.systems.kubernetes.invariants.static import Assessment
 from kubeproof.conformance.systems.kubernetes.manifests.accepted import LEFT_OUT, Acceptance
 from kubeproof.conformance.systems.kubernetes.manifests.events import DEFAULT_EVENTS, DEFAULT_EVENTS_OF_CHANGE, applies_change
@@ -229,7 +230,8 @@ class _Reporter:
     def _report_violation(self, counterexample: Counterexample, number: int) -> ManifestViolation:
         places = self._locate(counterexample)
         run = None
-        if self.out is not None and number <= RUNS_MAX:
+        kinds = [kind.name for invariant in self._find_invariants(counterexample) for kind in invariant.written_kinds]
+        if self.out is not None and number <= RUNS_MAX and "Secret" not in kinds:  # No Run has Secrets, so none could show it.
             run = str(Path(self.out, self._name_run_file(counterexample)))
             with write_atomically(run) as file:
                 source = f"kubeproof manifests {self.subject} --event {counterexample.event}"
@@ -260,9 +262,12 @@ class _Reporter:
         """Return where the workloads, and the guarantee that they break, are written."""
         origins = [(ref, self.inputs.origins[ref]) for ref in list_concerned(counterexample) if ref in self.inputs.origins]
         places = [Place(format_ref(ref), origin.file, origin.line, origin.foreign_source) for ref, origin in origins]
-        invariants = [*self.problem.invariants, *self.inputs.assessment.evaluated]
-        own = [invariant for invariant in invariants if invariant.name == counterexample.violation.property]
+        own = self._find_invariants(counterexample)
         return places + [Place(f"invariant {invariant.name}", invariant.file, invariant.line) for invariant in own]
+
+    def _find_invariants(self, counterexample: Counterexample) -> list[Invariant]:
+        invariants = [*self.problem.invariants, *self.inputs.assessment.evaluated]
+        return [invariant for invariant in invariants if invariant.name == counterexample.violation.property]
 
     def _format_location(self, ref: Ref) -> str:
         return str(self.inputs.origins.get(ref) or format_ref(ref))

@@ -23,7 +23,7 @@ from kubeproof.conformance.run.ndjson import explain_validation_error
 from kubeproof.conformance.run.run import Event, Header, LineSink, RunReader, write_run
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.deployers import Deployer
-from kubeproof.conformance.systems.kubernetes.invariants import READABLE, Invariant
+from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 from kubeproof.conformance.systems.kubernetes.manifests.counterexamples import Diverged, walk
 from kubeproof.conformance.systems.kubernetes.manifests.incidents import SYSTEM
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.narratives import (
@@ -40,6 +40,7 @@ from kubeproof.impl.apiserver.selectors import Selector
 from kubeproof.impl.release import MIXED, Release
 
 OBJECT = "object"
+WRITTEN_OBJECT = "written_object"
 OLD_OBJECT = "old_object"
 START = "start"
 STEP = "step"
@@ -128,11 +129,12 @@ def write(file: LineSink, source: str, problem: Problem, counterexample: Counter
     concealer = Concealer(
         lambda field: any(invariant.may_read(*field) for invariant in problem.invariants), shows_annotations=True
     )
-    concealer.learn([*(problem.old or ()), *problem.objects])
+    concealer.learn([*(problem.old or ()), *problem.objects, *problem.written])
     objects = [
         Event(action=action, actor="input", args={"object": concealer.conceal(value), SENTENCE: format_ref(make_ref(value))})
-        for action, values in ((OLD_OBJECT, problem.old or ()), (OBJECT, problem.objects))
+        for action, values in ((OLD_OBJECT, problem.old or ()), (OBJECT, problem.objects), (WRITTEN_OBJECT, problem.written))
         for value in values
+        if value["kind"] != "Secret"
     ]
     header = Header(system=SYSTEM, source=source, options=msgspec.to_builtins(options))
     write_run(file, header, [*objects, *_generate_events(counterexample)])
@@ -141,7 +143,7 @@ def write(file: LineSink, source: str, problem: Problem, counterexample: Counter
 def retrace(path: str, run: RunReader[Event], limits: Limits) -> Retraced:
     """Take the steps of a Run again. Raises ReplayMismatch if one is impossible or has another effect, and InvalidInput."""
     options = _convert(path, 1, run.header.options, _Options, "options")
-    objects: dict[str, list[Json]] = {OBJECT: [], OLD_OBJECT: []}
+    objects: dict[str, list[Json]] = {OBJECT: [], OLD_OBJECT: [], WRITTEN_OBJECT: []}
     recorded: list[tuple[int, Event]] = []
     for line, event in run.numbered():
         limits.check()
@@ -160,7 +162,7 @@ def retrace(path: str, run: RunReader[Event], limits: Limits) -> Retraced:
         raise InvalidInput(path, 1, "options: group: expected workloads that are among the objects of the Run")
     last = recorded[-1][0]
     try:
-        problem = _rebuild_problem(options, objects[OBJECT], objects[OLD_OBJECT])
+        problem = _rebuild_problem(options, objects[OBJECT], objects[OLD_OBJECT], objects[WRITTEN_OBJECT])
         found = walk(problem, options.event, options.group, [key for _, key in steps], options.property, options.subject, limits)
     except Diverged as diverged:
         line, key = steps[diverged.index] if steps else (last, "")
@@ -181,12 +183,12 @@ def _select_stored(invariant: Invariant | _Invariant) -> Json:
     return {name: getattr(invariant, name) for name in _Invariant.__struct_fields__ if name != "when"}
 
 
-def _rebuild_problem(options: _Options, objects: list[Json], old: list[Json]) -> Problem:
+def _rebuild_problem(options: _Options, objects: list[Json], old: list[Json], written: list[Json]) -> Problem:
     invariants = [
         Invariant(is_eventual=stored.when == "eventually", file="options", **_select_stored(stored))
         for stored in options.invariants
     ]
-    resolved = tuple(invariant.resolve(READABLE) for invariant in invariants)
+    resolved = tuple(invariant.resolve() for invariant in invariants)
     # Every violation is one of the strict problem, too.
     return Problem(
         tuple(objects),
@@ -198,6 +200,7 @@ def _rebuild_problem(options: _Options, objects: list[Json], old: list[Json]) ->
         strict=True,
         release=options.release,
         deployer=options.deployer,
+        written=tuple(written),
     )
 
 

@@ -10,6 +10,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from functools import cache, partial
 
+from kubeproof.conformance.systems.kubernetes.invariants.kinds import has_kind, is_as_written
 from kubeproof.conformance.systems.kubernetes.invariants.offences import View
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.api import RESOURCES, encode_budget_status
 from kubeproof.conformance.systems.kubernetes.manifests.events import applies_change
@@ -17,6 +18,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.state import AVAILABLE, 
 from kubeproof.conformance.systems.kubernetes.manifests.steps.reconciling import Pods, Reconciling
 from kubeproof.conformance.systems.kubernetes.manifests.world.world import World
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, make_ref
+from kubeproof.impl.apiserver.strategy import Kind
 
 OF_WORKLOADS = ("deployments", "replicasets", "statefulsets", "daemonsets", "jobs")
 COUNTS = ("replicas", "readyReplicas", "availableReplicas", "updatedReplicas")
@@ -37,7 +39,12 @@ def build_view(world: World, reconciling: Reconciling, state: State) -> View:
                 found.append(value)
         return found
 
-    return View(lambda kind: build(kind.plural), list_pods, owners)
+    def list_objects(kind: Kind) -> list[Json]:
+        if is_as_written(kind):
+            return [value for value in world.inventory.problem.written if has_kind(value, kind)]
+        return build(kind.plural)
+
+    return View(list_objects, list_pods, owners)
 
 
 def _build_objects(world: World, reconciling: Reconciling, state: State, owners: dict[Ref, Ref], resource: str) -> list[Json]:

@@ -9,7 +9,7 @@ import pytest
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.kubernetes.manifests.counterexamples import walk
 from kubeproof.conformance.systems.kubernetes.manifests.effort import Effort
-from kubeproof.conformance.systems.kubernetes.manifests.events import DEFAULT_EVENTS, parse_event
+from kubeproof.conformance.systems.kubernetes.manifests.events import DEFAULT_EVENTS
 from kubeproof.conformance.systems.kubernetes.manifests.exploration import explore
 from kubeproof.conformance.systems.kubernetes.manifests.problem import Problem
 from kubeproof.conformance.systems.kubernetes.manifests.search import bounds
@@ -56,7 +56,7 @@ def random_problem(random, replicas):
 
 def find_suspects(problem, event):
     cluster = Cluster(problem)
-    found = bounds.find_bounds(Scope(cluster, cluster.inventory.workloads, parse_event(event)), Effort(Limits()))
+    found = bounds.find_bounds(Scope(cluster, cluster.inventory.workloads, event), Effort(Limits()))
     return found and {*found.find_suspects()}
 
 
