@@ -46,6 +46,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.accepted import WITHDRAW
 from kubeproof.conformance.systems.kubernetes.manifests.affected import find_unaffected
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.workloads import ROLLING
 from kubeproof.conformance.systems.kubernetes.manifests.discovery import Versions, discover, name_some
+from kubeproof.conformance.systems.kubernetes.manifests.explorer import Explorer
 from kubeproof.conformance.systems.kubernetes.manifests.left_out import is_accepted
 from kubeproof.conformance.systems.kubernetes.manifests.moved import Moves
 from kubeproof.conformance.systems.kubernetes.manifests.reading import Inputs, decode_rendered
@@ -91,6 +92,8 @@ class Base:
         """The warnings of the applications that have no result."""
         self.gaps: list[Gap] = []
         """The gaps that belong to no application."""
+        self.explorer: Explorer | None = None
+        """That of the first entry. Others may render the same objects."""
         self._undeployed: list[str] = []
         self.invariants: Sequence[Invariant] = ()
         """The invariants of the base."""

@@ -24,6 +24,7 @@ from kubeproof.conformance.run.details.manifests import ManifestsDetails
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.names import explain_unknown_value
+from kubeproof.conformance.run.progress import show_position
 from kubeproof.conformance.run.releases import read_release
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
 from kubeproof.conformance.systems.kubernetes.inputs.applications import Application
@@ -47,6 +48,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.base import Base, render
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.workloads import KINDS
 from kubeproof.conformance.systems.kubernetes.manifests.discovery import find_versions, name_some
 from kubeproof.conformance.systems.kubernetes.manifests.events import parse_event, resolve_aliases
+from kubeproof.conformance.systems.kubernetes.manifests.explorer import Explorer
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.changed_lines import point_at_changes
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.results import (
     KIND,
@@ -127,14 +129,16 @@ def check_applications(
         versions = base.find_changed(settings, limits, invariants) if base else find_versions(settings, limits)
     except LimitReached as limit:
         return [_report_limit(settings.subject, limit, started)]
+    explorer = Explorer(executor, progress)
+    if base:
+        explorer = base.explorer = base.explorer or explorer
     check = partial(
         _check_application,
         settings,
         invariants,
         [*accepted],
         out=out,
-        executor=executor,
-        progress=progress,
+        explorer=explorer,
         suggest=suggest,
         base=base,
     )
@@ -145,6 +149,7 @@ def check_applications(
     for number, (application, old) in enumerate(versions, 1):
         own_limits = limits if is_last and number == len(versions) else limits.share(APPLICATION_SHARE)
         subject = settings.subject if settings.command else application.name
+        show_position(f"application {number} of {len(versions)}")
         try:
             results += check(subject, application, old, own_limits)
         except OnlyPolicies:
@@ -157,6 +162,7 @@ def check_applications(
             results.append(error.make_result(subject, KIND))
             if base:
                 base.checked.append(subject)
+    show_position("")
     if base:
         return results
     if not results:
@@ -177,8 +183,7 @@ def _check_application(
     limits: Limits,
     *,
     out: str | None,
-    executor: Executor | None,
-    progress: Callable[[int, int], None] | None,
+    explorer: Explorer,
     suggest: bool,
     base: Base | None,
 ) -> list[Result]:
@@ -260,8 +265,7 @@ def _check_application(
             limits,
             only_new=settings.only_new or base is not None,
             out=out,
-            executor=executor,
-            progress=progress,
+            explorer=explorer,
             suggest=suggest,
             finder=finder,
         )

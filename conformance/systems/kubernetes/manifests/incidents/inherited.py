@@ -24,7 +24,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.cluster.groups import li
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.obstacles import find_obstacles
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.workloads import KINDS
 from kubeproof.conformance.systems.kubernetes.manifests.events import applies_change, parse_event
-from kubeproof.conformance.systems.kubernetes.manifests.exploration import explore
+from kubeproof.conformance.systems.kubernetes.manifests.explorer import Explorer
 from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Counterexample, Identity, Outcome
 from kubeproof.conformance.systems.kubernetes.manifests.problem import Change, Problem
 from kubeproof.conformance.systems.kubernetes.manifests.search.examination import FIRST_EFFORT
@@ -32,7 +32,6 @@ from kubeproof.conformance.systems.kubernetes.manifests.starts import derive_pro
 from kubeproof.conformance.systems.kubernetes.manifests.wiring import WIRING
 from kubeproof.conformance.systems.kubernetes.manifests.world.world import Cluster
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, make_ref
-from kubeproof.conformance.workers.executor import Executor
 
 OF_GROUPS = (
     *KINDS,
@@ -66,7 +65,7 @@ class Inheritance:
 
 
 def find_inherited(
-    problem: Problem, former_change: Change, counterexamples: Sequence[Counterexample], limits: Limits, executor: Executor | None
+    problem: Problem, former_change: Change, counterexamples: Sequence[Counterexample], limits: Limits, explorer: Explorer
 ) -> Inheritance:
     """Compare the violations of a change with those of its deployed version. There a rollout applies that version again."""
     if problem.old is None:
@@ -87,7 +86,7 @@ def find_inherited(
         # Most violations are found long before a search could finish.
         for effort in FIRST_EFFORT, None:
             doubtful = inheritance.select_doubtful(counterexamples)
-            for identity, is_inherited in comparison.search_deployed(doubtful, limits, executor, effort):
+            for identity, is_inherited in comparison.search_deployed(doubtful, limits, explorer, effort):
                 inheritance.record(identity, is_inherited=is_inherited)
     return inheritance
 
@@ -154,7 +153,7 @@ class _Comparison:
         return {workload.ref for workload in deployed if workload.ref in counterexample.group or not workload.updated}
 
     def search_deployed(
-        self, doubtful: Sequence[Counterexample], limits: Limits, executor: Executor | None, effort: int | None
+        self, doubtful: Sequence[Counterexample], limits: Limits, explorer: Explorer, effort: int | None
     ) -> Iterator[tuple[Identity, bool]]:
         """Explore the events and groups of some violations. Yield each that this decides, and whether it is inherited."""
         by_event: dict[str, list[Counterexample]] = {}
@@ -168,7 +167,7 @@ class _Comparison:
         for (refs, is_current), names in events.items():
             deployed = self._deployed if is_current else replace(self._deployed, invariants=self._problem.former_invariants or ())
             deployed = replace(deployed, tells_causes=True, sought=tuple([example.identity for example in doubtful]))
-            for outcome in explore(deployed, names, limits, executor=executor, only=refs, effort=effort).outcomes:
+            for outcome in explorer.explore(deployed, names, limits, only=refs, effort=effort).outcomes:
                 for example in by_event[outcome.event]:
                     codes = [found.identity[3] for found in outcome.counterexamples if found.identity[:3] == example.identity[:3]]
                     is_inherited = is_no_worse(example.identity[3], codes)

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import re
 import time
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
 from zlib import crc32
@@ -33,7 +33,7 @@ from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 from kubeproof.conformance.systems.kubernetes.invariants.static import Assessment
 from kubeproof.conformance.systems.kubernetes.manifests.accepted import LEFT_OUT, Acceptance
 from kubeproof.conformance.systems.kubernetes.manifests.events import DEFAULT_EVENTS, DEFAULT_EVENTS_OF_CHANGE, applies_change
-from kubeproof.conformance.systems.kubernetes.manifests.exploration import explore
+from kubeproof.conformance.systems.kubernetes.manifests.explorer import Explorer
 from kubeproof.conformance.systems.kubernetes.manifests.fields.rejections import VALIDATED
 from kubeproof.conformance.systems.kubernetes.manifests.incidents import runs
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.accounts import (
@@ -58,7 +58,6 @@ from kubeproof.conformance.systems.kubernetes.manifests.risks import FACTS, OBJE
 from kubeproof.conformance.systems.kubernetes.manifests.starts import derive_problem, is_installed_at_minimum
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count, join_with_and
-from kubeproof.conformance.workers.executor import Executor, InProcess
 
 KIND = "manifests"
 NEW_VERSION_SHARE = 0.7
@@ -77,8 +76,7 @@ def check_manifests(
     *,
     only_new: bool = False,
     out: str | None = None,
-    executor: Executor | None = None,
-    progress: Callable[[int, int], None] | None = None,
+    explorer: Explorer,
     suggest: bool = True,
     finder: ValuesFinder | None = None,
 ) -> list[Result]:
@@ -97,7 +95,7 @@ def check_manifests(
     exploration = Exploration(())
     if inputs.has_workloads:
         searched = replace(problem, tells_causes=is_compared)
-        exploration = explore(searched, chosen, own_limits, executor=executor or InProcess(), progress=progress)
+        exploration = explorer.explore(searched, chosen, own_limits)
     outcomes = [outcome for outcome in exploration.outcomes if outcome.checked]
     if LEFT_OUT in inputs.forbidden and (events or not outcomes):
         outcomes = [*exploration.outcomes]
@@ -125,7 +123,7 @@ def check_manifests(
     compared = [outcome for outcome in outcomes if only_new or not (events or applies_change(outcome.event))]
     counterexamples = [example for outcome in compared for example in outcome.counterexamples]
     unaccepted = [example for example in counterexamples if find_user_reason(inputs, example) is None]
-    inheritance = find_inherited(problem, inputs.former_change, unaccepted, limits, executor)
+    inheritance = find_inherited(problem, inputs.former_change, unaccepted, limits, explorer)
     outcomes[0] = _add_assessment(outcomes[0], inputs.assessment, inheritance if only_new else Inheritance())
     stand_ins = {stand_in.ref for stand_in in inputs.stand_ins}
     reporter = _Reporter(
@@ -133,7 +131,7 @@ def check_manifests(
         inputs,
         problem,
         out,
-        Adviser(problem, exploration.outcomes, limits, executor, finder, stand_ins) if suggest and inputs.has_workloads else None,
+        Adviser(problem, exploration.outcomes, limits, explorer, finder, stand_ins) if suggest and inputs.has_workloads else None,
     )
     results = []
     for outcome in outcomes:

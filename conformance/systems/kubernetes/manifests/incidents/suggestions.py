@@ -26,7 +26,7 @@ from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.verdict import InvalidInput, Verdict
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.inventory import find_autoscaler_limits
 from kubeproof.conformance.systems.kubernetes.manifests.events import DEFAULT_EVENTS
-from kubeproof.conformance.systems.kubernetes.manifests.exploration import explore
+from kubeproof.conformance.systems.kubernetes.manifests.explorer import Explorer
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.change_remedies import advise_on_change
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.dependency_remedies import propose_dependency_remedies
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.job_remedies import propose_job_remedies
@@ -46,7 +46,6 @@ from kubeproof.conformance.systems.kubernetes.manifests.problem import Problem
 from kubeproof.conformance.systems.kubernetes.manifests.traffic import HAZARDS
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, make_ref
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
-from kubeproof.conformance.workers.executor import Executor
 
 SUGGESTIONS_MAX = 2
 REMEDIES_MAX = 3
@@ -81,7 +80,7 @@ class Adviser:
         problem: Problem,
         outcomes: Sequence[Outcome],
         limits: Limits,
-        executor: Executor | None = None,
+        explorer: Explorer | None = None,
         finder: ValuesFinder | None = None,
         stand_ins: Collection[Ref] = (),
     ) -> None:
@@ -89,7 +88,7 @@ class Adviser:
         self._stand_ins = stand_ins
         self._problem = problem
         self._limits = limits
-        self._executor = executor
+        self._explorer = explorer or Explorer()
         self._objects = {make_ref(value): value for value in problem.objects}
         self._asked = {outcome.event: outcome for outcome in outcomes}
         # A user who checks only drains must still learn that a change would block the next rollout.
@@ -201,7 +200,7 @@ class Adviser:
                 raise LimitReached(f"{STATES_MAX} states")
             events = [name for name in dict.fromkeys([event, *soon]) if (key, group, name) not in self._outcomes]
             problem = replace(self._problem, objects=tuple(self._apply(changes).values()))
-            for outcome in explore(problem, events, self._limits, executor=self._executor, only=group, effort=EFFORT).outcomes:
+            for outcome in self._explorer.explore(problem, events, self._limits, only=group, effort=EFFORT).outcomes:
                 self._outcomes[key, group, outcome.event] = outcome
                 self._states += outcome.states
             self._states += STATES_PER_OBJECT * len(problem.objects)

@@ -6,6 +6,7 @@ import yaml
 
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.kubernetes.inputs.documents import Printed
+from kubeproof.conformance.systems.kubernetes.manifests.explorer import Explorer
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.results import check_manifests
 from kubeproof.conformance.systems.kubernetes.manifests.problem import Problem
 from kubeproof.conformance.systems.kubernetes.manifests.reading import read_inputs
@@ -43,5 +44,5 @@ def decide(new, old=(), event="install", *, only_new=False, **options):
     """Return the result of an event."""
     inputs = read_versions(new, old, **options)
     problem = Problem(inputs.objects, inputs.old, change=inputs.change, deployer=inputs.deployer)
-    [result] = check_manifests("shop", inputs, problem, [event], Limits(), only_new=only_new, suggest=False)
+    [result] = check_manifests("shop", inputs, problem, [event], Limits(), only_new=only_new, explorer=Explorer(), suggest=False)
     return result

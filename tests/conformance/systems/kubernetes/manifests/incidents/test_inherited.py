@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
+from kubeproof.conformance.systems.kubernetes.manifests import explorer
 from kubeproof.conformance.systems.kubernetes.manifests.exploration import explore
-from kubeproof.conformance.systems.kubernetes.manifests.incidents import inherited
 from tests.conformance.systems.kubernetes.manifests import builders as b
 from tests.conformance.systems.kubernetes.manifests.incidents.shops import explored, saved
 from tests.conformance.systems.kubernetes.manifests.test_changing import ports, service, web
@@ -23,6 +23,15 @@ def stuck(name, replicas=1, cpu=0):
     return [b.workload(name, replicas, cpu=cpu), b.budget(name, minAvailable=1)]
 
 
+def limit_deployed(monkeypatch):
+    """Let no search of the deployed version finish."""
+
+    def explore_briefly(problem, *arguments, **options):
+        return explore(problem, *arguments, **options | ({} if problem.old else {"effort": 1}))
+
+    monkeypatch.setattr(explorer, "explore", explore_briefly)
+
+
 def objects(result):
     return [[each["object"] for each in result[name]] for name in ("violations", "accepted_violations")]
 
@@ -37,7 +46,7 @@ def test_only_new_violations_fail_and_the_others_are_listed(change):
 
 @pytest.mark.long
 def test_an_unchanged_workload_is_not_searched_again(change, monkeypatch):
-    monkeypatch.delattr(inherited, "explore")
+    limit_deployed(monkeypatch)
     [result] = change([*stuck("a"), *stuck("b", 2)], [*stuck("a"), *stuck("b", 2, cpu=1)], "--event", "drain", "--only-new")
     assert (result["verdict"], objects(result)) == ("holds", [[], ["Deployment a"]])
     assert "drain_ends" not in result["properties"]
@@ -50,7 +59,7 @@ def test_a_new_budget_changes_an_unchanged_workload(change):
 
 @pytest.mark.long
 def test_what_is_undecided_in_the_deployed_version_is_neither_new_nor_excused(change, monkeypatch):
-    monkeypatch.setattr(inherited, "explore", lambda *arguments, **options: explore(*arguments, **options | {"effort": 1}))
+    limit_deployed(monkeypatch)
     [result] = change(stuck("a"), stuck("a", cpu=1), "--event", "drain", "--only-new")
     assert (result["verdict"], result["properties"]["drain_ends"], objects(result)) == ("unknown", "unknown", [[], []])
     assert "may not be new" in result["message"]
