@@ -135,6 +135,8 @@ MOVED = {
     "conformance.record.etcd.beside": "conformance.record.etcd.differential",
     "conformance.systems.control_plane.flat": "conformance.systems.kubernetes.model.normalization",
     "conformance.systems.control_plane.unhurried": "conformance.systems.kubernetes.model.lazy_delivery",
+    "conformance.jobs.job": "conformance.commands.job",
+    "conformance.jobs.requirements": "conformance.commands.requirements",
     # These generators of the repository's own files are in tools/, which no wheel has. Their names lead to what they describe.
     "conformance.proofs.pages": "conformance.proofs.describe",
     "conformance.cli.record_traces": "conformance.systems.raft.simulation.demonstrate",

@@ -21,7 +21,7 @@ from kubeproof.conformance.cli.command import Command
 from kubeproof.conformance.cli.durations import Seconds
 from kubeproof.conformance.cli.options import OneOf, add_engine_options, cluster_option, jobs_option, make_release_option
 from kubeproof.conformance.cli.output import Report
-from kubeproof.conformance.jobs.job import CheckInput
+from kubeproof.conformance.commands.job import CheckInput
 from kubeproof.conformance.report.results import ResultFormatter, format_check_result
 from kubeproof.conformance.run.limits import Limits, available_processors
 from kubeproof.conformance.run.verdict import Result

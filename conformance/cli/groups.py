@@ -16,8 +16,8 @@ from typing import BinaryIO
 import click
 
 from kubeproof.conformance.cli.output import Report
-from kubeproof.conformance.jobs.job import Job
-from kubeproof.conformance.jobs.requirements import decide_ci_verdict
+from kubeproof.conformance.commands.job import Job
+from kubeproof.conformance.commands.requirements import decide_ci_verdict
 from kubeproof.conformance.report.hazards import list_reachable_hazards
 from kubeproof.conformance.report.lines import select_brief
 from kubeproof.conformance.report.manifests import (

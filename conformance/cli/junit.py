@@ -14,7 +14,7 @@ import click
 
 from kubeproof.conformance.cli.output import list_annotations, locate_finding
 from kubeproof.conformance.cli.repository import relate_to_root
-from kubeproof.conformance.jobs.requirements import decide_ci_verdict
+from kubeproof.conformance.commands.requirements import decide_ci_verdict
 from kubeproof.conformance.report.apiserver import format_api_server_result
 from kubeproof.conformance.report.components import format_component_result
 from kubeproof.conformance.report.elector import format_elector_result

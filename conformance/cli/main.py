@@ -1,7 +1,7 @@
 """The entry point of the `kubeproof` program: dispatches to a command, and turns every exception into an exit code.
 
 Scripts rely on 1 meaning a violation, so neither a usage error, a closed pipe nor a crash may exit with Python's or click's
-default codes. Each command is in a module of this folder, which is imported when it is needed. Engines are imported only when
+default codes. Each command has a module, which is imported when it is needed. Engines are imported only when
 their command runs, so that `kubeproof --help` starts fast.
 """
 
@@ -85,8 +85,8 @@ GROUPS = {
     },
 }
 """The commands with the first sentences of their help, so that listing them imports none."""
-MODULES = {"spec": "prove", "report": "show", "export": "show"}
-"""The other commands have a module of their own name."""
+MODULES = {"spec": "conformance.cli.prove", "report": "conformance.cli.show", "export": "conformance.cli.show"}
+"""The other commands have a module of their name here, or else a folder in commands/."""
 
 
 def main() -> None:
@@ -144,9 +144,17 @@ class _ImportedOnUse(UserDict[str, Any]):
             raise KeyError(name)
         function = name.replace("-", "_")
         with pause_collector():
-            module = import_module(f"{__package__}.{MODULES.get(name, function)}")
+            module = import_module(f"kubeproof.{_name_module(function)}")
         command: click.Command = getattr(module, "help_" if name == "help" else function)
         return command
+
+
+def _name_module(command: str) -> str:
+    if command in MODULES:
+        return MODULES[command]
+    if os.path.exists(os.path.join(os.path.dirname(__file__), f"{command}.py")):
+        return f"conformance.cli.{command}"
+    return f"conformance.commands.{command}.cli"
 
 
 class _Commands(click.Group):

@@ -26,7 +26,7 @@ from kubeproof.conformance.cli.durations import Seconds
 from kubeproof.conformance.cli.output import Report
 from kubeproof.conformance.cli.sarif import write_sarif
 from kubeproof.conformance.cli.table import print_table
-from kubeproof.conformance.jobs.requirements import Requirements
+from kubeproof.conformance.commands.requirements import Requirements
 from kubeproof.conformance.report import require_extra, write_report
 from kubeproof.conformance.run.releases import read_release
 from kubeproof.conformance.run.verdict import InvalidInput, Result

@@ -18,8 +18,8 @@ from typing import TYPE_CHECKING, BinaryIO, NamedTuple, TypeVar
 from kubeproof.conformance.cli.command import note_rejection
 from kubeproof.conformance.cli.repository import relate_to_root
 from kubeproof.conformance.cli.table import print_text
-from kubeproof.conformance.jobs.job import CheckInput, Job
-from kubeproof.conformance.jobs.requirements import Requirements, decide_ci_verdict
+from kubeproof.conformance.commands.job import CheckInput, Job
+from kubeproof.conformance.commands.requirements import Requirements, decide_ci_verdict
 from kubeproof.conformance.report.fields import get_counterexample, get_evidence, get_line, get_run
 from kubeproof.conformance.report.lines import format_omitted, select_brief
 from kubeproof.conformance.report.results import ResultFormatter, format_result

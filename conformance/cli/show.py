@@ -21,7 +21,7 @@ from kubeproof.conformance.cli.command import Command, Option
 from kubeproof.conformance.cli.options import OneOf, json_option
 from kubeproof.conformance.cli.output import Report
 from kubeproof.conformance.cli.table import print_text
-from kubeproof.conformance.jobs.job import CheckInput
+from kubeproof.conformance.commands.job import CheckInput
 from kubeproof.conformance.report.results import make_printable
 from kubeproof.conformance.run.files import write_atomically
 from kubeproof.conformance.run.limits import Limits

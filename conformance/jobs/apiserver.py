@@ -11,7 +11,7 @@ import secrets
 from collections.abc import Mapping
 from pathlib import Path
 
-from kubeproof.conformance.jobs.job import Job
+from kubeproof.conformance.commands.job import Job
 from kubeproof.conformance.operators.options import split_command
 from kubeproof.conformance.report.apiserver import format_api_server_result
 from kubeproof.conformance.run.extras import require_extra

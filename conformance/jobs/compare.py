@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from kubeproof.conformance.jobs.job import CheckInput
+from kubeproof.conformance.commands.job import CheckInput
 from kubeproof.conformance.run.limits import Limits, available_processors
 from kubeproof.conformance.run.verdict import InvalidInput, Result
 

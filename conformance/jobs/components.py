@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import os
 
+from kubeproof.conformance.commands.job import Job, choose_subfolder
 from kubeproof.conformance.conform.campaign import ComponentUnderTest
 from kubeproof.conformance.conform.components import COMPONENTS
 from kubeproof.conformance.conform.result import KIND, check_component, require_hazards
 from kubeproof.conformance.conform.scripts import list_scripts
-from kubeproof.conformance.jobs.job import Job, choose_subfolder
 from kubeproof.conformance.operators.ledger import NO_FAULT
 from kubeproof.conformance.operators.options import Options, split_command
 from kubeproof.conformance.operators.result import prepare_campaign

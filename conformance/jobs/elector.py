@@ -6,7 +6,7 @@ import re
 import shlex
 from pathlib import Path
 
-from kubeproof.conformance.jobs.job import Job
+from kubeproof.conformance.commands.job import Job
 from kubeproof.conformance.operators.options import split_command
 from kubeproof.conformance.report.elector import format_elector_result
 from kubeproof.conformance.run.configuration import read_pattern

@@ -6,7 +6,7 @@ import time
 from collections.abc import Callable, Iterator, Sequence
 from functools import partial
 
-from kubeproof.conformance.jobs.job import Job
+from kubeproof.conformance.commands.job import Job
 from kubeproof.conformance.run.decision import report_gap
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.internal_errors import report_internal_error

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from pathlib import Path
 
-from kubeproof.conformance.jobs.job import Job, choose_subfolder
+from kubeproof.conformance.commands.job import Job, choose_subfolder
 from kubeproof.conformance.operators.harness.surroundings import Surroundings
 from kubeproof.conformance.operators.options import Configured, Options, split_command
 from kubeproof.conformance.report.operators import format_operator_result

@@ -16,13 +16,13 @@ from typing import TYPE_CHECKING
 
 from msgspec import structs
 
+from kubeproof.conformance.commands.job import Job, split_job
+from kubeproof.conformance.commands.requirements import Requirements
 from kubeproof.conformance.jobs.apiserver import make_api_server_job
 from kubeproof.conformance.jobs.explore import UserInputs, explore_input, has_files
 from kubeproof.conformance.jobs.failover import list_clusters
-from kubeproof.conformance.jobs.job import Job, split_job
 from kubeproof.conformance.jobs.manifests import BASE_SUBJECT, collect_results, generate_event_jobs
 from kubeproof.conformance.jobs.operators import make_configured_job
-from kubeproof.conformance.jobs.requirements import Requirements
 from kubeproof.conformance.operators.options import Options
 from kubeproof.conformance.report.exploration import format_exploration
 from kubeproof.conformance.report.outages import format_failure

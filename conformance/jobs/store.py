@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
+from kubeproof.conformance.commands.job import Job
 from kubeproof.conformance.conform.store.result import KIND, Options, check_store
-from kubeproof.conformance.jobs.job import Job
 from kubeproof.conformance.record.etcd.client import User
 from kubeproof.conformance.record.etcd.endpoint import Security
 from kubeproof.conformance.record.interruption import interrupt_on_signals

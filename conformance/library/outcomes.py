@@ -14,7 +14,7 @@ from typing import Any, Self, TypeVar
 import click
 import msgspec
 
-from kubeproof.conformance.jobs.job import Job
+from kubeproof.conformance.commands.job import Job
 from kubeproof.conformance.report.hazards import list_reachable_hazards
 from kubeproof.conformance.report.results import ResultFormatter, format_result
 from kubeproof.conformance.run.details.exploration import WorkloadSearch

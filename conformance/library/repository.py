@@ -5,8 +5,8 @@ from __future__ import annotations
 from contextlib import ExitStack
 from dataclasses import replace
 
+from kubeproof.conformance.commands.requirements import decide_ci_verdict
 from kubeproof.conformance.jobs.repository import HERE, Verification, share_limits
-from kubeproof.conformance.jobs.requirements import decide_ci_verdict
 from kubeproof.conformance.library.outcomes import Outcome, Outcomes, make_outcome
 from kubeproof.conformance.run.releases import GivenRelease, read_release
 from kubeproof.conformance.run.verdict import InvalidInput, exit_code

@@ -10,7 +10,7 @@ from importlib.metadata import version
 import pytest
 
 import kubeproof
-from kubeproof.conformance.jobs.job import Job
+from kubeproof.conformance.commands.job import Job
 from kubeproof.conformance.run.internal_errors import DEBUG, ROOT, report_internal_error
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import exit_code

@@ -1,0 +1,1 @@
+"""`kubeproof conform`, with a folder for each kind of component."""
