@@ -137,6 +137,9 @@ MOVED = {
     "conformance.systems.control_plane.unhurried": "conformance.systems.kubernetes.model.lazy_delivery",
     "conformance.jobs.job": "conformance.commands.job",
     "conformance.jobs.requirements": "conformance.commands.requirements",
+    "conformance.cli.conform_elector": "conformance.commands.conform.elector.cli",
+    "conformance.jobs.elector": "conformance.commands.conform.elector.job",
+    "conformance.report.elector": "conformance.commands.conform.elector.presenter",
     # These generators of the repository's own files are in tools/, which no wheel has. Their names lead to what they describe.
     "conformance.proofs.pages": "conformance.proofs.describe",
     "conformance.cli.record_traces": "conformance.systems.raft.simulation.demonstrate",

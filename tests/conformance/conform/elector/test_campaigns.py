@@ -8,8 +8,8 @@ from functools import partial
 import pytest
 
 from kubeproof.conformance.check.check import check_file
+from kubeproof.conformance.commands.conform.elector.presenter import format_elector_result
 from kubeproof.conformance.conform.elector.locks import LockFormat
-from kubeproof.conformance.report.elector import format_elector_result
 from kubeproof.conformance.run.gaps import GapKind
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput, Verdict

@@ -13,7 +13,7 @@ from kubeproof.conformance.cli.command import Command
 from kubeproof.conformance.cli.durations import Duration
 from kubeproof.conformance.cli.options import Decorator, add_engine_options, create_out_folder, forbid_option, make_jobs_option
 from kubeproof.conformance.cli.output import Report
-from kubeproof.conformance.jobs.elector import DEFAULTS, make_elector_job
+from kubeproof.conformance.commands.conform.elector.job import DEFAULTS, make_elector_job
 from kubeproof.conformance.scenarios.entries import ElectorEntry
 
 

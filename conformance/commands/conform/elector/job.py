@@ -6,9 +6,9 @@ import re
 import shlex
 from pathlib import Path
 
+from kubeproof.conformance.commands.conform.elector.presenter import format_elector_result
 from kubeproof.conformance.commands.job import Job
 from kubeproof.conformance.operators.options import split_command
-from kubeproof.conformance.report.elector import format_elector_result
 from kubeproof.conformance.run.configuration import read_pattern
 from kubeproof.conformance.run.extras import require_extra
 from kubeproof.conformance.run.limits import Limits

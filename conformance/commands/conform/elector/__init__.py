@@ -1,0 +1,1 @@
+"""`kubeproof conform elector` tests an implementation of leader election."""
