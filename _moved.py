@@ -140,6 +140,9 @@ MOVED = {
     "conformance.cli.conform_elector": "conformance.commands.conform.elector.cli",
     "conformance.jobs.elector": "conformance.commands.conform.elector.job",
     "conformance.report.elector": "conformance.commands.conform.elector.presenter",
+    "conformance.cli.conform_store": "conformance.commands.conform.store.cli",
+    "conformance.jobs.store": "conformance.commands.conform.store.job",
+    "conformance.report.store": "conformance.commands.conform.store.presenter",
     # These generators of the repository's own files are in tools/, which no wheel has. Their names lead to what they describe.
     "conformance.proofs.pages": "conformance.proofs.describe",
     "conformance.cli.record_traces": "conformance.systems.raft.simulation.demonstrate",

@@ -15,6 +15,7 @@ import click
 from kubeproof.conformance.cli.output import list_annotations, locate_finding
 from kubeproof.conformance.cli.repository import relate_to_root
 from kubeproof.conformance.commands.conform.elector.presenter import format_elector_result
+from kubeproof.conformance.commands.conform.store.presenter import format_store_result
 from kubeproof.conformance.commands.requirements import decide_ci_verdict
 from kubeproof.conformance.report.apiserver import format_api_server_result
 from kubeproof.conformance.report.components import format_component_result
@@ -22,7 +23,6 @@ from kubeproof.conformance.report.exploration import format_exploration
 from kubeproof.conformance.report.hazards import summarize_hazards
 from kubeproof.conformance.report.operators import format_operator_result
 from kubeproof.conformance.report.results import format_check_result, format_title, get_manifests_event, make_printable
-from kubeproof.conformance.report.store import format_store_result
 from kubeproof.conformance.run.details.apiserver import ApiServerDetails
 from kubeproof.conformance.run.details.campaign import ComponentDetails
 from kubeproof.conformance.run.details.elector import ElectorDetails

@@ -183,8 +183,8 @@ class Verification:
         self, name: str, entry: ComponentEntry | ApiServerEntry | StoreEntry | ElectorEntry
     ) -> Iterator[Job]:
         from kubeproof.conformance.commands.conform.elector.job import make_elector_job
+        from kubeproof.conformance.commands.conform.store.job import make_store_job
         from kubeproof.conformance.jobs.components import add_entry_options, list_component_jobs
-        from kubeproof.conformance.jobs.store import make_store_job
 
         match entry:
             case ApiServerEntry():

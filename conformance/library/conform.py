@@ -183,7 +183,7 @@ def conform_store(
 
     `user` is a name with its password. The other arguments are the options of `kubeproof conform store`. Raises InvalidInput.
     """
-    from kubeproof.conformance.jobs.store import make_store_job
+    from kubeproof.conformance.commands.conform.store.job import make_store_job
     from kubeproof.conformance.record.etcd.client import User
 
     entry = make_entry(

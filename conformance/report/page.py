@@ -20,6 +20,7 @@ from jinja2 import Environment, FileSystemLoader, StrictUndefined
 from msgspec import UNSET, structs
 
 from kubeproof.conformance.commands.conform.elector.presenter import format_elector_findings
+from kubeproof.conformance.commands.conform.store.presenter import format_needs
 from kubeproof.conformance.interactive.page import ASSETS
 from kubeproof.conformance.report import outage_charts, outages
 from kubeproof.conformance.report.apiserver import format_guarantees
@@ -41,7 +42,6 @@ from kubeproof.conformance.report.plane_drawing import draw_plane
 from kubeproof.conformance.report.proofs import is_exception, summarize_proofs
 from kubeproof.conformance.report.results import format_title, format_write_diff, sort_evidence_by_time
 from kubeproof.conformance.report.searches import format_searches
-from kubeproof.conformance.report.store import format_needs
 from kubeproof.conformance.report.time_axis import build_time_axis, complete_incident, format_legend
 from kubeproof.conformance.report.timing import format_failures
 from kubeproof.conformance.run.details.apiserver import ApiServerDetails

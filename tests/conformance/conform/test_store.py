@@ -15,12 +15,12 @@ from types import SimpleNamespace
 import pytest
 from click.testing import CliRunner
 
-from kubeproof.conformance.cli.conform_store import store
+from kubeproof.conformance.commands.conform.store.cli import store
+from kubeproof.conformance.commands.conform.store.presenter import format_store_result
 from kubeproof.conformance.conform.store import compaction, concurrency, events, probe, progress, result, watch
 from kubeproof.conformance.conform.store.needs import COMPACTION_NEEDS, EXTRAS, NEEDS
 from kubeproof.conformance.record.etcd.client import DEADLINE_EXCEEDED, PERMISSION_DENIED, Client, Failed
 from kubeproof.conformance.record.etcd.endpoint import Security
-from kubeproof.conformance.report.store import format_store_result
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.serve.credentials import generate_certificate
 from kubeproof.impl.etcd.requests import StatusRequest

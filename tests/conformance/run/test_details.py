@@ -134,7 +134,7 @@ def test_the_result_of_an_operator_obeys_the_schema():
 
 @pytest.mark.long
 def test_the_result_of_a_store_obeys_the_schema():
-    from kubeproof.conformance.cli.conform_store import store
+    from kubeproof.conformance.commands.conform.store.cli import store
     from tests.conformance.conform.test_store import serving
 
     with serving() as url:

@@ -64,6 +64,6 @@ def store(user: str | None, report: Report, **keys: Any) -> int:
       kubeproof conform store --endpoint http://127.0.0.1:2379 --compact
       kubeproof conform store --endpoint https://127.0.0.1:2379 --cacert ca.crt --cert client.crt --key client.key --no-compact
     """
-    from kubeproof.conformance.jobs.store import make_store_job
+    from kubeproof.conformance.commands.conform.store.job import make_store_job
 
     return report.run_all(make_store_job(StoreEntry(**keys), ask_for_user(user)))

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
+from kubeproof.conformance.commands.conform.store.presenter import format_store_result
 from kubeproof.conformance.commands.job import Job
 from kubeproof.conformance.conform.store.result import KIND, Options, check_store
 from kubeproof.conformance.record.etcd.client import User
 from kubeproof.conformance.record.etcd.endpoint import Security
 from kubeproof.conformance.record.interruption import interrupt_on_signals
-from kubeproof.conformance.report.store import format_store_result
 from kubeproof.conformance.run.configuration import read_pattern
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.progress import show_progress

@@ -1,0 +1,1 @@
+"""`kubeproof conform store` tests etcd or a replacement."""
