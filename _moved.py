@@ -143,6 +143,9 @@ MOVED = {
     "conformance.cli.conform_store": "conformance.commands.conform.store.cli",
     "conformance.jobs.store": "conformance.commands.conform.store.job",
     "conformance.report.store": "conformance.commands.conform.store.presenter",
+    "conformance.cli.conform_apiserver": "conformance.commands.conform.apiserver.cli",
+    "conformance.jobs.apiserver": "conformance.commands.conform.apiserver.job",
+    "conformance.report.apiserver": "conformance.commands.conform.apiserver.presenter",
     # These generators of the repository's own files are in tools/, which no wheel has. Their names lead to what they describe.
     "conformance.proofs.pages": "conformance.proofs.describe",
     "conformance.cli.record_traces": "conformance.systems.raft.simulation.demonstrate",

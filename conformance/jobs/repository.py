@@ -16,9 +16,9 @@ from typing import TYPE_CHECKING
 
 from msgspec import structs
 
+from kubeproof.conformance.commands.conform.apiserver.job import make_api_server_job
 from kubeproof.conformance.commands.job import Job, split_job
 from kubeproof.conformance.commands.requirements import Requirements
-from kubeproof.conformance.jobs.apiserver import make_api_server_job
 from kubeproof.conformance.jobs.explore import UserInputs, explore_input, has_files
 from kubeproof.conformance.jobs.failover import list_clusters
 from kubeproof.conformance.jobs.manifests import BASE_SUBJECT, collect_results, generate_event_jobs

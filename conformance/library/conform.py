@@ -6,8 +6,8 @@ import pathlib
 from collections.abc import Mapping, Sequence
 from typing import Literal
 
+from kubeproof.conformance.commands.conform.apiserver.job import make_api_server_job
 from kubeproof.conformance.commands.conform.elector.job import DEFAULTS, make_elector_job
-from kubeproof.conformance.jobs.apiserver import make_api_server_job
 from kubeproof.conformance.library.arguments import Names, Path, Paths, format_path, list_names, make_entry
 from kubeproof.conformance.library.outcomes import Outcomes, Tested, TestedElector, TestedServers, TestedStore, run_job
 from kubeproof.conformance.operators.options import PATIENCE_S, Options, split_command

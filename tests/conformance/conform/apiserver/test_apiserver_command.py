@@ -7,7 +7,7 @@ import shutil
 import pytest
 from click.testing import CliRunner
 
-from kubeproof.conformance.cli.conform_apiserver import apiserver
+from kubeproof.conformance.commands.conform.apiserver.cli import apiserver
 from kubeproof.conformance.conform.apiserver import campaign, load, races, reads, testbed
 from kubeproof.conformance.conform.apiserver.faults import FAULTS
 from kubeproof.conformance.conform.apiserver.resources import POD

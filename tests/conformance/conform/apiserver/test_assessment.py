@@ -5,6 +5,7 @@ from types import SimpleNamespace
 
 import pytest
 
+from kubeproof.conformance.commands.conform.apiserver.presenter import draw_lanes
 from kubeproof.conformance.conform.apiserver import writes
 from kubeproof.conformance.conform.apiserver.campaign import Record
 from kubeproof.conformance.conform.apiserver.client import Address, Client, Request, Response
@@ -16,7 +17,6 @@ from kubeproof.conformance.conform.apiserver.shrinking import check_entries, shr
 from kubeproof.conformance.conform.apiserver.steps import list_steps
 from kubeproof.conformance.conform.apiserver.watches import Stream
 from kubeproof.conformance.conform.apiserver.work import Tally, Work
-from kubeproof.conformance.report.apiserver import draw_lanes
 from kubeproof.conformance.run import decision
 from kubeproof.conformance.systems.kubernetes.logs.facts.trials import StoreTraffic
 

@@ -11,9 +11,9 @@ import secrets
 from collections.abc import Mapping
 from pathlib import Path
 
+from kubeproof.conformance.commands.conform.apiserver.presenter import format_api_server_result
 from kubeproof.conformance.commands.job import Job
 from kubeproof.conformance.operators.options import split_command
-from kubeproof.conformance.report.apiserver import format_api_server_result
 from kubeproof.conformance.run.extras import require_extra
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.names import require_known

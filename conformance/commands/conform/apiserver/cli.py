@@ -14,7 +14,7 @@ from kubeproof.conformance.cli.completion import make_id_completer
 from kubeproof.conformance.cli.durations import Seconds
 from kubeproof.conformance.cli.options import add_engine_options, create_out_folder, forbid_option, make_list_option
 from kubeproof.conformance.cli.output import Report
-from kubeproof.conformance.jobs.apiserver import make_api_server_job
+from kubeproof.conformance.commands.conform.apiserver.job import make_api_server_job
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.scenarios.entries import ApiServerEntry
 

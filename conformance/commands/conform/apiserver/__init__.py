@@ -1,0 +1,1 @@
+"""`kubeproof conform apiserver` tests API servers."""
