@@ -146,6 +146,9 @@ MOVED = {
     "conformance.cli.conform_apiserver": "conformance.commands.conform.apiserver.cli",
     "conformance.jobs.apiserver": "conformance.commands.conform.apiserver.job",
     "conformance.report.apiserver": "conformance.commands.conform.apiserver.presenter",
+    "conformance.cli.conform": "conformance.commands.conform.cli",
+    "conformance.jobs.components": "conformance.commands.conform.component.job",
+    "conformance.report.components": "conformance.commands.conform.component.presenter",
     # These generators of the repository's own files are in tools/, which no wheel has. Their names lead to what they describe.
     "conformance.proofs.pages": "conformance.proofs.describe",
     "conformance.cli.record_traces": "conformance.systems.raft.simulation.demonstrate",

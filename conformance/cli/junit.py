@@ -15,10 +15,10 @@ import click
 from kubeproof.conformance.cli.output import list_annotations, locate_finding
 from kubeproof.conformance.cli.repository import relate_to_root
 from kubeproof.conformance.commands.conform.apiserver.presenter import format_api_server_result
+from kubeproof.conformance.commands.conform.component.presenter import format_component_result
 from kubeproof.conformance.commands.conform.elector.presenter import format_elector_result
 from kubeproof.conformance.commands.conform.store.presenter import format_store_result
 from kubeproof.conformance.commands.requirements import decide_ci_verdict
-from kubeproof.conformance.report.components import format_component_result
 from kubeproof.conformance.report.exploration import format_exploration
 from kubeproof.conformance.report.hazards import summarize_hazards
 from kubeproof.conformance.report.operators import format_operator_result

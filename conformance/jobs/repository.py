@@ -182,9 +182,9 @@ class Verification:
     def _generate_conform_jobs(
         self, name: str, entry: ComponentEntry | ApiServerEntry | StoreEntry | ElectorEntry
     ) -> Iterator[Job]:
+        from kubeproof.conformance.commands.conform.component.job import add_entry_options, list_component_jobs
         from kubeproof.conformance.commands.conform.elector.job import make_elector_job
         from kubeproof.conformance.commands.conform.store.job import make_store_job
-        from kubeproof.conformance.jobs.components import add_entry_options, list_component_jobs
 
         match entry:
             case ApiServerEntry():

@@ -44,8 +44,8 @@ def conform(
 
     The arguments are the options of the command, and the limits are for each plan. Raises InvalidInput.
     """
+    from kubeproof.conformance.commands.conform.component.job import add_entry_options, list_component_jobs
     from kubeproof.conformance.conform.components import COMPONENTS
-    from kubeproof.conformance.jobs.components import add_entry_options, list_component_jobs
 
     require_known("component", [component], COMPONENTS)
     entry = make_entry(

@@ -20,12 +20,12 @@ from jinja2 import Environment, FileSystemLoader, StrictUndefined
 from msgspec import UNSET, structs
 
 from kubeproof.conformance.commands.conform.apiserver.presenter import format_guarantees
+from kubeproof.conformance.commands.conform.component.presenter import tabulate_faults
 from kubeproof.conformance.commands.conform.elector.presenter import format_elector_findings
 from kubeproof.conformance.commands.conform.store.presenter import format_needs
 from kubeproof.conformance.interactive.page import ASSETS
 from kubeproof.conformance.report import outage_charts, outages
 from kubeproof.conformance.report.comparison import format_differences
-from kubeproof.conformance.report.components import tabulate_faults
 from kubeproof.conformance.report.fields import (
     get_evidence,
     get_incident,

@@ -101,9 +101,9 @@ def _add_command(name: str, example: str) -> None:
         options: Options,
         report: Report,
     ) -> int:
+        from kubeproof.conformance.commands.conform.component.job import list_component_jobs
         from kubeproof.conformance.conform.components import COMPONENTS
         from kubeproof.conformance.conform.scripts import list_scripts
-        from kubeproof.conformance.jobs.components import list_component_jobs
 
         component = COMPONENTS[name]
         if scripts and is_listing:

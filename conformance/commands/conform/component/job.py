@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 
+from kubeproof.conformance.commands.conform.component.presenter import format_component_result
 from kubeproof.conformance.commands.job import Job, choose_subfolder
 from kubeproof.conformance.conform.campaign import ComponentUnderTest
 from kubeproof.conformance.conform.components import COMPONENTS
@@ -12,7 +13,6 @@ from kubeproof.conformance.conform.scripts import list_scripts
 from kubeproof.conformance.operators.ledger import NO_FAULT
 from kubeproof.conformance.operators.options import Options, split_command
 from kubeproof.conformance.operators.result import prepare_campaign
-from kubeproof.conformance.report.components import format_component_result
 from kubeproof.conformance.run.configuration import read_pattern
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.names import require_known

@@ -1,0 +1,1 @@
+"""`kubeproof conform` tests a controller manager or a scheduler."""
