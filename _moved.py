@@ -149,6 +149,9 @@ MOVED = {
     "conformance.cli.conform": "conformance.commands.conform.cli",
     "conformance.jobs.components": "conformance.commands.conform.component.job",
     "conformance.report.components": "conformance.commands.conform.component.presenter",
+    "conformance.cli.operator": "conformance.commands.operator.cli",
+    "conformance.jobs.operators": "conformance.commands.operator.job",
+    "conformance.report.operators": "conformance.commands.operator.presenter",
     # These generators of the repository's own files are in tools/, which no wheel has. Their names lead to what they describe.
     "conformance.proofs.pages": "conformance.proofs.describe",
     "conformance.cli.record_traces": "conformance.systems.raft.simulation.demonstrate",

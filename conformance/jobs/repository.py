@@ -18,11 +18,11 @@ from msgspec import structs
 
 from kubeproof.conformance.commands.conform.apiserver.job import make_api_server_job
 from kubeproof.conformance.commands.job import Job, split_job
+from kubeproof.conformance.commands.operator.job import make_configured_job
 from kubeproof.conformance.commands.requirements import Requirements
 from kubeproof.conformance.jobs.explore import UserInputs, explore_input, has_files
 from kubeproof.conformance.jobs.failover import list_clusters
 from kubeproof.conformance.jobs.manifests import BASE_SUBJECT, collect_results, generate_event_jobs
-from kubeproof.conformance.jobs.operators import make_configured_job
 from kubeproof.conformance.operators.options import Options
 from kubeproof.conformance.report.exploration import format_exploration
 from kubeproof.conformance.report.outages import format_failure

@@ -9,11 +9,11 @@ from __future__ import annotations
 import os
 from collections.abc import Sequence
 
+from kubeproof.conformance.commands.operator.presenter import format_operator_result
 from kubeproof.conformance.library.arguments import Names, format_path, list_names
 from kubeproof.conformance.library.outcomes import Tested, make_outcome
 from kubeproof.conformance.operators.harness.surroundings import Surroundings
 from kubeproof.conformance.operators.options import PATIENCE_S, Options, split_command
-from kubeproof.conformance.report.operators import format_operator_result
 from kubeproof.conformance.run.configuration import read_pattern
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.releases import GivenRelease, read_release

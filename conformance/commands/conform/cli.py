@@ -15,13 +15,13 @@ import click
 from kubeproof.conformance.cli import manual
 from kubeproof.conformance.cli.command import Command, point_to_manual
 from kubeproof.conformance.cli.completion import make_completer
-from kubeproof.conformance.cli.operator import add_campaign_options
 from kubeproof.conformance.cli.options import forbid_option, print_listing
 from kubeproof.conformance.cli.output import Report
 from kubeproof.conformance.cli.table import print_text
 from kubeproof.conformance.commands.conform.apiserver.cli import apiserver
 from kubeproof.conformance.commands.conform.elector.cli import elector
 from kubeproof.conformance.commands.conform.store.cli import store
+from kubeproof.conformance.commands.operator.cli import add_campaign_options
 from kubeproof.conformance.operators.options import Options
 from kubeproof.conformance.scenarios.entries import ComponentTests
 

@@ -10,7 +10,7 @@ from click.testing import CliRunner
 
 from kubeproof.conformance.cli.command import is_common
 from kubeproof.conformance.cli.main import cli
-from kubeproof.conformance.cli.operator import add_campaign_options
+from kubeproof.conformance.commands.operator.cli import add_campaign_options
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.workers.processes import Processes
 from tools.manual.commands import list_commands

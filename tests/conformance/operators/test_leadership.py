@@ -10,6 +10,7 @@ from types import SimpleNamespace
 
 import pytest
 
+from kubeproof.conformance.commands.operator.presenter import format_operator_result
 from kubeproof.conformance.operators import leadership
 from kubeproof.conformance.operators.campaign import is_starved
 from kubeproof.conformance.operators.harness.inputs import CUTS, Fault, OperatorTest, Point, Step
@@ -17,7 +18,6 @@ from kubeproof.conformance.operators.harness.record import OPERATOR, USER, Cut, 
 from kubeproof.conformance.operators.ledger import Case, Entry, Pass, Status
 from kubeproof.conformance.operators.options import Options
 from kubeproof.conformance.operators.result import check_operator
-from kubeproof.conformance.report.operators import format_operator_result
 from kubeproof.conformance.run.decision import Account, decide
 from kubeproof.conformance.run.limits import Limits
 

@@ -10,9 +10,9 @@ from collections.abc import Sequence
 
 from msgspec import structs
 
+from kubeproof.conformance.commands.operator.presenter import describe_hazard, format_operator_result, label_lines
 from kubeproof.conformance.report.hazards import tabulate_hazards
 from kubeproof.conformance.report.lines import abridge, indent, keep_first
-from kubeproof.conformance.report.operators import describe_hazard, format_operator_result, label_lines
 from kubeproof.conformance.report.tables import tabulate
 from kubeproof.conformance.run.details.campaign import ComponentDetails, FaultRow
 from kubeproof.conformance.run.verdict import Result

@@ -28,7 +28,7 @@ from kubeproof.conformance.cli.options import (
     parse_pattern,
 )
 from kubeproof.conformance.cli.output import Report
-from kubeproof.conformance.jobs.operators import add_releases, make_operator_job
+from kubeproof.conformance.commands.operator.job import add_releases, make_operator_job
 from kubeproof.conformance.operators.options import PATIENCE_S, Configured, Options, split_command
 from kubeproof.impl.release import Release
 

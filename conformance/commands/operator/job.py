@@ -6,9 +6,9 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from kubeproof.conformance.commands.job import Job, choose_subfolder
+from kubeproof.conformance.commands.operator.presenter import format_operator_result
 from kubeproof.conformance.operators.harness.surroundings import Surroundings
 from kubeproof.conformance.operators.options import Configured, Options, split_command
-from kubeproof.conformance.report.operators import format_operator_result
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.progress import show_progress
 from kubeproof.conformance.run.releases import read_release

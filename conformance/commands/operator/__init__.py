@@ -1,0 +1,1 @@
+"""`kubeproof operator` tests an unmodified operator under faults."""
