@@ -152,6 +152,9 @@ MOVED = {
     "conformance.cli.operator": "conformance.commands.operator.cli",
     "conformance.jobs.operators": "conformance.commands.operator.job",
     "conformance.report.operators": "conformance.commands.operator.presenter",
+    "conformance.cli.failover_time": "conformance.commands.failover_time.cli",
+    "conformance.jobs.timing": "conformance.commands.failover_time.job",
+    "conformance.report.timing": "conformance.commands.failover_time.presenter",
     # These generators of the repository's own files are in tools/, which no wheel has. Their names lead to what they describe.
     "conformance.proofs.pages": "conformance.proofs.describe",
     "conformance.cli.record_traces": "conformance.systems.raft.simulation.demonstrate",

@@ -23,6 +23,7 @@ from kubeproof.conformance.commands.conform.apiserver.presenter import format_gu
 from kubeproof.conformance.commands.conform.component.presenter import tabulate_faults
 from kubeproof.conformance.commands.conform.elector.presenter import format_elector_findings
 from kubeproof.conformance.commands.conform.store.presenter import format_needs
+from kubeproof.conformance.commands.failover_time.presenter import format_failures
 from kubeproof.conformance.interactive.page import ASSETS
 from kubeproof.conformance.report import outage_charts, outages
 from kubeproof.conformance.report.comparison import format_differences
@@ -43,7 +44,6 @@ from kubeproof.conformance.report.proofs import is_exception, summarize_proofs
 from kubeproof.conformance.report.results import format_title, format_write_diff, sort_evidence_by_time
 from kubeproof.conformance.report.searches import format_searches
 from kubeproof.conformance.report.time_axis import build_time_axis, complete_incident, format_legend
-from kubeproof.conformance.report.timing import format_failures
 from kubeproof.conformance.run.details.apiserver import ApiServerDetails
 from kubeproof.conformance.run.details.campaign import CampaignDetails, ComponentDetails
 from kubeproof.conformance.run.details.check import CheckDetails

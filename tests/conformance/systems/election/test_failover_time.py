@@ -13,7 +13,7 @@ import pytest
 
 from benchmarks import real_failover
 from kubeproof.conformance.cli.durations import Duration
-from kubeproof.conformance.cli.failover_time import RELEASES_LEASE, failover_time
+from kubeproof.conformance.commands.failover_time.cli import RELEASES_LEASE, failover_time
 from kubeproof.conformance.systems.election.failover_time import (
     Timing,
     analyze_component,

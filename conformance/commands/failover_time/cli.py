@@ -10,7 +10,7 @@ from kubeproof.conformance.cli.command import Command, Option
 from kubeproof.conformance.cli.durations import Duration
 from kubeproof.conformance.cli.options import add_common_options
 from kubeproof.conformance.cli.output import Report
-from kubeproof.conformance.jobs.timing import RELEASES_LEASE, make_timing_job
+from kubeproof.conformance.commands.failover_time.job import RELEASES_LEASE, make_timing_job
 
 
 @click.command(cls=Command, manual="failover.md")

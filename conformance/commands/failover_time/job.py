@@ -12,8 +12,8 @@ from dataclasses import replace
 from fractions import Fraction
 from typing import TYPE_CHECKING
 
+from kubeproof.conformance.commands.failover_time.presenter import format_timing
 from kubeproof.conformance.commands.job import Job
-from kubeproof.conformance.report.timing import format_timing
 from kubeproof.conformance.run.decision import Account, decide, report_gap
 from kubeproof.conformance.run.details.timing import FailoverTimes, TimingDetails
 from kubeproof.conformance.run.findings import AnyFinding, Finding

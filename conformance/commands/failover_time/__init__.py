@@ -1,0 +1,1 @@
+"""`kubeproof failover-time` evaluates the timers of a leader election."""
