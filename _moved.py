@@ -155,6 +155,11 @@ MOVED = {
     "conformance.cli.failover_time": "conformance.commands.failover_time.cli",
     "conformance.jobs.timing": "conformance.commands.failover_time.job",
     "conformance.report.timing": "conformance.commands.failover_time.presenter",
+    "conformance.cli.failover": "conformance.commands.failover.cli",
+    "conformance.jobs.failover": "conformance.commands.failover.job",
+    "conformance.report.outages": "conformance.commands.failover.outages",
+    "conformance.report.outage_charts": "conformance.commands.failover.outage_charts",
+    "conformance.report.plane_drawing": "conformance.commands.failover.plane_drawing",
     # These generators of the repository's own files are in tools/, which no wheel has. Their names lead to what they describe.
     "conformance.proofs.pages": "conformance.proofs.describe",
     "conformance.cli.record_traces": "conformance.systems.raft.simulation.demonstrate",

@@ -115,7 +115,7 @@ def write_summary(file: BinaryIO, results: Sequence[Result]) -> None:
 
 def _summarize_failovers(results: Sequence[Result]) -> Iterator[str]:
     """Yield the table of each control plane that does not hold."""
-    from kubeproof.conformance.report.outages import format_cluster
+    from kubeproof.conformance.commands.failover.outages import format_cluster
 
     failovers = [result for result in results if result.kind == "failover"]
     for _, group in groupby(failovers, lambda result: result.subject):

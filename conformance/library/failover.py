@@ -6,11 +6,11 @@ from contextlib import suppress
 from fractions import Fraction
 from typing import Literal
 
+from kubeproof.conformance.commands.failover.job import list_clusters
+from kubeproof.conformance.commands.failover.outages import format_failure
 from kubeproof.conformance.commands.failover_time.job import RELEASES_LEASE, make_timing_job
-from kubeproof.conformance.jobs.failover import list_clusters
 from kubeproof.conformance.library.arguments import Path, list_names, make_entry
 from kubeproof.conformance.library.outcomes import Outages, Outcomes, Timed, make_outcome, run_job
-from kubeproof.conformance.report.outages import format_failure
 from kubeproof.conformance.run.durations import parse_duration
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.names import require_known

@@ -23,6 +23,7 @@ from kubeproof.conformance.commands.conform.apiserver.presenter import format_gu
 from kubeproof.conformance.commands.conform.component.presenter import tabulate_faults
 from kubeproof.conformance.commands.conform.elector.presenter import format_elector_findings
 from kubeproof.conformance.commands.conform.store.presenter import format_needs
+from kubeproof.conformance.commands.failover.plane_drawing import draw_plane
 from kubeproof.conformance.commands.failover_time.presenter import format_failures
 from kubeproof.conformance.interactive.page import ASSETS
 from kubeproof.conformance.report import outage_charts, outages
@@ -39,7 +40,6 @@ from kubeproof.conformance.report.lines import select_brief
 from kubeproof.conformance.report.opening import get_field_label, list_opening_sentences
 from kubeproof.conformance.report.pictures import Picture, draw_result, draw_run
 from kubeproof.conformance.report.placement import format_table
-from kubeproof.conformance.report.plane_drawing import draw_plane
 from kubeproof.conformance.report.proofs import is_exception, summarize_proofs
 from kubeproof.conformance.report.results import format_title, format_write_diff, sort_evidence_by_time
 from kubeproof.conformance.report.searches import format_searches

@@ -5,10 +5,10 @@ from math import inf
 
 import pytest
 
+from kubeproof.conformance.commands.failover.outages import format_cell, format_cluster
 from kubeproof.conformance.failover.outages import bound_failure
 from kubeproof.conformance.failover.records import ETCD, Health, Timers, point_to
 from kubeproof.conformance.failover.result import Checker
-from kubeproof.conformance.report.outages import format_cell, format_cluster
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.election.failover_time import Timing

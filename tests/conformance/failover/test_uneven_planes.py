@@ -8,6 +8,7 @@ from random import Random
 
 import pytest
 
+from kubeproof.conformance.commands.failover.outages import format_cluster
 from kubeproof.conformance.failover.description import Step
 from kubeproof.conformance.failover.failures import read_scripted
 from kubeproof.conformance.failover.faults import Fault, Manner
@@ -18,7 +19,6 @@ from kubeproof.conformance.failover.result import Checker
 from kubeproof.conformance.failover.servers import ServerBounds
 from kubeproof.conformance.failover.simulated_plane import Goal
 from kubeproof.conformance.failover.simulation import simulate
-from kubeproof.conformance.report.outages import format_cluster
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.election.failover_time import Timing
 from kubeproof.impl.control_plane.cluster import API_SERVER

@@ -13,9 +13,9 @@ from click.testing import CliRunner
 
 from kubeproof.conformance.check import check_file
 from kubeproof.conformance.cli.main import cli
+from kubeproof.conformance.commands.failover.outages import HEADS
 from kubeproof.conformance.proofs.chain import list_links
 from kubeproof.conformance.report import write_report
-from kubeproof.conformance.report.outages import HEADS
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.run import Event, Header, write_run
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict

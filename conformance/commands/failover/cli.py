@@ -16,9 +16,9 @@ from kubeproof.conformance.cli.command import Command
 from kubeproof.conformance.cli.options import add_engine_options, add_pairs_option
 from kubeproof.conformance.cli.output import Report
 from kubeproof.conformance.cli.progress import show_preview
+from kubeproof.conformance.commands.failover.job import describe_cluster, list_clusters
+from kubeproof.conformance.commands.failover.outages import format_cluster, tabulate_outages
 from kubeproof.conformance.commands.job import split_job
-from kubeproof.conformance.jobs.failover import describe_cluster, list_clusters
-from kubeproof.conformance.report.outages import format_cluster, tabulate_outages
 from kubeproof.conformance.report.results import format_result
 from kubeproof.conformance.run.collector import throttle_collector
 from kubeproof.conformance.run.decision import report_gap

@@ -9,7 +9,7 @@ from __future__ import annotations
 from math import ceil
 from typing import NamedTuple
 
-from kubeproof.conformance.report.outages import find_excess, format_cell, name_column
+from kubeproof.conformance.commands.failover.outages import find_excess, format_cell, name_column
 from kubeproof.conformance.run.details.failover import FailoverDetails
 from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count

@@ -1,0 +1,1 @@
+"""`kubeproof failover` says what each failure does to a control plane."""
