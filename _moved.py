@@ -29,7 +29,7 @@ MOVED = {
     "conformance.systems.kubernetes.manifests.gaps": "conformance.systems.kubernetes.manifests.risks",
     "conformance.failover.measures": "conformance.failover.outages",
     "conformance.failover.stories": "conformance.failover.faults",
-    "conformance.schedule.table": "conformance.report.placement",
+    "conformance.schedule.table": "conformance.commands.schedule.presenter",
     "testing": "conformance.library.testing",
     "conformance.scenarios.own_file": "conformance.explore.own_file",
     "impl.mistakes": "impl.bugs",
@@ -160,6 +160,8 @@ MOVED = {
     "conformance.report.outages": "conformance.commands.failover.outages",
     "conformance.report.outage_charts": "conformance.commands.failover.outage_charts",
     "conformance.report.plane_drawing": "conformance.commands.failover.plane_drawing",
+    "conformance.cli.schedule": "conformance.commands.schedule.cli",
+    "conformance.report.placement": "conformance.commands.schedule.presenter",
     # These generators of the repository's own files are in tools/, which no wheel has. Their names lead to what they describe.
     "conformance.proofs.pages": "conformance.proofs.describe",
     "conformance.cli.record_traces": "conformance.systems.raft.simulation.demonstrate",

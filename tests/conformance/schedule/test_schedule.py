@@ -8,7 +8,7 @@ import json
 import pytest
 import yaml
 
-from kubeproof.conformance.report.placement import format_table
+from kubeproof.conformance.commands.schedule.presenter import format_table
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput, Verdict
 from kubeproof.conformance.schedule.placement import place

@@ -66,7 +66,7 @@ def schedule(
       kubectl get nodes,pods -A -o json | kubeproof schedule --cluster - --pod web.yaml
       kubeproof schedule --cluster nodes.yaml pods.yaml --pod default/web
     """
-    from kubeproof.conformance.report.placement import format_table
+    from kubeproof.conformance.commands.schedule.presenter import format_table
     from kubeproof.conformance.schedule.placement import place
 
     def format_placement(result: Result) -> list[str]:

@@ -1,0 +1,1 @@
+"""`kubeproof schedule` predicts where a pod is placed."""
