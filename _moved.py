@@ -40,7 +40,7 @@ MOVED = {
     "impl.store.faults": "impl.store.bugs",
     "conformance.cli.comparison": "conformance.cli.compare",
     "conformance.cli.exploration": "conformance.cli.explore",
-    "conformance.cli.proofs": "conformance.cli.prove",
+    "conformance.cli.proofs": "conformance.commands.prove.cli",
     "conformance.limits": "conformance.run.limits",
     "conformance.ndjson": "conformance.run.ndjson",
     "conformance.verdict": "conformance.run.verdict",
@@ -162,6 +162,8 @@ MOVED = {
     "conformance.report.plane_drawing": "conformance.commands.failover.plane_drawing",
     "conformance.cli.schedule": "conformance.commands.schedule.cli",
     "conformance.report.placement": "conformance.commands.schedule.presenter",
+    "conformance.cli.prove": "conformance.commands.prove.cli",
+    "conformance.report.proofs": "conformance.commands.prove.text",
     # These generators of the repository's own files are in tools/, which no wheel has. Their names lead to what they describe.
     "conformance.proofs.pages": "conformance.proofs.describe",
     "conformance.cli.record_traces": "conformance.systems.raft.simulation.demonstrate",

@@ -25,6 +25,7 @@ from kubeproof.conformance.commands.conform.elector.presenter import format_elec
 from kubeproof.conformance.commands.conform.store.presenter import format_needs
 from kubeproof.conformance.commands.failover.plane_drawing import draw_plane
 from kubeproof.conformance.commands.failover_time.presenter import format_failures
+from kubeproof.conformance.commands.prove.text import is_exception, summarize_proofs
 from kubeproof.conformance.commands.schedule.presenter import format_table
 from kubeproof.conformance.interactive.page import ASSETS
 from kubeproof.conformance.report import outage_charts, outages
@@ -40,7 +41,6 @@ from kubeproof.conformance.report.hazards import list_reachable_hazards, summari
 from kubeproof.conformance.report.lines import select_brief
 from kubeproof.conformance.report.opening import get_field_label, list_opening_sentences
 from kubeproof.conformance.report.pictures import Picture, draw_result, draw_run
-from kubeproof.conformance.report.proofs import is_exception, summarize_proofs
 from kubeproof.conformance.report.results import format_title, format_write_diff, sort_evidence_by_time
 from kubeproof.conformance.report.searches import format_searches
 from kubeproof.conformance.report.time_axis import build_time_axis, complete_incident, format_legend

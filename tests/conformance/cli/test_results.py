@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 import yaml
 
-from kubeproof.conformance.report.proofs import format_proof, state_theorem
+from kubeproof.conformance.commands.prove.text import format_proof, state_theorem
 from kubeproof.conformance.run.decision import Account, decide
 from kubeproof.conformance.run.details.proof import ProofDetails
 from kubeproof.conformance.run.gaps import Gap, GapKind

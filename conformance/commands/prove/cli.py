@@ -18,7 +18,7 @@ from kubeproof.conformance.cli.completion import make_id_completer
 from kubeproof.conformance.cli.options import add_engine_options, cluster_option, jobs_option, json_option, print_listing
 from kubeproof.conformance.cli.output import Report
 from kubeproof.conformance.cli.table import print_text
-from kubeproof.conformance.report.proofs import format_mutant, format_proof, format_strengthenings, summarize_proofs
+from kubeproof.conformance.commands.prove.text import format_mutant, format_proof, format_strengthenings, summarize_proofs
 from kubeproof.conformance.run.limits import Limits, available_processors
 from kubeproof.conformance.run.progress import show_progress
 from kubeproof.conformance.run.verdict import InvalidInput

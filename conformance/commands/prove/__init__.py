@@ -1,0 +1,1 @@
+"""`kubeproof prove` proves specifications."""
