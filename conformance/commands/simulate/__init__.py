@@ -1,0 +1,1 @@
+"""`kubeproof simulate` checks random runs."""
