@@ -165,6 +165,7 @@ MOVED = {
     "conformance.cli.prove": "conformance.commands.prove.cli",
     "conformance.report.proofs": "conformance.commands.prove.text",
     "conformance.cli.simulate": "conformance.commands.simulate.cli",
+    "conformance.cli.interaction": "conformance.commands.interaction.cli",
     # These generators of the repository's own files are in tools/, which no wheel has. Their names lead to what they describe.
     "conformance.proofs.pages": "conformance.proofs.describe",
     "conformance.cli.record_traces": "conformance.systems.raft.simulation.demonstrate",

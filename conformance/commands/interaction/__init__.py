@@ -1,0 +1,1 @@
+"""`kubeproof interaction` runs the test files of etcd-io/raft."""
