@@ -38,7 +38,7 @@ MOVED = {
     "impl.etcd.faults": "impl.etcd.bugs",
     "impl.raft.faults": "impl.raft.bugs",
     "impl.store.faults": "impl.store.bugs",
-    "conformance.cli.comparison": "conformance.cli.compare",
+    "conformance.cli.comparison": "conformance.commands.compare.cli",
     "conformance.cli.exploration": "conformance.cli.explore",
     "conformance.cli.proofs": "conformance.commands.prove.cli",
     "conformance.limits": "conformance.run.limits",
@@ -166,6 +166,9 @@ MOVED = {
     "conformance.report.proofs": "conformance.commands.prove.text",
     "conformance.cli.simulate": "conformance.commands.simulate.cli",
     "conformance.cli.interaction": "conformance.commands.interaction.cli",
+    "conformance.cli.compare": "conformance.commands.compare.cli",
+    "conformance.jobs.compare": "conformance.commands.compare.job",
+    "conformance.report.comparison": "conformance.commands.compare.presenter",
     # These generators of the repository's own files are in tools/, which no wheel has. Their names lead to what they describe.
     "conformance.proofs.pages": "conformance.proofs.describe",
     "conformance.cli.record_traces": "conformance.systems.raft.simulation.demonstrate",

@@ -19,6 +19,7 @@ import msgspec
 from jinja2 import Environment, FileSystemLoader, StrictUndefined
 from msgspec import UNSET, structs
 
+from kubeproof.conformance.commands.compare.presenter import format_differences
 from kubeproof.conformance.commands.conform.apiserver.presenter import format_guarantees
 from kubeproof.conformance.commands.conform.component.presenter import tabulate_faults
 from kubeproof.conformance.commands.conform.elector.presenter import format_elector_findings
@@ -29,7 +30,6 @@ from kubeproof.conformance.commands.prove.text import is_exception, summarize_pr
 from kubeproof.conformance.commands.schedule.presenter import format_table
 from kubeproof.conformance.interactive.page import ASSETS
 from kubeproof.conformance.report import outage_charts, outages
-from kubeproof.conformance.report.comparison import format_differences
 from kubeproof.conformance.report.fields import (
     get_evidence,
     get_incident,

@@ -12,8 +12,8 @@ from kubeproof.conformance.cli.command import Command
 from kubeproof.conformance.cli.completion import complete_scenario
 from kubeproof.conformance.cli.options import add_engine_options, make_jobs_option, require_distinct_settings, set_option
 from kubeproof.conformance.cli.output import Report
-from kubeproof.conformance.jobs.compare import make_comparison
-from kubeproof.conformance.report.comparison import format_comparison
+from kubeproof.conformance.commands.compare.job import make_comparison
+from kubeproof.conformance.commands.compare.presenter import format_comparison
 
 
 @click.command(cls=Command, manual="comparing.md")

@@ -1,0 +1,1 @@
+"""`kubeproof compare` compares a Raft library with the reference."""
