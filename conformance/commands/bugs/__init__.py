@@ -1,0 +1,1 @@
+"""`kubeproof bugs` checks that each documented bug is found."""
