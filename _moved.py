@@ -170,6 +170,7 @@ MOVED = {
     "conformance.jobs.compare": "conformance.commands.compare.job",
     "conformance.report.comparison": "conformance.commands.compare.presenter",
     "conformance.cli.bugs": "conformance.commands.bugs.cli",
+    "conformance.cli.replay": "conformance.commands.replay.cli",
     # These generators of the repository's own files are in tools/, which no wheel has. Their names lead to what they describe.
     "conformance.proofs.pages": "conformance.proofs.describe",
     "conformance.cli.record_traces": "conformance.systems.raft.simulation.demonstrate",

@@ -1,0 +1,1 @@
+"""`kubeproof replay` reproduces a Run."""
