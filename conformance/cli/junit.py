@@ -18,9 +18,9 @@ from kubeproof.conformance.commands.conform.apiserver.presenter import format_ap
 from kubeproof.conformance.commands.conform.component.presenter import format_component_result
 from kubeproof.conformance.commands.conform.elector.presenter import format_elector_result
 from kubeproof.conformance.commands.conform.store.presenter import format_store_result
+from kubeproof.conformance.commands.explore.presenter import format_exploration
 from kubeproof.conformance.commands.operator.presenter import format_operator_result
 from kubeproof.conformance.commands.requirements import decide_ci_verdict
-from kubeproof.conformance.report.exploration import format_exploration
 from kubeproof.conformance.report.hazards import summarize_hazards
 from kubeproof.conformance.report.results import format_check_result, format_title, get_manifests_event, make_printable
 from kubeproof.conformance.run.details.apiserver import ApiServerDetails

@@ -103,8 +103,8 @@ def explore(
     The scenario `failover` also takes the `files` of a control plane and of workloads, and invariants in CEL by their names:
     those of every state (`always`), and of every converged one (`eventually`).
     """
-    from kubeproof.conformance.jobs.explore import UserInputs, explore_input
-    from kubeproof.conformance.report.exploration import format_exploration
+    from kubeproof.conformance.commands.explore.inputs import UserInputs, explore_input
+    from kubeproof.conformance.commands.explore.presenter import format_exploration
     from kubeproof.conformance.scenarios.explore import How, explore_scenario
     from kubeproof.conformance.scenarios.own_model import import_model
 

@@ -7,9 +7,9 @@ from contextlib import closing
 
 from kubeproof.conformance.commands.compare.job import make_comparison
 from kubeproof.conformance.commands.compare.presenter import format_comparison
+from kubeproof.conformance.commands.explore.presenter import format_bug
 from kubeproof.conformance.library.arguments import Path, Setting, format_path, format_settings
 from kubeproof.conformance.library.outcomes import Compared, Injected, Outcome, Outcomes, Replayed, make_outcome
-from kubeproof.conformance.report.exploration import format_bug
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
 

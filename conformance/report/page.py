@@ -24,6 +24,7 @@ from kubeproof.conformance.commands.conform.apiserver.presenter import format_gu
 from kubeproof.conformance.commands.conform.component.presenter import tabulate_faults
 from kubeproof.conformance.commands.conform.elector.presenter import format_elector_findings
 from kubeproof.conformance.commands.conform.store.presenter import format_needs
+from kubeproof.conformance.commands.explore.searches import format_searches
 from kubeproof.conformance.commands.failover.plane_drawing import draw_plane
 from kubeproof.conformance.commands.failover_time.presenter import format_failures
 from kubeproof.conformance.commands.prove.text import is_exception, summarize_proofs
@@ -42,7 +43,6 @@ from kubeproof.conformance.report.lines import select_brief
 from kubeproof.conformance.report.opening import get_field_label, list_opening_sentences
 from kubeproof.conformance.report.pictures import Picture, draw_result, draw_run
 from kubeproof.conformance.report.results import format_title, format_write_diff, sort_evidence_by_time
-from kubeproof.conformance.report.searches import format_searches
 from kubeproof.conformance.report.time_axis import build_time_axis, complete_incident, format_legend
 from kubeproof.conformance.run.details.apiserver import ApiServerDetails
 from kubeproof.conformance.run.details.campaign import CampaignDetails, ComponentDetails

@@ -18,7 +18,7 @@ from kubeproof.conformance.cli.completion import make_id_completer
 from kubeproof.conformance.cli.options import add_common_options, cluster_option, jobs_option, print_listing
 from kubeproof.conformance.cli.output import Report
 from kubeproof.conformance.cli.table import print_text
-from kubeproof.conformance.report.exploration import format_bug
+from kubeproof.conformance.commands.explore.presenter import format_bug
 
 if TYPE_CHECKING:
     from kubeproof.conformance.workers.cluster import Cluster

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from kubeproof.conformance.report.failover_table import assign_letters
+from kubeproof.conformance.commands.explore.failover_table import assign_letters
 from kubeproof.conformance.systems.kubernetes.model.failover.properties import HAZARDS
 from tests import commands
 

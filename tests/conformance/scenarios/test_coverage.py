@@ -10,10 +10,10 @@ import pytest
 from click.testing import CliRunner
 
 import kubeproof
-from kubeproof.conformance.cli.explore import explore as explore_command
 from kubeproof.conformance.cli.verify import verify as verify_command
+from kubeproof.conformance.commands.explore.cli import explore as explore_command
+from kubeproof.conformance.commands.explore.presenter import format_exploration
 from kubeproof.conformance.explore import known_steps
-from kubeproof.conformance.report.exploration import format_exploration
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
 from kubeproof.conformance.scenarios.explore import How, explore, explore_scenario

@@ -9,7 +9,7 @@ import pytest
 
 from kubeproof.conformance.cli.junit import write_junit
 from kubeproof.conformance.cli.output import Report
-from kubeproof.conformance.report.exploration import format_exploration
+from kubeproof.conformance.commands.explore.presenter import format_exploration
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Result
 from kubeproof.conformance.scenarios.explore import explore

@@ -8,11 +8,11 @@ import pytest
 from click.testing import CliRunner
 
 from kubeproof.conformance.cli.main import cli
+from kubeproof.conformance.commands.explore.inputs import UserInputs, load_input
 from kubeproof.conformance.interactive.documented import list_hazards
 from kubeproof.conformance.interactive.page.site import Site
 from kubeproof.conformance.interactive.runs import open_run
 from kubeproof.conformance.interactive.screen import Progress
-from kubeproof.conformance.jobs.explore import UserInputs, load_input
 from kubeproof.conformance.scenarios.own_model import import_model
 from kubeproof.conformance.scenarios.scenario import load
 from tests.conformance.interactive.page.serving import serve

@@ -12,11 +12,11 @@ import pytest
 
 from kubeproof.conformance.cli.junit import write_junit
 from kubeproof.conformance.cli.sarif import write_sarif
+from kubeproof.conformance.commands.explore.presenter import format_exploration
 from kubeproof.conformance.explore.explorer import Broken, Exploration
 from kubeproof.conformance.explore.graph import Way
 from kubeproof.conformance.explore.plain import generate_successors, make_initial_state
 from kubeproof.conformance.explore.whole import WholeExploration
-from kubeproof.conformance.report.exploration import format_exploration
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput, Verdict
 from kubeproof.conformance.scenarios.explore import How, explore

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from kubeproof.conformance.report.exploration import format_exploration
+from kubeproof.conformance.commands.explore.presenter import format_exploration
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.scenarios.explore import explore
 

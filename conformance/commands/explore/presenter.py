@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
 
+from kubeproof.conformance.commands.explore.searches import format_searches
 from kubeproof.conformance.report.hazards import explain_hazard, list_reachable_hazards, summarize_hazards, tabulate_hazards
 from kubeproof.conformance.report.lines import abridge, detail, indent, keep_whole
 from kubeproof.conformance.report.results import (
@@ -19,7 +20,6 @@ from kubeproof.conformance.report.results import (
     format_verdict,
     make_printable,
 )
-from kubeproof.conformance.report.searches import format_searches
 from kubeproof.conformance.run.details.exploration import (
     BugDetails,
     ExplorationDetails,

@@ -34,8 +34,8 @@ from kubeproof.conformance.cli.options import (
 from kubeproof.conformance.cli.output import Report
 from kubeproof.conformance.cli.scenario_help import print_scenarios, write_settings
 from kubeproof.conformance.cli.table import print_text
-from kubeproof.conformance.jobs.explore import UserInputs, explore_input, load_input, split_arguments
-from kubeproof.conformance.report.exploration import format_exploration
+from kubeproof.conformance.commands.explore.inputs import UserInputs, explore_input, load_input, split_arguments
+from kubeproof.conformance.commands.explore.presenter import format_exploration
 from kubeproof.conformance.report.lines import make_printable
 from kubeproof.conformance.run.limits import Limits, available_processors
 from kubeproof.conformance.run.verdict import Result
@@ -210,7 +210,7 @@ def explore(
 
     keep_runs_in(out)
     if all_:
-        from kubeproof.conformance.cli.explore_all import explore_all
+        from kubeproof.conformance.commands.explore.overview import explore_all
         from kubeproof.conformance.scenarios.failover_table import Table
         from kubeproof.conformance.workers.processes import make_local_executor
 

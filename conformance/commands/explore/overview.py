@@ -10,9 +10,15 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping
 
 from kubeproof.conformance.cli.output import Report, count_inputs
+from kubeproof.conformance.commands.explore.failover_table import (
+    NO_HAZARD,
+    assign_letters,
+    make_legend,
+    make_pair_rows,
+    make_rows,
+)
+from kubeproof.conformance.commands.explore.presenter import format_exploration
 from kubeproof.conformance.commands.job import Job
-from kubeproof.conformance.report.exploration import format_exploration
-from kubeproof.conformance.report.failover_table import NO_HAZARD, assign_letters, make_legend, make_pair_rows, make_rows
 from kubeproof.conformance.report.lines import abridge
 from kubeproof.conformance.report.results import format_verdict, make_printable
 from kubeproof.conformance.report.tables import tabulate

@@ -1,0 +1,1 @@
+"""`kubeproof explore` visits every state of a small system."""
