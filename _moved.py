@@ -177,6 +177,9 @@ MOVED = {
     "conformance.report.exploration": "conformance.commands.explore.presenter",
     "conformance.report.searches": "conformance.commands.explore.searches",
     "conformance.report.failover_table": "conformance.commands.explore.failover_table",
+    "conformance.cli.check": "conformance.commands.check.cli",
+    "conformance.cli.history_model": "conformance.commands.check.history_model",
+    "conformance.report.time_axis": "conformance.commands.check.time_axis",
     # These generators of the repository's own files are in tools/, which no wheel has. Their names lead to what they describe.
     "conformance.proofs.pages": "conformance.proofs.describe",
     "conformance.cli.record_traces": "conformance.systems.raft.simulation.demonstrate",

@@ -16,11 +16,11 @@ from typing import Any
 import click
 import msgspec
 
-from kubeproof.conformance.cli.check import add_check_options, check_paths
 from kubeproof.conformance.cli.command import Command, Option
 from kubeproof.conformance.cli.options import OneOf, json_option
 from kubeproof.conformance.cli.output import Report
 from kubeproof.conformance.cli.table import print_text
+from kubeproof.conformance.commands.check.cli import add_check_options, check_paths
 from kubeproof.conformance.commands.job import CheckInput
 from kubeproof.conformance.report.results import make_printable
 from kubeproof.conformance.run.files import write_atomically
@@ -43,8 +43,8 @@ def report(out: str | None, report: Report, **options: Any) -> int:
       kubeproof report logs-of-the-failover/
       kubeproof report traces/*.ndjson --report traces.html
     """
+    from kubeproof.conformance.commands.check.time_axis import complete_incident, format_incident_report
     from kubeproof.conformance.report import require_extra, write_report
-    from kubeproof.conformance.report.time_axis import complete_incident, format_incident_report
 
     require_extra("kubeproof report")
     model = options["model"]

@@ -19,6 +19,7 @@ import msgspec
 from jinja2 import Environment, FileSystemLoader, StrictUndefined
 from msgspec import UNSET, structs
 
+from kubeproof.conformance.commands.check.time_axis import build_time_axis, complete_incident, format_legend
 from kubeproof.conformance.commands.compare.presenter import format_differences
 from kubeproof.conformance.commands.conform.apiserver.presenter import format_guarantees
 from kubeproof.conformance.commands.conform.component.presenter import tabulate_faults
@@ -43,7 +44,6 @@ from kubeproof.conformance.report.lines import select_brief
 from kubeproof.conformance.report.opening import get_field_label, list_opening_sentences
 from kubeproof.conformance.report.pictures import Picture, draw_result, draw_run
 from kubeproof.conformance.report.results import format_title, format_write_diff, sort_evidence_by_time
-from kubeproof.conformance.report.time_axis import build_time_axis, complete_incident, format_legend
 from kubeproof.conformance.run.details.apiserver import ApiServerDetails
 from kubeproof.conformance.run.details.campaign import CampaignDetails, ComponentDetails
 from kubeproof.conformance.run.details.check import CheckDetails

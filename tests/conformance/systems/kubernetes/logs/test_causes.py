@@ -9,8 +9,8 @@ from io import BytesIO
 import pytest
 
 from kubeproof.conformance.check import check_file
+from kubeproof.conformance.commands.check.time_axis import build_time_axis, format_incident_report
 from kubeproof.conformance.report import write_report
-from kubeproof.conformance.report.time_axis import build_time_axis, format_incident_report
 from kubeproof.conformance.run.details.check import FieldDifference, UnexplainedWrite, WriteCounts
 from kubeproof.conformance.run.details.evidence import Evidence, PropertyViolation
 from kubeproof.conformance.run.limits import Limits

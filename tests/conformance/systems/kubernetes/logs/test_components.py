@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from kubeproof.conformance.check import check_file
-from kubeproof.conformance.report.time_axis import build_time_axis, format_incident_report
+from kubeproof.conformance.commands.check.time_axis import build_time_axis, format_incident_report
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Verdict
 from tests.conformance.systems.kubernetes.logs.test_exports import SOUND, lines

@@ -28,7 +28,7 @@ from kubeproof.conformance.run.verdict import Result
 from kubeproof.impl.release import Release
 
 if TYPE_CHECKING:
-    from kubeproof.conformance.cli.history_model import ChosenModel
+    from kubeproof.conformance.commands.check.history_model import ChosenModel
     from kubeproof.conformance.workers.cluster import Cluster
 
 
@@ -145,7 +145,7 @@ def check_paths(
     """Check each path, or all as one trace, print the results, and return the exit code. `extend` adds kinds of input."""
     from kubeproof.conformance.check import check_merged
     from kubeproof.conformance.check.grouping import belong_together
-    from kubeproof.conformance.cli.history_model import open_history_model
+    from kubeproof.conformance.commands.check.history_model import open_history_model
 
     atexit.register(gc.freeze)  # otherwise Python traverses and frees the whole history before it exits
     lines = partial(format_result, all_violations=all_violations)
@@ -217,7 +217,7 @@ def _check(path: str, limits: Limits, *, chosen: ChosenModel, **options: Any) ->
 
 def _check_on_worker(path: str, limits: Limits, *, model: str | None, **options: Any) -> Result:
     """Check a file in a process that has not imported the model yet."""
-    from kubeproof.conformance.cli.history_model import open_history_model
+    from kubeproof.conformance.commands.check.history_model import open_history_model
 
     with open_history_model(model) as chosen:
         return _check(path, limits, chosen=chosen, **options)
