@@ -180,6 +180,11 @@ MOVED = {
     "conformance.cli.check": "conformance.commands.check.cli",
     "conformance.cli.history_model": "conformance.commands.check.history_model",
     "conformance.report.time_axis": "conformance.commands.check.time_axis",
+    "conformance.cli.manifests": "conformance.commands.manifests.cli",
+    "conformance.jobs.manifests": "conformance.commands.manifests.job",
+    "conformance.report.manifests": "conformance.commands.manifests.text",
+    "conformance.report.causes": "conformance.commands.manifests.causes",
+    "conformance.cli.places": "conformance.commands.manifests.places",
     # These generators of the repository's own files are in tools/, which no wheel has. Their names lead to what they describe.
     "conformance.proofs.pages": "conformance.proofs.describe",
     "conformance.cli.record_traces": "conformance.systems.raft.simulation.demonstrate",

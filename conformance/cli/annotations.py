@@ -9,8 +9,8 @@ from __future__ import annotations
 from kubeproof.conformance.cli.output import locate_finding, merge_annotations
 from kubeproof.conformance.cli.repository import relate_to_root
 from kubeproof.conformance.cli.sarif import LEVELS
+from kubeproof.conformance.commands.manifests.causes import find_warnings
 from kubeproof.conformance.commands.requirements import decide_ci_verdict
-from kubeproof.conformance.report.causes import find_warnings
 from kubeproof.conformance.run.terminal import escape, get_unescaped_stderr
 from kubeproof.conformance.run.verdict import Result
 

@@ -17,10 +17,7 @@ import click
 
 from kubeproof.conformance.cli.output import Report
 from kubeproof.conformance.commands.job import Job
-from kubeproof.conformance.commands.requirements import decide_ci_verdict
-from kubeproof.conformance.report.hazards import list_reachable_hazards
-from kubeproof.conformance.report.lines import select_brief
-from kubeproof.conformance.report.manifests import (
+from kubeproof.conformance.commands.manifests.text import (
     format_closing_notes,
     format_comparison,
     format_coverage,
@@ -28,6 +25,9 @@ from kubeproof.conformance.report.manifests import (
     format_patches,
     list_warnings,
 )
+from kubeproof.conformance.commands.requirements import decide_ci_verdict
+from kubeproof.conformance.report.hazards import list_reachable_hazards
+from kubeproof.conformance.report.lines import select_brief
 from kubeproof.conformance.report.opening import format_release
 from kubeproof.conformance.report.results import ResultFormatter, format_result, format_verdict, make_printable
 from kubeproof.conformance.run.decision import Account, decide

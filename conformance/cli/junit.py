@@ -71,6 +71,6 @@ def _format_by_kind(result: Result) -> list[str]:
         return format_store_result(result)
     if not get_manifests_event(result):
         return format_check_result(result)
-    from kubeproof.conformance.report.manifests import format_closing_notes, format_manifests_result, format_patches
+    from kubeproof.conformance.commands.manifests.text import format_closing_notes, format_manifests_result, format_patches
 
     return format_manifests_result(result) + format_closing_notes([result]) + format_patches([result])

@@ -45,7 +45,7 @@ def locate_finding(result: Result, place: Place | None = None) -> tuple[str, int
     A scenario or a model is shown at its own file, which is in the repository, and not at its counterexample.
     """
     if result.kind == "manifests":
-        from kubeproof.conformance.cli.places import locate_result
+        from kubeproof.conformance.commands.manifests.places import locate_result
 
         return locate_result(result, place)
     path, line = (place.file, place.line or 1) if place else _read_place(result)
@@ -94,8 +94,8 @@ def merge_annotations(results: Sequence[Result]) -> list[Annotation]:
 
 
 def _list_causes(results: Sequence[Result]) -> Iterator[Annotation]:
-    from kubeproof.conformance.report.causes import find_causes, find_obstacles
-    from kubeproof.conformance.report.manifests import list_other_workloads
+    from kubeproof.conformance.commands.manifests.causes import find_causes, find_obstacles
+    from kubeproof.conformance.commands.manifests.text import list_other_workloads
 
     for cause in find_causes(results):
         annotation = _annotate(*cause.first)

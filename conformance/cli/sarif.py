@@ -16,8 +16,8 @@ from urllib.parse import quote
 
 from kubeproof.conformance.cli.output import Annotation, locate_finding, merge_annotations
 from kubeproof.conformance.cli.repository import relate_to_root
+from kubeproof.conformance.commands.manifests.causes import find_warnings
 from kubeproof.conformance.commands.requirements import decide_ci_verdict
-from kubeproof.conformance.report.causes import find_warnings
 from kubeproof.conformance.report.hazards import explain_hazard, list_reachable_hazards
 from kubeproof.conformance.report.results import format_title
 from kubeproof.conformance.run.details.exploration import ExploredHazard

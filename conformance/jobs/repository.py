@@ -22,10 +22,10 @@ from kubeproof.conformance.commands.explore.presenter import format_exploration
 from kubeproof.conformance.commands.failover.job import list_clusters
 from kubeproof.conformance.commands.failover.outages import format_failure
 from kubeproof.conformance.commands.job import Job, split_job
+from kubeproof.conformance.commands.manifests.job import BASE_SUBJECT, collect_results, generate_event_jobs
 from kubeproof.conformance.commands.operator.job import make_configured_job
 from kubeproof.conformance.commands.prove.text import format_proof
 from kubeproof.conformance.commands.requirements import Requirements
-from kubeproof.conformance.jobs.manifests import BASE_SUBJECT, collect_results, generate_event_jobs
 from kubeproof.conformance.operators.options import Options
 from kubeproof.conformance.report.results import format_check_result
 from kubeproof.conformance.run.details.check import CheckDetails

@@ -151,7 +151,7 @@ def manifests(
     `deployed` is the version from which they are rolled out. `invariants`, `accept` and `settings`, such as nodes=6, zones=3 or
     command="helm template .", are written as in kubeproof.toml, which is not read. Raises InvalidInput.
     """
-    from kubeproof.conformance.report.manifests import format_manifests_result
+    from kubeproof.conformance.commands.manifests.text import format_manifests_result
     from kubeproof.conformance.systems.kubernetes.invariants import read_invariants
     from kubeproof.conformance.systems.kubernetes.manifests.accepted import parse_configured
     from kubeproof.conformance.systems.kubernetes.manifests.checking import check_applications

@@ -30,8 +30,8 @@ def collect_results(subject: str, check: Callable[[Limits], list[Result]], limit
 
 def generate_event_jobs(results: Sequence[Result], subject: str | None) -> Iterator[Job]:
     """Yield a job that prints each result. Results name their application unless it is `subject`."""
-    from kubeproof.conformance.report.causes import find_causes, find_obstacles
-    from kubeproof.conformance.report.manifests import format_manifests_result
+    from kubeproof.conformance.commands.manifests.causes import find_causes, find_obstacles
+    from kubeproof.conformance.commands.manifests.text import format_manifests_result
 
     causes = find_causes(results)
     obstacles = find_obstacles(results)

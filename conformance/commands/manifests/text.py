@@ -10,7 +10,7 @@ from __future__ import annotations
 import shlex
 from collections.abc import Callable, Iterator, Sequence
 
-from kubeproof.conformance.report.causes import Cause, Obstacle, Symptom, find_causes, find_obstacles, find_warnings
+from kubeproof.conformance.commands.manifests.causes import Cause, Obstacle, Symptom, find_causes, find_obstacles, find_warnings
 from kubeproof.conformance.report.lines import INDENT, abridge, detail, indent, keep_first, keep_whole, set_layout, wrap
 from kubeproof.conformance.report.results import format_title, format_verdict, make_printable
 from kubeproof.conformance.run.details.manifests import BaseDetails, ManifestsDetails, ManifestViolation, Place, Suggestion

@@ -19,7 +19,7 @@ from kubeproof.conformance.cli.command import Command, Option
 from kubeproof.conformance.cli.completion import make_id_completer
 from kubeproof.conformance.cli.options import add_engine_options, cluster_option, jobs_option, release_option
 from kubeproof.conformance.cli.output import Report
-from kubeproof.conformance.jobs.manifests import collect_results, generate_event_jobs
+from kubeproof.conformance.commands.manifests.job import collect_results, generate_event_jobs
 from kubeproof.conformance.run.limits import Limits, available_processors
 from kubeproof.conformance.run.progress import is_progress_shown, show_progress
 from kubeproof.conformance.run.verdict import Result
@@ -103,7 +103,7 @@ def manifests(
       kubectl get nodes,deploy,sts,ds,pods,pdb,svc,pvc,pv,sc -A -o yaml | kubeproof manifests - --event drain
       kubeproof manifests new.yaml --from old.yaml --always 'few=objects("pods").size() <= 5'
     """
-    from kubeproof.conformance.report.manifests import format_closing_notes, format_patches
+    from kubeproof.conformance.commands.manifests.text import format_closing_notes, format_patches
     from kubeproof.conformance.scenarios.project import read_expectations, read_project
     from kubeproof.conformance.systems.kubernetes.manifests.checking import check_applications
     from kubeproof.conformance.systems.kubernetes.manifests.settings import Settings

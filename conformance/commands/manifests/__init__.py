@@ -1,0 +1,1 @@
+"""`kubeproof manifests` explores what events can do to workloads."""
