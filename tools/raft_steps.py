@@ -15,6 +15,7 @@ from typing import Any
 
 from msgspec import json
 
+from kubeproof.conformance.commands.verify.shipped import REAL
 from kubeproof.conformance.explore import system
 from kubeproof.conformance.nodes.conversation import OBSERVE, Conversation
 from kubeproof.conformance.nodes.options import collect_all_options
@@ -24,7 +25,6 @@ from kubeproof.conformance.nodes.random_walks import WalkingCluster
 from kubeproof.conformance.nodes.recorded_steps import INIT, Header, Step, digest
 from kubeproof.conformance.nodes.translation import convert_sent
 from kubeproof.conformance.scenarios.compare import make_compared_node
-from kubeproof.conformance.scenarios.verify import REAL
 from kubeproof.conformance.systems.raft.model.client import READ
 from kubeproof.conformance.systems.raft.model.member import CAMPAIGN, ELECTION_TIMEOUT, FORGET_LEADER, RESTART, TRANSFER, Members
 from kubeproof.conformance.systems.raft.model.setup import Setup

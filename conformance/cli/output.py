@@ -51,7 +51,7 @@ def locate_finding(result: Result, place: Place | None = None) -> tuple[str, int
     path, line = (place.file, place.line or 1) if place else _read_place(result)
     is_kept_outside = path == get_counterexample(result) and os.path.isabs(relate_to_root(path))
     if is_kept_outside or not os.path.isfile(path):  # Code hosts show nothing there, nor at a pattern, a folder or a name.
-        from kubeproof.conformance.scenarios.project import find_configuration
+        from kubeproof.conformance.commands.verify.project import find_configuration
 
         if configuration := find_configuration(Path()):
             return str(configuration), 1

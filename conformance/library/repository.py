@@ -6,11 +6,11 @@ from contextlib import ExitStack
 from dataclasses import replace
 
 from kubeproof.conformance.commands.requirements import decide_ci_verdict
-from kubeproof.conformance.jobs.repository import HERE, Verification, share_limits
+from kubeproof.conformance.commands.verify.job import HERE, Verification, share_limits
+from kubeproof.conformance.commands.verify.project import OWN_FILE, read_project
 from kubeproof.conformance.library.outcomes import Outcome, Outcomes, make_outcome
 from kubeproof.conformance.run.releases import GivenRelease, read_release
 from kubeproof.conformance.run.verdict import InvalidInput, exit_code
-from kubeproof.conformance.scenarios.project import OWN_FILE, read_project
 
 
 def verify(

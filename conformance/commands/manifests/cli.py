@@ -104,7 +104,7 @@ def manifests(
       kubeproof manifests new.yaml --from old.yaml --always 'few=objects("pods").size() <= 5'
     """
     from kubeproof.conformance.commands.manifests.text import format_closing_notes, format_patches
-    from kubeproof.conformance.scenarios.project import read_expectations, read_project
+    from kubeproof.conformance.commands.verify.project import read_expectations, read_project
     from kubeproof.conformance.systems.kubernetes.manifests.checking import check_applications
     from kubeproof.conformance.systems.kubernetes.manifests.settings import Settings
     from kubeproof.conformance.workers.processes import make_local_executor

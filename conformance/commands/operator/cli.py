@@ -151,7 +151,7 @@ def operator(
 
 def _find_entry(plan: str) -> Configured:
     """Return the configuration's entry for a plan. Raises UsageError unless there is exactly one."""
-    from kubeproof.conformance.scenarios.project import read_project
+    from kubeproof.conformance.commands.verify.project import read_project
 
     project = read_project(Path())
     found = [each for each in project.operators if os.path.abspath(each.plan) == os.path.abspath(plan)] if project else []

@@ -29,7 +29,7 @@ def make_configured_job(configured: Configured, options: Options) -> Job:
 
 def add_releases(options: Options, configured: Configured | None) -> Options:
     """Add the releases in the repository's configuration. That of an entry counts before the plan's, the general one after it."""
-    from kubeproof.conformance.scenarios.project import read_project
+    from kubeproof.conformance.commands.verify.project import read_project
 
     if configured and configured.release and not options.release:
         return options._replace(release=read_release(configured.release))

@@ -8,9 +8,9 @@ import click
 import pytest
 
 from kubeproof.conformance import cli as package
-from kubeproof.conformance.cli.groups import print_groups
 from kubeproof.conformance.cli.main import GROUPS, cli
 from kubeproof.conformance.cli.output import Report
+from kubeproof.conformance.commands.verify.summary import print_groups
 from kubeproof.conformance.run.decision import Account, decide
 from kubeproof.conformance.run.verdict import Result, Verdict
 from tests import commands

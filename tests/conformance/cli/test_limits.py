@@ -18,11 +18,11 @@ import psutil
 import pytest
 
 from kubeproof.conformance.check import check_file
+from kubeproof.conformance.commands.verify.project import read_project
 from kubeproof.conformance.record.kubernetes.kubeconfig import read_kubeconfig
 from kubeproof.conformance.report.history import read_history
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
-from kubeproof.conformance.scenarios.project import read_project
 from kubeproof.conformance.scenarios.replay import replay
 from kubeproof.conformance.scenarios.scenario import load
 from kubeproof.conformance.schedule.placement import place

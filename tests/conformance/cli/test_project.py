@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from kubeproof.conformance.scenarios.project import Node, Project, Subject, list_subjects, read_project
+from kubeproof.conformance.commands.verify.project import Node, Project, Subject, list_subjects, read_project
 from tests import commands
 
 ROOT = Path(__file__).parents[3]

@@ -35,7 +35,7 @@ ALONE = WEB.replace("replicas: 2", "replicas: 1")
 def folder(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     monkeypatch.setenv("HELM_CACHE_HOME", str(tmp_path / ".cache"))
-    monkeypatch.setattr("kubeproof.conformance.jobs.repository.available_processors", lambda: 1)
+    monkeypatch.setattr("kubeproof.conformance.commands.verify.job.available_processors", lambda: 1)
 
 
 def git(*arguments):
@@ -206,7 +206,7 @@ def test_searches_that_use_all_their_time_leave_some_for_the_base_and_for_other_
         now[0] += limits.check_time() + 1
         return exploration
 
-    monkeypatch.setattr("kubeproof.conformance.jobs.repository.Limits", partial(Limits, clock=lambda: now[0]))
+    monkeypatch.setattr("kubeproof.conformance.commands.verify.job.Limits", partial(Limits, clock=lambda: now[0]))
     monkeypatch.setattr("kubeproof.conformance.systems.kubernetes.manifests.incidents.results.explore", explore_until_limit)
     commit({"a/web.yaml": SINGLE, "b/web.yaml": BOTH})
     write({"a/web.yaml": SINGLE.replace("image: ", "image: other-"), "b/web.yaml": BOTH.replace("image: ", "image: other-")})

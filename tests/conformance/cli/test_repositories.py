@@ -12,9 +12,9 @@ from click.testing import CliRunner
 
 import kubeproof
 from kubeproof.conformance.cli.main import cli
+from kubeproof.conformance.commands.verify.project import read_project
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
-from kubeproof.conformance.scenarios.project import read_project
 from kubeproof.conformance.systems.kubernetes.inputs.applications import find_applications
 from kubeproof.conformance.systems.kubernetes.inputs.files import read_manifests
 from kubeproof.conformance.systems.kubernetes.inputs.rendering import Chart, render_chart, render_kustomization

@@ -11,12 +11,12 @@ from click.testing import CliRunner
 
 import kubeproof
 from kubeproof.conformance.cli.main import cli
+from kubeproof.conformance.commands.verify.project import Project, read_table
 from kubeproof.conformance.conform.components import COMPONENTS
 from kubeproof.conformance.conform.store import result as store
 from kubeproof.conformance.jobs import components
 from kubeproof.conformance.nodes import etcd_raft_go
 from kubeproof.conformance.run.decision import Account, decide
-from kubeproof.conformance.scenarios.project import Project, read_table
 from tests.attacks.inputs import make_conform_apiserver
 from tests.conformance.cli.test_shared_options import COMMANDS, list_flags
 from tests.conformance.conform.store_faults import CountOfPage

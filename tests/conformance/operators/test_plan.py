@@ -9,13 +9,13 @@ import pytest
 from click.testing import CliRunner
 
 from kubeproof.conformance.cli.init import init
+from kubeproof.conformance.commands.verify.project import read_project
 from kubeproof.conformance.operators.accepting import accept
 from kubeproof.conformance.operators.harness.record import Key
 from kubeproof.conformance.operators.plan import read_plan
 from kubeproof.conformance.operators.scaffold import SETUP, generate_first_plan
 from kubeproof.conformance.operators.tester import InvariantMonitor
 from kubeproof.conformance.run.verdict import InvalidInput
-from kubeproof.conformance.scenarios.project import read_project
 
 pytestmark = pytest.mark.fast
 

@@ -7,12 +7,12 @@ import pytest
 from click.testing import CliRunner
 from msgspec import inspect
 
-from kubeproof.conformance.cli.verify import verify
+from kubeproof.conformance.commands.verify.cli import verify
+from kubeproof.conformance.commands.verify.project import Project, read_project
 from kubeproof.conformance.operators.accepting import accept
 from kubeproof.conformance.operators.plan import read_plan
 from kubeproof.conformance.run.configuration import InvalidKey, convert
 from kubeproof.conformance.run.verdict import InvalidInput
-from kubeproof.conformance.scenarios.project import Project, read_project
 from kubeproof.conformance.scenarios.scenario import Scenario
 
 VALUES = ["A.b", "a/b", " ", 1, 0, 1.5, True, None, [], [1], {}, {"odd": 1}]

@@ -10,9 +10,9 @@ import pytest
 from click.testing import CliRunner
 
 import kubeproof
-from kubeproof.conformance.cli.verify import verify as verify_command
 from kubeproof.conformance.commands.explore.cli import explore as explore_command
 from kubeproof.conformance.commands.explore.presenter import format_exploration
+from kubeproof.conformance.commands.verify.cli import verify as verify_command
 from kubeproof.conformance.explore import known_steps
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict

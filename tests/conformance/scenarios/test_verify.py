@@ -8,10 +8,10 @@ from pathlib import Path
 
 import pytest
 
+from kubeproof.conformance.commands.verify.shipped import REAL, list_real_traces, replay_real_traces
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Result, Verdict
 from kubeproof.conformance.scenarios.actions import check_action_coverage
-from kubeproof.conformance.scenarios.verify import REAL, list_real_traces, replay_real_traces
 from kubeproof.conformance.workers.processes import make_local_executor
 from kubeproof.impl.raft.log import RaftLog
 from kubeproof.impl.store import transactions

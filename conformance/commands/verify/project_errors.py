@@ -10,9 +10,9 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
+from kubeproof.conformance.commands.verify.project import locate_error, read_table
 from kubeproof.conformance.run.configuration import Keys, reject_key
 from kubeproof.conformance.run.verdict import InputError, InvalidInput
-from kubeproof.conformance.scenarios.project import locate_error, read_table
 
 PLURAL_KEYS = {name: f"{name}s" for name in ("event", "stub", "context", "resource", "custom_controller", "custom_fault")}
 """The other keys are named like their options."""

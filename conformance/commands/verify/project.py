@@ -16,13 +16,13 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 import msgspec
 
+from kubeproof.conformance.commands.toml_lines import find_line
 from kubeproof.conformance.operators.options import Configured
 from kubeproof.conformance.run.configuration import InvalidKey, convert, reject_key
 from kubeproof.conformance.run.files import read_small
 from kubeproof.conformance.run.releases import GivenRelease, read_release
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.scenarios.entries import ConformTable, FailoverEntry
-from kubeproof.conformance.scenarios.toml_lines import find_line
 from kubeproof.conformance.systems.kubernetes.inputs.descriptions import Description
 from kubeproof.conformance.systems.kubernetes.manifests.settings import Accept, Settings
 from kubeproof.impl.release import Release

@@ -15,7 +15,6 @@ from typing import TYPE_CHECKING
 import click
 
 from kubeproof.conformance.cli.command import Command
-from kubeproof.conformance.cli.groups import print_groups, print_jobs, write_summary
 from kubeproof.conformance.cli.options import (
     add_engine_options,
     cluster_option,
@@ -27,6 +26,7 @@ from kubeproof.conformance.cli.options import (
 )
 from kubeproof.conformance.cli.output import Report
 from kubeproof.conformance.cli.table import print_text
+from kubeproof.conformance.commands.verify.summary import print_groups, print_jobs, write_summary
 from kubeproof.conformance.run.files import write_atomically
 from kubeproof.impl.release import Release
 
@@ -74,8 +74,8 @@ def verify(
       kubeproof verify --base origin/main
       kubeproof verify --shipped --quick
     """
-    from kubeproof.conformance.jobs.repository import HERE, Verification, share_limits
-    from kubeproof.conformance.scenarios.project import FILE, OWN_FILE, TABLE, Project, name_configuration, read_project
+    from kubeproof.conformance.commands.verify.job import HERE, Verification, share_limits
+    from kubeproof.conformance.commands.verify.project import FILE, OWN_FILE, TABLE, Project, name_configuration, read_project
 
     if shipped and no_shipped:
         raise click.UsageError("--shipped and --no-shipped exclude each other")
@@ -98,7 +98,7 @@ def verify(
             print_text(
                 [f"no {TABLE} in {FILE}: checking what ships with kubeproof (`kubeproof init` adds the table)"], sys.stderr
             )
-        from kubeproof.conformance.scenarios.verify import describe_skipped, run_groups
+        from kubeproof.conformance.commands.verify.shipped import describe_skipped, run_groups
 
         if line := describe_skipped(is_quick=quick):
             print_text([line], sys.stderr)

@@ -26,6 +26,18 @@ from kubeproof.conformance.commands.manifests.job import BASE_SUBJECT, collect_r
 from kubeproof.conformance.commands.operator.job import make_configured_job
 from kubeproof.conformance.commands.prove.text import format_proof
 from kubeproof.conformance.commands.requirements import Requirements
+from kubeproof.conformance.commands.verify.project import (
+    Project,
+    Subject,
+    expand_patterns,
+    list_manifests,
+    list_subjects,
+    name_configuration,
+    read_expectations,
+    read_former_invariants,
+    read_project,
+)
+from kubeproof.conformance.commands.verify.project_errors import point_at_key
 from kubeproof.conformance.operators.options import Options
 from kubeproof.conformance.report.results import format_check_result
 from kubeproof.conformance.run.details.check import CheckDetails
@@ -41,18 +53,6 @@ from kubeproof.conformance.scenarios.entries import (
     FailoverEntry,
     StoreEntry,
 )
-from kubeproof.conformance.scenarios.project import (
-    Project,
-    Subject,
-    expand_patterns,
-    list_manifests,
-    list_subjects,
-    name_configuration,
-    read_expectations,
-    read_former_invariants,
-    read_project,
-)
-from kubeproof.conformance.scenarios.project_errors import point_at_key
 from kubeproof.conformance.workers.processes import make_local_executor
 from kubeproof.impl.release import Release
 
