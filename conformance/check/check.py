@@ -10,13 +10,12 @@ from __future__ import annotations
 
 import re
 import time
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from functools import partial
 from itertools import chain
 from pathlib import Path
-from typing import Any
 
 from msgspec import UNSET
 
@@ -35,6 +34,7 @@ from kubeproof.conformance.run.format import (
     FolderFormat,
     Format,
     Incomplete,
+    LogOptions,
     OfRelease,
     OpenedTrace,
     PartialChecker,
@@ -99,6 +99,7 @@ def check_file(
     profiles of kube-scheduler. The writes of `custom_controllers` are not compared with the reference. Long audit logs are
     read by `jobs` processes.
     """
+    options = LogOptions(invariants, cache_lag_s, scheduler_profiles, custom_controllers, jobs)
 
     def detect() -> tuple[str, Open]:
         recognised = _recognise_file(path, format_, limits)
@@ -108,35 +109,43 @@ def check_file(
                 raise InvalidInput(path, None, f"{NEEDS_RESPONSES}, got {folder.name}")
             if model is not None and folder.with_model is not None:
                 folder = folder.with_model(model)
-            keywords = _select_options(path, folder, invariants, cache_lag_s, scheduler_profiles, custom_controllers, jobs)
-            return folder.name, partial(_check_folder, folder, Path(path), limits, keywords)
+            _require_applicable(path, folder, options)
+            return folder.name, partial(_check_folder, folder, Path(path), limits, options)
         row, first, blocks = recognised
-        keywords = _select_options(path, row, invariants, cache_lag_s, scheduler_profiles, custom_controllers, jobs)
+        _require_applicable(path, row, options)
         if release is not None:
             row = _with_release(path, row, release)
         if rules is not None:
             row = _choose_rules(path, row, rules)
         if isinstance(row, WholeFormat):
             chosen = row if model is None else _choose_model(path, row, model)
-            return row.name, partial(chosen.judge, path, blocks, limits, **keywords)
-        return row.name, lambda: _open_trace(row._replace(open=partial(row.open, **keywords)), path, first, blocks, limits)
+            if chosen.merge_logs:
+                return row.name, partial(chosen.merge_logs, [Recording(path, blocks)], limits, options)
+            return row.name, partial(chosen.judge, path, blocks, limits)
+        if cache_lag_s is not None and (open_with_lag := row.open_with_lag):
+            row = row._replace(open=lambda path, blocks, limits: open_with_lag(path, blocks, limits, cache_lag_s))
+        return row.name, partial(_open_trace, row, path, first, blocks, limits)
 
     return check_input(path, format_, detect, limits, all_violations=all_violations)
 
 
-def _check_folder(row: FolderFormat, folder: Path, limits: Limits, keywords: Mapping[str, Any]) -> CheckedTrace:
+def _check_folder(row: FolderFormat, folder: Path, limits: Limits, options: LogOptions) -> CheckedTrace:
     root = find_root(folder)
     archive = get_archive(root)
     # Only logs can be checked in part. A client history that lacks a client would seem to be wrong.
     if archive and archive.damage and not row.takes_damage:
         raise InvalidInput(str(archive.path), None, archive.damage)
-    return _name_skipped(row.judge(root, limits, **keywords), [folder])
+    if row.merge_logs:
+        return _name_skipped(row.merge_logs([Recording(str(root), iter(()))], limits, options), [folder])
+    return _name_skipped(row.judge(root, limits), [folder])
 
 
-def _check_together(row: WholeFormat, inputs: Sequence[Recording], limits: Limits, keywords: Mapping[str, Any]) -> CheckedTrace:
+def _check_together(row: WholeFormat, inputs: Sequence[Recording], limits: Limits, options: LogOptions) -> CheckedTrace:
     assert row.merge is not None
     folders = [Path(path) for path, _ in inputs if is_folder(Path(path))]
-    return _name_skipped(row.merge(inputs, limits, **keywords), folders)
+    if row.merge_logs:
+        return _name_skipped(row.merge_logs(inputs, limits, options), folders)
+    return _name_skipped(row.merge(inputs, limits), folders)
 
 
 def _name_skipped(trace: CheckedTrace, folders: Sequence[Path]) -> CheckedTrace:
@@ -147,32 +156,15 @@ def _name_skipped(trace: CheckedTrace, folders: Sequence[Path]) -> CheckedTrace:
     return trace._replace(details=trace.details | CheckDetails(skipped_files=skipped))
 
 
-def _select_options(
-    path: str,
-    row: AnyFormat,
-    invariants: Sequence[object],
-    cache_lag_s: float | None,
-    profiles: Sequence[str],
-    custom: Sequence[str],
-    jobs: int,
-) -> dict[str, Any]:
-    """Return the options that a format takes, as keyword arguments. Raises InvalidInput if the user has set another one."""
-    if not isinstance(row, Format) and row.takes_invariants:
-        return {
-            "invariants": invariants,
-            "cache_lag_s": cache_lag_s,
-            "scheduler_profiles": profiles,
-            "custom_controllers": custom,
-            "jobs": jobs,
-        }
-    if invariants or profiles:
-        options = "--always and --eventually" if invariants else "--scheduler-profile"
-        raise InvalidInput(path, None, f"expected logs of Kubernetes with {options}, got {row.name}")
-    if isinstance(row, Format) and row.takes_cache_lag:
-        return {"cache_lag_s": cache_lag_s}
-    if cache_lag_s is not None:
+def _require_applicable(path: str, row: AnyFormat, options: LogOptions) -> None:
+    """Raise InvalidInput if the user has set an option that a format does not take."""
+    if not isinstance(row, Format) and row.merge_logs:
+        return
+    if options.invariants or options.scheduler_profiles:
+        flags = "--always and --eventually" if options.invariants else "--scheduler-profile"
+        raise InvalidInput(path, None, f"expected logs of Kubernetes with {flags}, got {row.name}")
+    if options.cache_lag_s is not None and not (isinstance(row, Format) and row.open_with_lag):
         raise InvalidInput(path, None, f"expected logs of Kubernetes with --cache-lag, got {row.name}")
-    return {}
 
 
 def _choose_model(path: str, row: WholeFormat, model: object) -> WholeFormat:
@@ -182,10 +174,9 @@ def _choose_model(path: str, row: WholeFormat, model: object) -> WholeFormat:
 
 
 def _with_release(path: str, row: Format | WholeFormat, release: Release) -> Format:
-    if not isinstance(row, Format) or not row.takes_release:
+    if not isinstance(row, Format) or not row.with_release:
         raise InvalidInput(path, None, f"{NEEDS_RESPONSES}, got {row.name}")
-    keywords: dict[str, Any] = {"release": release}
-    return row._replace(open=partial(row.open, **keywords), remark=partial(row.remark, **keywords))
+    return row.with_release(release)
 
 
 def _choose_rules(path: str, row: Format | WholeFormat, rules: str) -> Format:
@@ -212,6 +203,7 @@ def check_merged(
     jobs: int = 1,
 ) -> Result:
     """Check the traces of several servers as one. The result's `line` is None; its evidence names files and lines."""
+    options = LogOptions(invariants, cache_lag_s, scheduler_profiles, custom_controllers, jobs)
     places: list[Callable[[int], tuple[str, int]]] = []
 
     def detect() -> tuple[str, Open]:
@@ -226,14 +218,14 @@ def check_merged(
                 raise InvalidInput(path, None, f"expected a trace of the format {names} with --merge, got {other.name}")
         assert row.merge is not None
         recordings = [Recording(path, blocks) for path, _, _, blocks in found]
-        keywords = _select_options(paths[0], row, invariants, cache_lag_s, scheduler_profiles, custom_controllers, jobs)
+        _require_applicable(paths[0], row, options)
         if clock_skew is not None:
-            if not (isinstance(row, Format) and row.takes_clock_skew):
+            if not (isinstance(row, Format) and row.merge_with_skew):
                 raise InvalidInput(paths[0], None, f"expected facts of Raft with --clock-skew, got {row.name}")
-            keywords["clock_skew"] = clock_skew
+            return row.name, partial(row.merge_with_skew, recordings, limits, clock_skew)
         if isinstance(row, WholeFormat):
-            return row.name, partial(_check_together, row, recordings, limits, keywords)
-        merged = row.merge(recordings, limits, **keywords)
+            return row.name, partial(_check_together, row, recordings, limits, options)
+        merged = row.merge(recordings, limits)
         if isinstance(merged, OpenedTrace):
             places.append(merged.place)
         return row.name, lambda: merged

@@ -20,12 +20,16 @@ ARCHIVE = re.compile(r"\.(zip|tgz|tar(\.\w+)?)$")
 START_BYTES = 1 << 16
 
 
-def belong_together(paths: Sequence[str]) -> bool:
-    """Whether a format takes all paths for parts of one input."""
-    if len(paths) < 2:
-        return False
-    starts = [*map(_read_start, paths)]
-    return any(row.belong_together(starts) for row in load_formats() if isinstance(row, WholeFormat))
+def group_paths(paths: Sequence[str]) -> list[list[str]]:
+    """Return the paths of each input, in the order of their first ones."""
+    groups = {position: [path] for position, path in enumerate(paths)}
+    if len(paths) > 1:
+        starts = [*map(_read_start, paths)]
+        selections = (row.select_parts(starts) for row in load_formats() if isinstance(row, WholeFormat))
+        parts = max(selections, key=len)
+        for position in parts[1:]:
+            groups[parts[0]] += groups.pop(position)
+    return [*groups.values()]
 
 
 def _read_start(path: str) -> bytes | None:

@@ -102,12 +102,22 @@ class Format(NamedTuple):
     """Returns what users should know about a trace with this first line."""
     open_by_rules: Mapping[str, Callable[[str, Iterator[bytes], Limits], tuple[Reader, Checker]]] = {}
     """What replaces `open` for each value of `--rules`."""
-    takes_clock_skew: bool = False
-    """Whether `merge` has the further argument `clock_skew`, in seconds."""
-    takes_cache_lag: bool = False
-    """Whether `open` has the further argument `cache_lag_s`."""
-    takes_release: bool = False
-    """Whether `open` and `remark` have the further argument `release`: the reference then stands in for that Kubernetes."""
+    merge_with_skew: Callable[[Sequence[Recording], Limits, float], CheckedTrace] | None = None
+    """What replaces `merge` with `--clock-skew`, in seconds."""
+    open_with_lag: Callable[[str, Iterator[bytes], Limits, float], tuple[Reader, Checker]] | None = None
+    """What replaces `open` with `--cache-lag`, in seconds."""
+    with_release: Callable[[Release], Format] | None = None
+    """Returns this format with the reference standing in for that Kubernetes."""
+
+
+class LogOptions(NamedTuple):
+    """What a user can say about the logs of Kubernetes. `check_file` describes the fields."""
+
+    invariants: Sequence[object] = ()
+    cache_lag_s: float | None = None
+    scheduler_profiles: Sequence[str] = ()
+    custom_controllers: Sequence[str] = ()
+    jobs: int = 1
 
 
 TraceFinding = Finding[Hashable, Evidence]
@@ -163,10 +173,10 @@ class WholeFormat(NamedTuple):
     """Whether the first bytes of a file have this format. Its blocks may then end within a line."""
     accepts: Callable[[bytes], bool] = lambda _: False
     """Whether a block makes this format the fallback, which gets the file if no other format is recognised soon."""
-    takes_invariants: bool = False
-    """Whether its functions also take `invariants`, `cache_lag_s`, `scheduler_profiles`, `custom_controllers` and `jobs`."""
-    belong_together: Callable[[Sequence[bytes | None]], bool] = lambda _: False
-    """Whether paths with these first bytes are merged even without --merge. None stands for a folder, an archive or a pipe."""
+    merge_logs: Callable[[Sequence[Recording], Limits, LogOptions], CheckedTrace] | None = None
+    """What replaces `judge` and `merge` if the format takes these options."""
+    select_parts: Callable[[Sequence[bytes | None]], list[int]] = lambda _: []
+    """Returns which paths are merged even without --merge, by their first bytes. None is a folder, an archive or a pipe."""
     merges_folders: bool = False
     """Whether `merge` also takes folders and archives, each as a Recording without blocks."""
 
@@ -178,7 +188,7 @@ class FolderFormat(NamedTuple):
     recognises: Callable[[Path, Limits], bool]
     judge: Callable[[Path, Limits], CheckedTrace]
     contains: str
-    takes_invariants: bool = False
+    merge_logs: Callable[[Sequence[Recording], Limits, LogOptions], CheckedTrace] | None = None
     with_model: Callable[[Any], FolderFormat] | None = None
     takes_damage: bool = False
     """Whether it checks what is left of a damaged archive, and reports the rest as a gap."""

@@ -144,7 +144,7 @@ def check_paths(
 ) -> int:
     """Check each path, or all as one trace, print the results, and return the exit code. `extend` adds kinds of input."""
     from kubeproof.conformance.check import check_merged
-    from kubeproof.conformance.check.grouping import belong_together
+    from kubeproof.conformance.check.grouping import group_paths
     from kubeproof.conformance.commands.check.history_model import open_history_model
 
     atexit.register(gc.freeze)  # otherwise Python traverses and frees the whole history before it exits
@@ -179,7 +179,7 @@ def check_paths(
     }
     options |= assumed | {"release": release}
     jobs = jobs or available_processors()
-    if merge or (cluster is None and rules is None and release is None and belong_together(paths)):
+    if merge or (cluster is None and rules is None and release is None and len(group_paths(paths)) == 1 < len(paths)):
         merged = partial(check_merged, paths, format_, invariants=invariants, clock_skew=clock_skew, jobs=jobs, **assumed)
         return report.check_all("check", [" ".join(paths)], lambda _, limits: merged(limits=limits), lines)
     if cluster is not None:

@@ -67,7 +67,7 @@ def _is_etcd_trace_line(line: bytes) -> bool:
 
 
 def _check_facts(
-    recordings: Sequence[Recording], limits: Limits, *, merges: bool = True, clock_skew: float | None = None
+    recordings: Sequence[Recording], limits: Limits, clock_skew: float | None = None, *, merges: bool = True
 ) -> CheckedTrace:
     from kubeproof.conformance.systems.raft.facts.judge import judge
 
@@ -95,6 +95,6 @@ FORMATS = (
         _open_facts,
         '"node" and "fact" (a fact of a Raft node)',
         merge=_check_facts,
-        takes_clock_skew=True,
+        merge_with_skew=_check_facts,
     ),
 )

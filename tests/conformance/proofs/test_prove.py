@@ -15,7 +15,7 @@ from typing import Any
 
 import pytest
 
-from kubeproof.conformance.commands.prove.cli import format_mutant, format_proof
+from kubeproof.conformance.commands.prove.text import format_mutant, format_proof
 from kubeproof.conformance.proofs import second_opinion, work
 from kubeproof.conformance.proofs.describe import describe_specification
 from kubeproof.conformance.proofs.mutants import check_shipped_mutants

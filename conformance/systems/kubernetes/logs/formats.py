@@ -12,16 +12,20 @@ from contextlib import suppress
 from functools import partial
 from itertools import chain
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, cast
 
-from kubeproof.conformance.run.format import CheckedTrace, FolderFormat, Recording, WholeFormat
+from kubeproof.conformance.run.format import CheckedTrace, FolderFormat, LogOptions, Recording, WholeFormat
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.ndjson import align_to_lines
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.logs.bundles.sections import has_sections
 from kubeproof.conformance.systems.kubernetes.logs.snapshots.detection import is_snapshot
 
+if TYPE_CHECKING:
+    from kubeproof.conformance.systems.kubernetes.invariants import Invariant
+
 NAME = "kubernetes"
+DEFAULT_OPTIONS = LogOptions()
 PRETTY_PRINTED_STARTS = (b'    "apiVersion": "', b'    "type": "ADDED"')
 """How the second line of a pretty-printed object or first watch event starts."""
 CONTAINS = "logs of a Kubernetes control plane: audit events, watches, etcd's events, clients' requests or ordinary logs"
@@ -55,20 +59,29 @@ def _accepts(block: bytes) -> bool:
     return _is_component_log(block) or find_audit_event(block) >= 0
 
 
-def _check(recordings: Iterable[Recording], limits: Limits, **options: Any) -> CheckedTrace:
+def _check(recordings: Iterable[Recording], limits: Limits, options: LogOptions = DEFAULT_OPTIONS) -> CheckedTrace:
     from kubeproof.conformance.systems.kubernetes.logs.bundles.check import check_inputs
     from kubeproof.conformance.systems.kubernetes.logs.check import check_recordings
 
-    invariants = [invariant.name for invariant in options.get("invariants", ())]
-    return check_inputs(recordings, partial(check_recordings, limits=limits, **options), invariants, limits)
+    invariants = cast("Sequence[Invariant]", options.invariants)
+    check = partial(
+        check_recordings,
+        limits=limits,
+        invariants=invariants,
+        cache_lag_s=options.cache_lag_s,
+        scheduler_profiles=options.scheduler_profiles,
+        custom_controllers=options.custom_controllers,
+        jobs=options.jobs,
+    )
+    return check_inputs(recordings, check, [invariant.name for invariant in invariants], limits)
 
 
-def _check_file(path: str, blocks: Iterator[bytes], limits: Limits, **options: Any) -> CheckedTrace:
-    return _check([Recording(path, blocks)], limits, **options)
+def _check_file(path: str, blocks: Iterator[bytes], limits: Limits) -> CheckedTrace:
+    return _check([Recording(path, blocks)], limits)
 
 
-def _check_folder(folder: Path, limits: Limits, **options: Any) -> CheckedTrace:
-    return _check_file(str(folder), iter(()), limits, **options)
+def _check_folder(folder: Path, limits: Limits) -> CheckedTrace:
+    return _check_file(str(folder), iter(()), limits)
 
 
 def _recognises_folder(folder: Path, limits: Limits) -> bool:
@@ -90,13 +103,17 @@ def _has_logs(recording: Recording, limits: Limits) -> bool:
     return any(map(_accepts, align_to_lines(chain((start,), chunks), path, limits)))
 
 
-def _belong_together(starts: Sequence[bytes | None]) -> bool:
-    """Whether there are snapshots, an input that may have an audit log, and nothing of another system."""
-    others = [start for start in starts if start is None or not is_snapshot(start)]
-    if len(others) == len(starts):
-        return False
-    unaudited = [start for start in others if start is not None and b"auditID" not in start and not _is_export(start)]
-    return len(unaudited) < len(others) and all(_recognises(start.partition(b"\n")[0]) or _accepts(start) for start in unaudited)
+def _select_parts(starts: Sequence[bytes | None]) -> list[int]:
+    """Return the positions of one cluster's inputs, if these have snapshots and may have an audit log."""
+    snapshots = {position for position, start in enumerate(starts) if start is not None and is_snapshot(start)}
+    if not snapshots:
+        return []
+    files = {position: start for position, start in enumerate(starts) if start is not None and position not in snapshots}
+    audited = {position for position, start in files.items() if b"auditID" in start or _is_export(start)}
+    logs = {position for position, start in files.items() if _recognises(start.partition(b"\n")[0]) or _accepts(start)}
+    if audited | logs == files.keys():  # With a trace of another system, a folder may be of either.
+        audited |= {position for position, start in enumerate(starts) if start is None}
+    return sorted(snapshots | audited | logs) if audited else []
 
 
 def _is_run(line: bytes) -> bool:
@@ -107,7 +124,7 @@ def _is_run(line: bytes) -> bool:
 
 FORMATS = (
     WholeFormat(
-        "run", _is_run, _check_file, '"kubeproof":"run" (the header of a Run of kubernetes)', merge=_check, takes_invariants=True
+        "run", _is_run, _check_file, '"kubeproof":"run" (the header of a Run of kubernetes)', merge=_check, merge_logs=_check
     ),
     WholeFormat(
         NAME,
@@ -118,8 +135,8 @@ FORMATS = (
         recognises_start=lambda start: _is_export(start) or has_sections(start) or is_snapshot(start),
         accepts=_accepts,
         merges_folders=True,
-        takes_invariants=True,
-        belong_together=_belong_together,
+        merge_logs=_check,
+        select_parts=_select_parts,
     ),
-    FolderFormat(NAME, _recognises_folder, _check_folder, CONTAINS, takes_invariants=True, takes_damage=True),
+    FolderFormat(NAME, _recognises_folder, _check_folder, CONTAINS, merge_logs=_check, takes_damage=True),
 )

@@ -8,6 +8,7 @@ header's field `of` tells them apart. A checker is imported only when a file nee
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
+from functools import partial
 from typing import Any
 
 import msgspec
@@ -49,6 +50,20 @@ def describe_version_mismatch(line: bytes, release: Release = MIXED) -> str:
     return f"the responses are those of Kubernetes {shortened(recorded)}, the reference gives those of {minor}"
 
 
+def make_answers_format(
+    part: str, open_: Callable[[str, Iterator[bytes], Limits, Release], tuple[Reader, Checker]], release: Release = MIXED
+) -> Format:
+    """Return the format of a component's recorded responses, which are compared with the reference of a release."""
+    return Format(
+        NAME,
+        make_header_matcher(part),
+        lambda path, blocks, limits: open_(path, blocks, limits, release),
+        BEGINS,
+        remark=partial(describe_version_mismatch, release=release),
+        with_release=partial(make_answers_format, part, open_),
+    )
+
+
 def _open_storage(path: str, blocks: Iterator[bytes], _limits: Limits) -> tuple[Reader, Checker]:
     from kubeproof.conformance.systems.kubernetes.answers.apiserver.lines import Header, LineReader
     from kubeproof.conformance.systems.kubernetes.answers.apiserver.storage import Step, StorageChecker
@@ -56,7 +71,7 @@ def _open_storage(path: str, blocks: Iterator[bytes], _limits: Limits) -> tuple[
     return LineReader(path, blocks, Step, Header), StorageChecker()
 
 
-def _open_api(path: str, blocks: Iterator[bytes], _limits: Limits, release: Release = MIXED) -> tuple[Reader, Checker]:
+def _open_api(path: str, blocks: Iterator[bytes], _limits: Limits, release: Release) -> tuple[Reader, Checker]:
     from kubeproof.conformance.systems.kubernetes.answers.apiserver.api import ApiChecker, ApiHeader, Exchange
     from kubeproof.conformance.systems.kubernetes.answers.apiserver.lines import LineReader
 
@@ -71,7 +86,7 @@ def _open_run(path: str, blocks: Iterator[bytes], _limits: Limits, cache_lag_s: 
 
 
 FORMATS = (
-    make_run_format("apiserver", _open_run)._replace(takes_cache_lag=True),
+    make_run_format("apiserver", _open_run)._replace(open_with_lag=_open_run),
     Format(NAME, make_header_matcher("storage"), _open_storage, BEGINS),
-    Format(NAME, make_header_matcher("api"), _open_api, BEGINS, remark=describe_version_mismatch, takes_release=True),
+    make_answers_format("api", _open_api),
 )

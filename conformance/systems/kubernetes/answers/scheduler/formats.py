@@ -8,18 +8,15 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from kubeproof.conformance.run.format import Checker, Format, Reader
+from kubeproof.conformance.run.format import Checker, Reader
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.formats import (
-    BEGINS,
-    NAME,
-    describe_version_mismatch,
-    make_header_matcher,
+    make_answers_format,
 )
-from kubeproof.impl.release import MIXED, Release
+from kubeproof.impl.release import Release
 
 
-def _open(path: str, blocks: Iterator[bytes], _limits: Limits, release: Release = MIXED) -> tuple[Reader, Checker]:
+def _open(path: str, blocks: Iterator[bytes], _limits: Limits, release: Release) -> tuple[Reader, Checker]:
     from kubeproof.conformance.systems.kubernetes.answers.apiserver.lines import LineReader
     from kubeproof.conformance.systems.kubernetes.answers.scheduler.checker import DecisionChecker
     from kubeproof.conformance.systems.kubernetes.answers.scheduler.recording import Case, SchedulerHeader
@@ -28,4 +25,4 @@ def _open(path: str, blocks: Iterator[bytes], _limits: Limits, release: Release 
     return reader, DecisionChecker(path, reader.header, release)
 
 
-FORMATS = (Format(NAME, make_header_matcher("scheduler"), _open, BEGINS, remark=describe_version_mismatch, takes_release=True),)
+FORMATS = (make_answers_format("scheduler", _open),)

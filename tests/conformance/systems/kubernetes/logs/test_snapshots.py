@@ -14,7 +14,7 @@ import kubeproof
 from benchmarks.explain_speed import NAMESPACE, AuditedCluster, write_log
 from benchmarks.snapshot_speed import list_objects
 from kubeproof.conformance.check import check_file, check_merged
-from kubeproof.conformance.check.grouping import belong_together
+from kubeproof.conformance.check.grouping import group_paths
 from kubeproof.conformance.report.results import format_check_result
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.kubernetes.explain.calls import Call
@@ -237,8 +237,8 @@ def test_other_paths_stay_apart(tmp_path, cluster, names):
     (tmp_path / "dump").write_text(as_json(cluster.during))
     (tmp_path / "watch").write_text(as_recorded(cluster.during))
     (tmp_path / "other").write_text('{"kubeproof":"run","system":"raft"}\n')
-    assert not belong_together([str(tmp_path / name) for name in names.split()])
-    assert belong_together([str(tmp_path / name) for name in ("audit", "watch", "dump")])
+    assert len(group_paths([str(tmp_path / name) for name in names.split()])) > 1
+    assert len(group_paths([str(tmp_path / name) for name in ("audit", "watch", "dump")])) == 1
 
 
 def test_a_new_pod_is_not_expected_in_a_snapshot_if_its_binding_ends_first():
