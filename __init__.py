@@ -32,8 +32,9 @@ if TYPE_CHECKING:
     from kubeproof.conformance.interactive.search import SearchResult
     from kubeproof.conformance.interactive.stepper import Position
     from kubeproof.conformance.library.conform import conform, conform_apiserver, conform_elector, conform_store
+    from kubeproof.conformance.library.exploring import explore, explore_all
     from kubeproof.conformance.library.failover import failover, failover_time
-    from kubeproof.conformance.library.functions import check, explore, manifests, prove, schedule, simulate
+    from kubeproof.conformance.library.functions import check, manifests, prove, schedule, simulate
     from kubeproof.conformance.library.operators import operator
     from kubeproof.conformance.library.outcomes import (
         Bound,
@@ -112,6 +113,7 @@ __all__ = [
     "conform_elector",
     "conform_store",
     "explore",
+    "explore_all",
     "failover",
     "failover_time",
     "interaction",
@@ -135,7 +137,8 @@ _DEFINED_IN = {
     **dict.fromkeys(("conform", "conform_apiserver", "conform_elector", "conform_store"), "conformance.library.conform"),
     **dict.fromkeys(("bugs", "compare", "interaction", "replay"), "conformance.library.reference"),
     "verify": "conformance.library.repository",
-    **dict.fromkeys(("check", "explore", "manifests", "prove", "schedule", "simulate"), "conformance.library.functions"),
+    **dict.fromkeys(("explore", "explore_all"), "conformance.library.exploring"),
+    **dict.fromkeys(("check", "manifests", "prove", "schedule", "simulate"), "conformance.library.functions"),
     **dict.fromkeys(_OF_MODELS, "conformance.explore.system"),
     **dict.fromkeys(("InvalidInput", "Verdict"), "conformance.run.verdict"),
     "operator": "conformance.library.operators",

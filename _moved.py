@@ -192,7 +192,8 @@ MOVED = {
     "conformance.scenarios.project_errors": "conformance.commands.verify.project_errors",
     "conformance.scenarios.toml_lines": "conformance.commands.toml_lines",
     "conformance.scenarios.verify": "conformance.commands.verify.shipped",
-    "conformance.jobs": "conformance.commands",
+    "conformance.jobs": "conformance.commands.job",
+    "conformance.scenarios.entries": "conformance.commands.verify.project",
     # These generators of the repository's own files are in tools/, which no wheel has. Their names lead to what they describe.
     "conformance.proofs.pages": "conformance.proofs.describe",
     "conformance.cli.record_traces": "conformance.systems.raft.simulation.demonstrate",
@@ -205,6 +206,10 @@ MOVED = {
 """Old names and new ones, below `kubeproof`. What is inside of a package has moved with it, unless it has a line of its own."""
 
 RENAMED = {
+    "conformance.commands.verify.project": {
+        **{f"{name}Entry": f"{name}Options" for name in ("ApiServer", "Component", "Elector", "Failover", "Store")},
+        **{name: f"conformance.commands.configuration:{name}" for name in ("FILE", "OWN_FILE", "TABLE", "read_project")},
+    },
     "conformance.failover.faults": {"Story": "Schedule", "read_story": "read_schedule"},
     "conformance.failover.outages": {"Measure": "OutageBound", "bound_story": "bound_schedule", "list_blinded": "list_bimodal"},
     "conformance.nodes.random_walks": {
@@ -218,7 +223,10 @@ RENAMED = {
     "conformance.systems.kubernetes.model.lazy_delivery": {"Unhurried": "LazyDelivery"},
     "conformance.systems.kubernetes.model.programs": {"Busy": "Suspended", "Informed": "Notification"},
 }
-"""Old names and new ones inside of modules that have moved. A module gets the old ones when it is imported by its old name."""
+"""Old names and new ones inside of modules that have moved. A module gets the old ones when it is imported by its old name.
+
+Where a module was split, a new name is MODULE:NAME.
+"""
 
 
 def moved_to(name: str) -> str | None:
@@ -259,7 +267,9 @@ def _exists(module: str) -> bool:
 
 def _add_old_names(module: ModuleType) -> None:
     for old, new in RENAMED.get(module.__name__.removeprefix("kubeproof."), {}).items():
-        setattr(module, old, getattr(module, new))
+        other, _, name = new.rpartition(":")
+        source = import_module(f"kubeproof.{other}") if other else module
+        setattr(module, old, getattr(source, name))
 
 
 class _MovedFinder:

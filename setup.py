@@ -19,6 +19,7 @@ setup(
         "kubeproof.impl.apiserver.schema": ["types.json", "descriptions.json.bz2"],
         "kubeproof.impl.controllers.template_text": ["types.json"],
         "kubeproof.conformance.cli": ["examples/*.*", "examples/*/*.*"],
+        **{f"kubeproof.{name}": ["*.html"] for name in folders if name.startswith("conformance.commands.")},
         "kubeproof.conformance.conform": ["plans/*/*.yaml"],
         "kubeproof.conformance.conform.generated": ["families/*.yaml"],
         "kubeproof.conformance.systems.kubernetes.inputs": ["kinds.toml"],

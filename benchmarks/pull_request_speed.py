@@ -93,7 +93,7 @@ def main() -> None:
         with (
             TemporaryDirectory() as folder,
             chdir(folder),
-            patch("kubeproof.conformance.commands.verify.job.available_processors", lambda: 1),
+            patch("kubeproof.conformance.commands.execution.available_processors", lambda: 1),
         ):
             create_pull_request(layout)
             before = os.times()

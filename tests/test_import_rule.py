@@ -11,6 +11,8 @@ from pathlib import Path
 
 import pytest
 
+from kubeproof.conformance.run.details.kinds import KINDS
+
 ROOT = Path(__file__).parent.parent
 PACKAGES = ("kubeproof.impl", "kubeproof.conformance", "kubeproof.conformance.systems")
 """What is imported from these are packages."""
@@ -18,7 +20,7 @@ CODE = re.compile(r"conformance(\.\w+)+(:\w+)?")
 MODELS_MAY_IMPORT = {"z3"}
 
 ENGINES = {"run", "explore", "refinement", "proofs", "histories", "workers", "validation"}
-ABOVE_SUBJECTS = {"catalogue", "check", "scenarios", "failover", "interactive", "cli"}
+ABOVE_SUBJECTS = {"catalogue", "check", "scenarios", "failover", "interactive", "commands", "cli"}
 SHARED_BY_KUBERNETES = {f"systems/kubernetes/{folder}" for folder in ("objects", "rules", "host", "inputs")}
 
 
@@ -118,6 +120,8 @@ def folder_of(module: str) -> str | None:
     """The folder of conformance that a module is in; each system is one, and each part of Kubernetes. None if it is elsewhere."""
     package, _, inside = module.partition("kubeproof.conformance.")
     parts = inside.split(".")
+    if parts[0] == "commands" and parts[-1] == "cli":
+        return "cli"  # The flags of a command stand in its folder, but belong to the command line.
     depth = 3 if parts[:2] == ["systems", "kubernetes"] else 2 if parts[0] == "systems" else 1
     return None if package or not inside else "/".join(parts[:depth])
 
@@ -197,6 +201,16 @@ def test_wrong_ways_are_found(module: str, source: str, broken: list[str]) -> No
     others = [("kubeproof.conformance.check.check", "from kubeproof.conformance.nodes import catalogue")]
     found = wrong_ways(dependencies([(f"kubeproof.conformance.{module}", source), *others]))
     assert [each.partition(":")[0] for each in found] == broken
+
+
+def list_details_of_commands(source):
+    return sorted({type_.__name__ for types in KINDS.values() for type_ in types} & {*re.findall(r"\w+", source)})
+
+
+def test_shared_writers_know_no_details_of_a_single_command():
+    files = [*ROOT.glob("conformance/cli/*.py"), *ROOT.glob("conformance/report/*.*")]
+    assert not {file.name: names for file in files if (names := list_details_of_commands(file.read_text()))}
+    assert list_details_of_commands("from details import CheckDetails, EvidenceDetails") == ["CheckDetails"]
 
 
 # ---- the modules of a package

@@ -37,7 +37,8 @@ def test_renamed_names_are_in_modules_of_old_names(new: str) -> None:
     old, moved = max(((old, today) for old, today in ELSEWHERE.items() if new.startswith(today)), key=lambda pair: len(pair[1]))
     module = import_module(f"kubeproof.{old}{new.removeprefix(moved)}")
     for before, today in RENAMED[new].items():
-        assert getattr(module, before) is getattr(module, today)
+        other, _, name = today.rpartition(":")
+        assert getattr(module, before) is getattr(import_module(f"kubeproof.{other or new}"), name)
 
 
 def test_a_folder_that_has_moved_into_itself():
@@ -46,6 +47,16 @@ def test_a_folder_that_has_moved_into_itself():
     assert import_module(f"{old}.model.failover").__name__ == f"{old}.model.failover"
     assert import_module(f"{old}.rules.capacity") is import_module(f"{old}.logs.rules.capacity")
     assert import_module(old).__name__ == old
+
+
+@pytest.mark.long
+def test_an_old_name_of_a_job_hides_no_folder_of_a_command():
+    program = """
+import kubeproof.conformance.jobs.failover
+import kubeproof.conformance.commands.failover.options
+print(kubeproof.conformance.commands.failover.options.DEFAULTS.seeds)
+"""
+    assert run(program) == "3\n"
 
 
 def test_a_module_that_has_moved_twice():

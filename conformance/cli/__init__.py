@@ -1,7 +1,7 @@
 """The command line, built with click. docs/command-line.md is its contract: results, shared options and exit codes.
 
-main.py lists the commands, most of which have a module of their name. A command only parses its options, imports its engine,
-and passes a function that checks one input to a Report (output.py), which prints each result and returns the exit code.
+main.py lists the commands. One with a verdict has its flags in commands/NAME/cli.py, and any other a module here. It fills its
+options, and passes its jobs to a Report (output.py), which prints each result and returns the exit code.
 options.py has the shared options, and command.py the class of all commands. Help and completion read the manual (manual.py).
 junit.py, sarif.py and annotations.py write results for CI systems. The docstring of a command is its `--help`, from which
 docs/reference/commands.md is generated.

@@ -6,27 +6,26 @@ true, on stderr, where they do not mix with `--json`.
 
 from __future__ import annotations
 
-from kubeproof.conformance.cli.output import locate_finding, merge_annotations
-from kubeproof.conformance.cli.repository import relate_to_root
+from kubeproof.conformance.cli.repository import locate_finding, relate_to_root
 from kubeproof.conformance.cli.sarif import LEVELS
-from kubeproof.conformance.commands.manifests.causes import find_warnings
-from kubeproof.conformance.commands.requirements import decide_ci_verdict
+from kubeproof.conformance.report.annotations import collect_annotations, collect_warnings
+from kubeproof.conformance.report.presenter import AnyPresenter
 from kubeproof.conformance.run.terminal import escape, get_unescaped_stderr
-from kubeproof.conformance.run.verdict import Result
 
 ESCAPED = {"%": "%25", "\r": "%0D", "\n": "%0A"}
 ESCAPED_IN_PROPERTIES = {**ESCAPED, ":": "%3A", ",": "%2C"}
 
 
-def annotate(*results: Result) -> None:
+def annotate(*presenters: AnyPresenter) -> None:
     """Print an annotation for each finding of the results that do not hold, and for each warning."""
-    for finding, place, story, events in merge_annotations(results):
+    for presenter, place, story, events in collect_annotations(presenters):
+        finding = presenter.result
         title = ": ".join(text for text in (finding.verdict.value, finding.property) if text)
         event = f" on {', '.join(events)}" if events else ""
         text = "\n".join([finding.message or finding.subject, *story])
-        _print_command(LEVELS[decide_ci_verdict(finding)], *locate_finding(finding, place), title + event, text)
-    for place, result in find_warnings(results).items():
-        _print_command("warning", *locate_finding(result, place), "warning", place.what)
+        _print_command(LEVELS[presenter.ci_verdict], *locate_finding(presenter, place), title + event, text)
+    for place, presenter in collect_warnings(presenters).items():
+        _print_command("warning", *locate_finding(presenter, place), "warning", place.what)
 
 
 def _print_command(level: str, path: str, line: int, title: str, text: str) -> None:

@@ -14,6 +14,7 @@ from typing import Any
 import click
 
 from kubeproof.conformance.cli.table import print_text
+from kubeproof.conformance.commands.options import InvalidOptions
 from kubeproof.conformance.report.lines import make_printable
 from kubeproof.conformance.run.verdict import InvalidInput
 
@@ -69,6 +70,8 @@ class Command(click.Command):
         """Run the command. If it has rejected an input, name the commands that read its files."""
         try:
             code = super().invoke(ctx)
+        except InvalidOptions as error:
+            ctx.fail("; ".join([str(error), *_list_hints(ctx)]))
         except InvalidInput as error:
             if hints := _list_hints(ctx):
                 where, line, problem = error.args

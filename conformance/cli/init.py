@@ -55,7 +55,7 @@ def init(examples: bool) -> int:
     """
     if examples:
         return _write_examples(Path(EXAMPLES.name))
-    from kubeproof.conformance.commands.verify.project import FILE, OWN_FILE, TABLE, read_project
+    from kubeproof.conformance.commands.configuration import FILE, OWN_FILE, TABLE, read_project
 
     folder = Path()
     if read_project(folder) is not None:

@@ -85,7 +85,7 @@ GROUPS = {
     },
 }
 """The commands with the first sentences of their help, so that listing them imports none."""
-MODULES = {"spec": "conformance.commands.prove.cli", "report": "conformance.cli.show", "export": "conformance.cli.show"}
+MODULES = {"spec": "conformance.commands.prove.cli", "report": "conformance.commands.check.cli", "export": "conformance.cli.show"}
 """The other commands have a module of their name here, or else a folder in commands/."""
 
 

@@ -13,10 +13,11 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import ExitStack, suppress
 from functools import partial, wraps
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, BinaryIO
+from typing import TYPE_CHECKING, Any, BinaryIO, TypeVar
 
 import click
 from click.shell_completion import CompletionItem
+from msgspec import Struct
 
 from kubeproof.conformance.cli import manual
 from kubeproof.conformance.cli.annotations import annotate
@@ -26,10 +27,12 @@ from kubeproof.conformance.cli.durations import Seconds
 from kubeproof.conformance.cli.output import Report
 from kubeproof.conformance.cli.sarif import write_sarif
 from kubeproof.conformance.cli.table import print_table
+from kubeproof.conformance.commands.execution import connect_to_ray
 from kubeproof.conformance.commands.requirements import Requirements
 from kubeproof.conformance.report import require_extra, write_report
+from kubeproof.conformance.report.presenter import AnyPresenter
 from kubeproof.conformance.run.releases import read_release
-from kubeproof.conformance.run.verdict import InvalidInput, Result
+from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.impl.release import MIXED, SUPPORTED, Release
 
 if TYPE_CHECKING:
@@ -37,6 +40,7 @@ if TYPE_CHECKING:
 
 MIX = f"a {MIXED.label.partition(':')[0]}"
 MEBIBYTES = {"K": 1 / 1024, "M": 1, "G": 1024, "T": 1024**2}
+OptionsT = TypeVar("OptionsT", bound=Struct)
 Decorator = Callable[[Callable[..., int]], Callable[..., int]]
 
 
@@ -86,7 +90,7 @@ forbid_option = click.option(
 )
 
 
-def _skip_annotation(*_results: Result) -> None:
+def _skip_annotation(*_presenters: AnyPresenter) -> None:
     """Outside of CI the results are all that is printed."""
 
 
@@ -129,10 +133,10 @@ def add_common_options(command: Callable[..., int]) -> Callable[..., int]:
     return reporting
 
 
-def _write_junit(file: BinaryIO, results: Sequence[Result]) -> None:
-    from kubeproof.conformance.cli.junit import write_junit  # It needs XML, and the wording of all engines.
+def _write_junit(file: BinaryIO, presenters: Sequence[AnyPresenter]) -> None:
+    from kubeproof.conformance.cli.junit import write_junit  # XML is slow to import.
 
-    write_junit(file, results)
+    write_junit(file, presenters)
 
 
 def add_engine_options(command: Callable[..., int]) -> Callable[..., int]:
@@ -162,26 +166,17 @@ def make_list_option(flag: str, help_: str, complete: Complete, aliases: Sequenc
 
 
 def add_pairs_option(command: Callable[..., int]) -> Callable[..., int]:
-    """Add `--pairs`. The command receives `faults`, their number in a test."""
+    """Add `--pairs`. Its former spelling is `--faults 2`."""
 
     @click.option("--pairs", is_flag=True, help="Also try pairs of faults.")
     @click.option("--faults", cls=Option, stands_for="--pairs", type=click.IntRange(1, 2), metavar="2")
     @wraps(command)
-    def count_faults(pairs: bool, faults: int | None, **arguments: Any) -> int:
+    def with_pairs(pairs: bool, faults: int | None, **arguments: Any) -> int:
         if pairs and faults == 1:
             raise InvalidInput("--faults", None, "expected either this or --pairs")
-        return command(faults=2 if pairs else faults or 1, **arguments)
+        return command(pairs=pairs or faults == 2, **arguments)
 
-    return count_faults
-
-
-def require_distinct_settings(settings: Iterable[str]) -> None:
-    """Raise InvalidInput if two arguments of `--set` give one key different values."""
-    by_key: dict[str, str] = {}
-    for setting in settings:
-        key = setting.partition("=")[0]
-        if by_key.setdefault(key, setting) != setting:
-            raise InvalidInput("--set", None, f"{key} is given twice: expected it once, got {by_key[key]} and {setting}")
+    return with_pairs
 
 
 def print_listing(rows: Iterable[Mapping[str, str]], *, as_json: bool) -> None:
@@ -193,38 +188,15 @@ def print_listing(rows: Iterable[Mapping[str, str]], *, as_json: bool) -> None:
         print_table([*row.values()] for row in rows)
 
 
-def create_out_folder(folder: Path | None) -> None:
-    """Create the folder of `--out`, if there is one."""
-    if folder is not None:
-        try:
-            folder.mkdir(parents=True, exist_ok=True)
-        except OSError as error:
-            raise InvalidInput("--out", None, f"cannot create {folder}: {error.strerror}") from error
-
-
-def keep_runs_in(folder: Path | None) -> None:
-    """Create the folder of `--out`, if there is one, and make the engines write their Runs into new folders there."""
-    import tempfile
-
-    create_out_folder(folder)
-    if folder is not None:
-        tempfile.tempdir = str(folder)
-
-
-def parse_pattern(_context: click.Context, _parameter: click.Parameter, text: str | None) -> re.Pattern[str] | None:
-    """Compile the regular expression of an option."""
-    try:
-        return None if text is None else re.compile(text)
-    except re.error as error:
-        raise click.BadParameter(f"expected a regular expression: {error}") from None
+def fill_options(type_: type[OptionsT], values: Mapping[str, object]) -> OptionsT:
+    """Return the options of a command from click's values, whose parameters are named like the fields."""
+    return type_(**{name: [*value] if isinstance(value, tuple) else value for name, value in values.items() if value is not None})
 
 
 def _connect_to_ray(context: click.Context, _parameter: click.Parameter, address: str | None) -> Cluster | None:
-    if address is None or context.resilient_parsing:  # A press of Tab must not connect.
+    if context.resilient_parsing:  # A press of Tab must not connect.
         return None
-    from kubeproof.conformance.workers.cluster import Cluster
-
-    return Cluster(address)
+    return connect_to_ray(address)
 
 
 def _parse_release(_context: click.Context, _parameter: click.Parameter, text: str | None) -> Release | None:

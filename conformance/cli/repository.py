@@ -9,6 +9,9 @@ from __future__ import annotations
 import os
 from pathlib import Path
 
+from kubeproof.conformance.report.presenter import AnyPresenter
+from kubeproof.conformance.run.details.manifests import Place
+
 CHECKOUTS = ("GITHUB_WORKSPACE", "CI_PROJECT_DIR")
 """The variables in which GitHub and GitLab name the root. A checkout that was made without git has no other sign of it."""
 
@@ -23,3 +26,15 @@ def relate_to_root(path: str) -> str:
 def _find_root(folder: Path) -> Path:
     checkouts = [Path(os.path.realpath(os.environ[name])) for name in CHECKOUTS if os.environ.get(name)]
     return next((each for each in (folder, *folder.parents) if each in checkouts or os.path.exists(each / ".git")), folder)
+
+
+def locate_finding(presenter: AnyPresenter, place: Place | None = None) -> tuple[str, int]:
+    """Return the file and line at which CI shows a result, or its finding at `place`."""
+    from kubeproof.conformance.commands.configuration import find_configuration
+
+    path, line = presenter.locate(place)
+    is_kept_outside = path == presenter.counterexample and os.path.isabs(relate_to_root(path))
+    if is_kept_outside or not os.path.isfile(path):  # Code hosts show nothing there, nor at a pattern, a folder or a name.
+        if configuration := find_configuration(Path()):
+            return str(configuration), 1
+    return path, line

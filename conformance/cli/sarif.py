@@ -14,12 +14,10 @@ from pathlib import Path
 from typing import BinaryIO
 from urllib.parse import quote
 
-from kubeproof.conformance.cli.output import Annotation, locate_finding, merge_annotations
-from kubeproof.conformance.cli.repository import relate_to_root
-from kubeproof.conformance.commands.manifests.causes import find_warnings
-from kubeproof.conformance.commands.requirements import decide_ci_verdict
-from kubeproof.conformance.report.hazards import explain_hazard, list_reachable_hazards
-from kubeproof.conformance.report.results import format_title
+from kubeproof.conformance.cli.repository import locate_finding, relate_to_root
+from kubeproof.conformance.report.annotations import Annotation, collect_annotations, collect_warnings
+from kubeproof.conformance.report.hazards import explain_hazard
+from kubeproof.conformance.report.presenter import AnyPresenter
 from kubeproof.conformance.run.details.exploration import ExploredHazard
 from kubeproof.conformance.run.details.manifests import Place
 from kubeproof.conformance.run.properties import format_property_counts, list_checked, list_unchecked
@@ -40,26 +38,26 @@ _WARNING_RULE: dict[str, object] = {
 }
 
 
-def write_sarif(file: BinaryIO, results: Sequence[Result]) -> None:
+def write_sarif(file: BinaryIO, presenters: Sequence[AnyPresenter]) -> None:
     """Write the results that do not hold. The run's property bag says for every subject which properties were checked."""
     from importlib.metadata import version  # slow to import, and all commands import this module
 
-    failed = merge_annotations(results)
-    rules = [*{_make_rule_id(finding.result): _describe_rule(finding.result) for finding in failed}.values()]
-    hazards = [(result, hazard) for result in results for hazard in list_reachable_hazards(result)]
+    failed = collect_annotations(presenters)
+    rules = [*{_make_rule_id(finding.presenter.result): _describe_rule(finding.presenter) for finding in failed}.values()]
+    hazards = [(presenter, hazard) for presenter in presenters for hazard in presenter.hazards]
     rules += {hazard.id: _describe_hazard_rule(hazard) for _, hazard in hazards}.values()
-    warnings = [*starmap(_describe_warning, find_warnings(results).items())]
+    warnings = [*starmap(_describe_warning, collect_warnings(presenters).items())]
     if warnings:
         rules.append(_WARNING_RULE)
     driver = {"name": "kubeproof", "version": version("kubeproof"), "rules": rules}
     subjects = [
         {
-            "subject": format_title(each),
-            "verdict": each.verdict.value,
-            "checked": [*list_checked(each)],
-            "notChecked": list_unchecked(each),
+            "subject": presenter.title,
+            "verdict": presenter.result.verdict.value,
+            "checked": [*list_checked(presenter.result)],
+            "notChecked": list_unchecked(presenter.result),
         }
-        for each in results
+        for presenter in presenters
     ]
     run = {
         "tool": {"driver": driver},
@@ -73,31 +71,33 @@ def _make_rule_id(result: Result) -> str:
     return f"{result.kind}/{result.property or result.verdict.value}"
 
 
-def _describe_rule(result: Result) -> dict[str, object]:
+def _describe_rule(presenter: AnyPresenter) -> dict[str, object]:
     """Return a rule with the three texts that GitHub's code scanning requires."""
-    title, advice = _TEXTS[decide_ci_verdict(result)]
+    result = presenter.result
+    title, advice = _TEXTS[presenter.ci_verdict]
     short = title.format(result.property or "A property")
     texts = {"shortDescription": short, "fullDescription": f"{short} in a kubeproof {result.kind}.", "help": advice}
     return {"id": _make_rule_id(result), **{name: {"text": text} for name, text in texts.items()}}
 
 
 def _describe_finding(finding: Annotation) -> dict[str, object]:
-    result = finding.result
-    path, line = locate_finding(result, finding.place)
+    presenter = finding.presenter
+    result = presenter.result
+    path, line = locate_finding(presenter, finding.place)
     location = {"artifactLocation": {"uri": _make_uri(path)}, "region": {"startLine": line}}
-    what = f"{format_title(result)}: {result.message or result.property or result.verdict.value}"
+    what = f"{presenter.title}: {result.message or result.property or result.verdict.value}"
     if counts := format_property_counts(result):
         what += f" ({counts})"
     return {
         "ruleId": _make_rule_id(result),
-        "level": LEVELS[decide_ci_verdict(result)],
+        "level": LEVELS[presenter.ci_verdict],
         "message": {"text": "\n".join([what, *finding.story])},
         "locations": [{"physicalLocation": location}],
     }
 
 
-def _describe_warning(place: Place, result: Result) -> dict[str, object]:
-    path, line = locate_finding(result, place)
+def _describe_warning(place: Place, presenter: AnyPresenter) -> dict[str, object]:
+    path, line = locate_finding(presenter, place)
     return {
         "ruleId": _WARNING_RULE["id"],
         "level": "warning",
@@ -112,16 +112,16 @@ def _describe_hazard_rule(hazard: ExploredHazard) -> dict[str, object]:
     return {"id": f"hazard/{hazard.id}", **{name: {"text": text} for name, text in texts.items()}}
 
 
-def _describe_hazard(result: Result, hazard: ExploredHazard) -> dict[str, object]:
+def _describe_hazard(presenter: AnyPresenter, hazard: ExploredHazard) -> dict[str, object]:
     """Return a warning at the user's scenario file, or else at the last step in the hazard's Run."""
-    path, line = locate_finding(result)
+    path, line = locate_finding(presenter)
     if hazard.run and not os.path.isfile(path):
         path = hazard.run
         line = hazard.line or 1
     return {
         "ruleId": f"hazard/{hazard.id}",
         "level": "warning",
-        "message": {"text": "\n".join([f"{result.subject}: {hazard.sentence}", *explain_hazard(hazard)])},
+        "message": {"text": "\n".join([f"{presenter.result.subject}: {hazard.sentence}", *explain_hazard(hazard)])},
         "locations": [{"physicalLocation": {"artifactLocation": {"uri": _make_uri(path)}, "region": {"startLine": line}}}],
     }
 

@@ -32,8 +32,9 @@ from kubeproof.conformance.cli.command import Command
 from kubeproof.conformance.cli.completion import make_id_completer
 from kubeproof.conformance.cli.options import make_list_option, release_option
 from kubeproof.conformance.cli.table import print_text
+from kubeproof.conformance.commands.table import present
 from kubeproof.conformance.report.lines import select_brief
-from kubeproof.conformance.report.results import format_check_result, make_printable
+from kubeproof.conformance.report.results import make_printable
 from kubeproof.conformance.run.collector import pause_collector
 from kubeproof.conformance.run.extras import format_install_command
 from kubeproof.conformance.run.limits import Limits
@@ -331,7 +332,7 @@ def _serve_command(options: Options, command: Sequence[str]) -> int:
         if Path(result.subject).is_relative_to(folder):
             result = replace(result, subject="the recorded Run")
     if not (ended.code and result.verdict is Verdict.HOLDS):  # that verdict is about the server, and would read as a pass
-        print_text(select_brief(format_check_result(result), Counter()), sys.stderr)
+        print_text(select_brief(present(result).format_text(), Counter()), sys.stderr)
     if ended.code:
         click.echo(f"kubeproof serve: the command has failed with exit code {ended.code}", err=True)
     return ended.code or exit_code([result.verdict])

@@ -5,5 +5,5 @@
 - presenter.py says how a result reads: in the terminal, in JUnit and SARIF, and on the page.
 - cli.py declares the flags, and fills the options. It alone may import cli/.
 
-table.py finds these modules without importing those of other commands.
+The modules of this folder are shared. table.py finds the presenter of a result, and configuration.py reads kubeproof.toml.
 """

@@ -4,12 +4,14 @@ from __future__ import annotations
 
 import re
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from functools import partial
 from pathlib import Path
 from typing import NamedTuple
 
-from kubeproof.conformance.report.results import ResultFormatter, format_result
+from kubeproof.conformance.commands.options import Options
+from kubeproof.conformance.commands.table import present
+from kubeproof.conformance.report.presenter import Present
 from kubeproof.conformance.run.decision import report_gap
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.internal_errors import report_internal_error
@@ -20,12 +22,16 @@ CheckInput = Callable[[str, Limits], Result]
 
 
 class Job(NamedTuple):
-    """One input of a command, with the kind of its result, the function that checks it, and the one that formats the result."""
+    """One input of a command, with the kind of its result, the function that checks it, and the presenter of the result."""
 
     kind: str
     subject: str
     judge: CheckInput
-    lines: ResultFormatter = format_result
+    present: Present = present
+    is_local: bool = False
+    """Whether it must run in this process, even with a ray cluster."""
+    fingerprint: Callable[[], str | None] = lambda: None
+    """Returns a text that changes with all that the result depends on, or None if that is unknown."""
 
     def run(self, limits: Limits) -> Result:
         """Check the input. An exception inside the engine is our bug, and says nothing about the input: the verdict is
@@ -40,7 +46,7 @@ class Job(NamedTuple):
             return report_gap(self.subject, self.kind, Gap(GapKind.INTERNAL_ERROR, report_internal_error(error)))
 
 
-def split_job(kind: str, subject: str, results: Callable[[Limits], list[Result]], lines: ResultFormatter) -> Iterator[Job]:
+def split_job(kind: str, subject: str, results: Callable[[Limits], list[Result]], present: Present = present) -> Iterator[Job]:
     """Yield a job for each result of an input that has several. Each job must have run before the next is requested.
 
     The first job computes all results, so that its exceptions are handled like those of any job.
@@ -52,10 +58,18 @@ def split_job(kind: str, subject: str, results: Callable[[Limits], list[Result]]
             found.extend(results(limits))
         return found[number]
 
-    yield Job(kind, subject, partial(result, 0), lines)
-    yield from (Job(kind, subject, partial(result, number), lines) for number in range(1, len(found)))
+    yield Job(kind, subject, partial(result, 0), present)
+    yield from (Job(kind, subject, partial(result, number), present) for number in range(1, len(found)))
 
 
 def choose_subfolder(out: str | Path | None, plan: str) -> str | None:
     """Return the folder for the evidence of one plan among several."""
     return None if out is None else str(Path(out, re.sub(r"\W+", "-", plan).strip("-")))
+
+
+def hash_inputs(options: Options, paths: Sequence[str]) -> str | None:
+    """Return the fingerprint of a job that depends only on its options and these files."""
+    from kubeproof.conformance.run.unfinished import hash_input
+
+    hashes = [hash_input(Path(path)) for path in paths]
+    return None if None in hashes else f"{options!r} {hashes}"

@@ -5,12 +5,11 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import NamedTuple
 
+from kubeproof.conformance.commands.table import present
 from kubeproof.conformance.run.decision import Account, decide
-from kubeproof.conformance.run.details.exploration import ExplorationDetails
-from kubeproof.conformance.run.details.proof import MutantDetails
 from kubeproof.conformance.run.findings import Finding
 from kubeproof.conformance.run.properties import AS_EXPECTED, list_property_ids, report_unmatched_requirements, require_properties
-from kubeproof.conformance.run.verdict import Details, Result, Verdict
+from kubeproof.conformance.run.verdict import Result, Verdict
 from kubeproof.conformance.systems.kubernetes.rules.guarantees import translate_id
 
 
@@ -25,7 +24,7 @@ class Requirements(NamedTuple):
 
     def apply(self, result: Result) -> Result:
         """Return the result as it is reported: it does not hold if it has checked less than is required."""
-        if decide_ci_verdict(result) is not Verdict.HOLDS:
+        if not present(result).has_passed:
             return result
         known = list_property_ids(result)
         required = [translate_id(name, known) for name in self.properties]
@@ -40,20 +39,9 @@ class Requirements(NamedTuple):
         return [*report_unmatched_requirements(required, results)]
 
 
-def decide_ci_verdict(result: Result) -> Verdict:
-    """Return the verdict for the exit code and for CI. A scenario or mutant that holds but should be violated has failed."""
-    details = result.details
-    is_expected = isinstance(details, MutantDetails) and result.verdict is details.expected
-    misses_violation = result.verdict is Verdict.HOLDS and _expects_violation(details)
-    if not (is_expected or misses_violation):
-        return result.verdict
+def decide_expectation(result: Result, *, is_met: bool) -> Verdict:
+    """Return the verdict for CI on a scenario or mutant that states its own outcome."""
     account = Account([AS_EXPECTED])
-    if misses_violation:
+    if not is_met:
         account.findings.append(Finding(AS_EXPECTED, result.message))
     return decide(account).verdict
-
-
-def _expects_violation(details: Details) -> bool:
-    if isinstance(details, ExplorationDetails):
-        return details.expected is Verdict.VIOLATED and details.as_expected is False
-    return isinstance(details, MutantDetails) and details.expected is Verdict.VIOLATED

@@ -3,11 +3,16 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Callable, Iterable, Mapping
+import pathlib
+from collections.abc import Callable, Iterable, Iterator
+from contextlib import ExitStack, contextmanager
+from functools import partial
 from inspect import getsourcefile
 from typing import Any
 
+from kubeproof.conformance.commands.execution import Execution, connect_to_ray
 from kubeproof.conformance.run.configuration import Decoded, InvalidKey, convert
+from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
 
 Path = str | os.PathLike[str]
@@ -28,11 +33,6 @@ def format_path(path: Path | None) -> str | None:
     return None if path is None else os.fspath(path)
 
 
-def format_settings(settings: Mapping[str, Setting]) -> list[str]:
-    """Return settings as the arguments of `--set`."""
-    return [f"{key}={str(value).lower() if isinstance(value, bool) else value}" for key, value in settings.items()]
-
-
 def locate_function(function: Callable[..., object]) -> str:
     """Return a function as FILE.py:NAME."""
     file = getsourcefile(function)
@@ -48,3 +48,19 @@ def make_entry(type_: type[Decoded], function: str, /, **keys: Any) -> Decoded:
         return convert(keys, type_)
     except InvalidKey as error:
         raise InvalidInput(f"{function}()", None, error.describe()) from None
+
+
+@contextmanager
+def open_execution(
+    time_limit_s: float | None,
+    memory_limit_mb: float | None,
+    jobs: int | None = None,
+    ray: str | None = None,
+    out: Path | None = None,
+) -> Iterator[Execution]:
+    """Yield how the jobs of a function are executed. The limits are for each job. Raises InvalidInput."""
+    if jobs is not None and jobs < 1:
+        raise InvalidInput("jobs", None, f"expected at least 1, got {jobs}")
+    folder = None if out is None else pathlib.Path(out)
+    with ExitStack() as resources:
+        yield Execution(partial(Limits, time_limit_s, memory_limit_mb), resources, jobs, connect_to_ray(ray), folder)

@@ -2,19 +2,29 @@
 
 from __future__ import annotations
 
-import pathlib
 from collections.abc import Mapping, Sequence
 from typing import Literal
 
-from kubeproof.conformance.commands.conform.apiserver.job import make_api_server_job
-from kubeproof.conformance.commands.conform.elector.job import DEFAULTS, make_elector_job
-from kubeproof.conformance.library.arguments import Names, Path, Paths, format_path, list_names, make_entry
-from kubeproof.conformance.library.outcomes import Outcomes, Tested, TestedElector, TestedServers, TestedStore, run_job
-from kubeproof.conformance.operators.options import PATIENCE_S, Options, split_command
-from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.commands.conform.apiserver.options import DEFAULTS as APISERVER
+from kubeproof.conformance.commands.conform.apiserver.options import ApiServerOptions
+from kubeproof.conformance.commands.conform.component.options import ComponentOptions
+from kubeproof.conformance.commands.conform.elector.options import DEFAULTS as ELECTOR
+from kubeproof.conformance.commands.conform.elector.options import ElectorOptions
+from kubeproof.conformance.commands.conform.store.options import DEFAULTS as STORE
+from kubeproof.conformance.commands.conform.store.options import StoreOptions
+from kubeproof.conformance.library.arguments import Names, Path, Paths, format_path, list_names, make_entry, open_execution
+from kubeproof.conformance.library.outcomes import (
+    Outcomes,
+    Tested,
+    TestedElector,
+    TestedServers,
+    TestedStore,
+    run_as_one,
+    run_jobs,
+)
+from kubeproof.conformance.operators.options import PATIENCE_S, split_command
 from kubeproof.conformance.run.names import require_known
-from kubeproof.conformance.run.releases import GivenRelease, read_release
-from kubeproof.conformance.scenarios.entries import ApiServerEntry, ComponentEntry, ElectorEntry, StoreEntry
+from kubeproof.conformance.run.releases import GivenRelease
 
 
 def conform(
@@ -37,6 +47,8 @@ def conform(
     release: GivenRelease = None,
     out: Path | None = None,
     jobs: int | None = None,
+    resume: bool = False,
+    ray: str | None = None,
     time_limit_s: float | None = None,
     memory_limit_mb: float | None = None,
 ) -> Outcomes[Tested]:
@@ -44,12 +56,12 @@ def conform(
 
     The arguments are the options of the command, and the limits are for each plan. Raises InvalidInput.
     """
-    from kubeproof.conformance.commands.conform.component.job import add_entry_options, list_component_jobs
+    from kubeproof.conformance.commands.conform.component.job import make_jobs
     from kubeproof.conformance.conform.components import COMPONENTS
 
     require_known("component", [component], COMPONENTS)
-    entry = make_entry(
-        ComponentEntry,
+    options = make_entry(
+        ComponentOptions,
         "conform",
         plans=list_names(plans),
         command=split_command(command),
@@ -65,10 +77,12 @@ def conform(
         only=only,
         patience=patience_s,
         upgrade_from=split_command(upgrade_from),
+        replay=replay,
+        resume=resume,
+        release=release,
     )
-    options = Options(replay=replay, out=format_path(out), jobs=jobs, release=None if release is None else read_release(release))
-    planned = list_component_jobs(component, entry, add_entry_options(options, entry))
-    return Outcomes(run_job(Tested, job, Limits(time_limit_s, memory_limit_mb)) for job in planned)
+    with open_execution(time_limit_s, memory_limit_mb, jobs, ray, out) as execution:
+        return run_jobs(Tested, make_jobs(options, execution, component), execution)
 
 
 def conform_apiserver(
@@ -84,10 +98,10 @@ def conform_apiserver(
     resources: Names = (),
     objects: Paths = (),
     no_races: bool = False,
-    duration_s: float = 2,
-    rounds: int = 1,
+    duration_s: float = APISERVER.duration,
+    rounds: int = APISERVER.rounds,
     seed: int | None = None,
-    timeout_s: float = 30,
+    timeout_s: float = APISERVER.timeout,
     forbid: Names = (),
     out: Path | None = None,
     time_limit_s: float | None = None,
@@ -97,8 +111,10 @@ def conform_apiserver(
 
     The arguments are the options of `kubeproof conform apiserver`. Raises InvalidInput.
     """
-    entry = make_entry(
-        ApiServerEntry,
+    from kubeproof.conformance.commands.conform.apiserver.job import make_jobs
+
+    options = make_entry(
+        ApiServerOptions,
         "conform_apiserver",
         command=split_command(command),
         servers=servers,
@@ -116,22 +132,20 @@ def conform_apiserver(
         seed=seed,
         timeout=timeout_s,
         forbid=list_names(forbid),
+        out=format_path(out),
     )
-    folder = None if out is None else pathlib.Path(out)
-    job = make_api_server_job(entry, folder)
-    if folder:
-        folder.mkdir(parents=True, exist_ok=True)
-    return run_job(TestedServers, job, Limits(time_limit_s, memory_limit_mb))
+    with open_execution(time_limit_s, memory_limit_mb) as execution:
+        return run_as_one(TestedServers, make_jobs(options, execution), execution)
 
 
 def conform_elector(
     command: str | Sequence[Path],
     *,
-    lease_s: int = DEFAULTS.lease,
-    renew_s: int = DEFAULTS.renew,
-    retry_s: int = DEFAULTS.retry,
-    leading: str = DEFAULTS.leading,
-    stopped: str = DEFAULTS.stopped,
+    lease_s: int = ELECTOR.lease,
+    renew_s: int = ELECTOR.renew,
+    retry_s: int = ELECTOR.retry,
+    leading: str = ELECTOR.leading,
+    stopped: str = ELECTOR.stopped,
     existing_lease: bool = False,
     only: str | None = None,
     forbid: Names = (),
@@ -144,8 +158,10 @@ def conform_elector(
 
     The arguments are the options of `kubeproof conform elector`. Raises InvalidInput.
     """
-    entry = make_entry(
-        ElectorEntry,
+    from kubeproof.conformance.commands.conform.elector.job import make_jobs
+
+    options = make_entry(
+        ElectorOptions,
         "conform_elector",
         command=split_command(command),
         lease=lease_s,
@@ -156,12 +172,11 @@ def conform_elector(
         existing_lease=existing_lease,
         only=only,
         forbid=list_names(forbid),
+        out=format_path(out),
+        jobs=jobs,
     )
-    folder = None if out is None else pathlib.Path(out)
-    job = make_elector_job(entry, folder, jobs)
-    if folder:
-        folder.mkdir(parents=True, exist_ok=True)
-    return run_job(TestedElector, job, Limits(time_limit_s, memory_limit_mb))
+    with open_execution(time_limit_s, memory_limit_mb) as execution:
+        return run_as_one(TestedElector, make_jobs(options, execution), execution)
 
 
 def conform_store(
@@ -173,8 +188,8 @@ def conform_store(
     user: tuple[str, str] | None = None,
     compact: bool | None = None,
     only: str | None = None,
-    timeout_s: float = 12,
-    duration_s: float = 10,
+    timeout_s: float = STORE.timeout,
+    duration_s: float = STORE.duration,
     release: str | None = None,
     time_limit_s: float | None = None,
     memory_limit_mb: float | None = None,
@@ -183,11 +198,11 @@ def conform_store(
 
     `user` is a name with its password. The other arguments are the options of `kubeproof conform store`. Raises InvalidInput.
     """
-    from kubeproof.conformance.commands.conform.store.job import make_store_job
+    from kubeproof.conformance.commands.conform.store.job import make_jobs
     from kubeproof.conformance.record.etcd.client import User
 
-    entry = make_entry(
-        StoreEntry,
+    options = make_entry(
+        StoreOptions,
         "conform_store",
         endpoint=endpoint,
         cacert=format_path(cacert),
@@ -199,4 +214,5 @@ def conform_store(
         duration=duration_s,
         release=release,
     )
-    return run_job(TestedStore, make_store_job(entry, User(*user) if user else None), Limits(time_limit_s, memory_limit_mb))
+    with open_execution(time_limit_s, memory_limit_mb) as execution:
+        return run_as_one(TestedStore, make_jobs(options, execution, User(*user) if user else None), execution)

@@ -1,6 +1,6 @@
-"""The main commands as Python functions: `kubeproof.check`, `explore`, `manifests`, `prove`, `simulate` and `schedule`.
+"""The main commands as Python functions: `kubeproof.check`, `manifests`, `prove`, `simulate` and `schedule`.
 
-They let a test or a notebook use kubeproof without a subprocess. Each calls the same engine as its command, and returns an
+They let a test or a notebook use kubeproof without a subprocess. Each runs the jobs of its command, and returns an
 outcome (outcomes.py) instead of printing. Their signatures are public, and listed in docs/reference/python.md. Engines are
 imported when they are needed, as on the command line.
 """
@@ -8,28 +8,38 @@ imported when they are needed, as on the command line.
 from __future__ import annotations
 
 import os
-from collections.abc import Callable, Iterable, Mapping, Sequence
-from contextlib import ExitStack
-from typing import TYPE_CHECKING, Any
+from collections.abc import Iterable, Mapping, Sequence
+from typing import Any
 
+from kubeproof.conformance.commands.check.options import CheckOptions
+from kubeproof.conformance.commands.manifests.options import ManifestsOptions
+from kubeproof.conformance.commands.prove.options import ProveOptions
+from kubeproof.conformance.commands.schedule.options import ScheduleOptions
+from kubeproof.conformance.commands.simulate.options import SimulateOptions
+from kubeproof.conformance.commands.table import present
 from kubeproof.conformance.library.arguments import (
     Names,
     Path,
-    Paths,
-    Setting,
     format_path,
-    format_settings,
     list_names,
-    locate_function,
     make_entry,
+    open_execution,
 )
-from kubeproof.conformance.library.outcomes import Checked, Examined, Explored, Outcomes, Placed, Proved, Simulated, make_outcome
-from kubeproof.conformance.run.limits import Limits, available_processors
-from kubeproof.conformance.run.releases import GivenRelease, read_release
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.library.outcomes import (
+    Checked,
+    Examined,
+    Outcomes,
+    Placed,
+    Proved,
+    Simulated,
+    make_ci_outcome,
+    make_outcome,
+    run_as_one,
+)
+from kubeproof.conformance.run.releases import GivenRelease
 
-if TYPE_CHECKING:
-    from kubeproof.conformance.explore.system import Model
+STEPS_OF_SPECIFICATION = 10_000
+"""`simulate` takes as many steps of a specification as of Raft, unlike the command."""
 
 
 def check(
@@ -42,6 +52,13 @@ def check(
     cache_lag_s: float | None = None,
     scheduler_profiles: Names = (),
     custom_controllers: Names = (),
+    merge: bool | None = None,
+    model: Path | None = None,
+    all_: bool = False,
+    always: Mapping[str, str] | None = None,
+    eventually: Mapping[str, str] | None = None,
+    jobs: int | None = None,
+    ray: str | None = None,
     time_limit_s: float | None = None,
     memory_limit_mb: float | None = None,
 ) -> Checked:
@@ -52,86 +69,31 @@ def check(
     For logs of Kubernetes, `cache_lag_s` says how stale caches may be, and `scheduler_profiles` names those of kube-scheduler.
     The writes of `custom_controllers` are checked by the rules only, and not compared with the reference.
     With `spec`, which is the name of one that ships or FILE.py[:NAME], some run of that specification must explain the trace.
+    `always` and `eventually` have invariants in CEL by their names. With `merge=False`, files are checked as on the command
+    line, and the worst outcome is returned.
     """
-    from kubeproof.conformance.check import check_file, check_merged
+    from kubeproof.conformance.commands.check.job import make_jobs
 
-    names = [os.fspath(path) for path in paths]
-    limits = Limits(time_limit_s, memory_limit_mb)
-    if not names:
-        raise TypeError("check() needs a path")
-    assumed: dict[str, Any] = {
-        "cache_lag_s": cache_lag_s,
-        "scheduler_profiles": list_names(scheduler_profiles),
-        "custom_controllers": list_names(custom_controllers),
-    }
-    if spec is not None:
-        from kubeproof.conformance.check.specification import check_against
-
-        if any(value not in (None, [], ()) for value in (rules, release, clock_skew_s, *assumed.values())):
-            raise TypeError("check() takes only a format and limits with a spec")
-        return make_outcome(Checked, check_against(os.fspath(spec), names, format_, limits))
-    jobs = available_processors()
-    if len(names) == 1 and clock_skew_s is None:
-        assumed["release"] = None if release is None else read_release(release)
-        return make_outcome(Checked, check_file(names[0], format_, limits, rules=rules, jobs=jobs, **assumed))
-    if rules is not None or release is not None:
-        raise TypeError("check() takes one path, and no clock_skew_s, with rules or a release")
-    return make_outcome(Checked, check_merged(names, format_, limits, clock_skew=clock_skew_s, jobs=jobs, **assumed))
-
-
-def explore(
-    scenario: Path | Callable[..., Model],
-    *files: Path,
-    always: Mapping[str, str] | None = None,
-    eventually: Mapping[str, str] | None = None,
-    node: str | None = None,
-    refines: Paths = (),
-    forbid: Names = (),
-    keep_steps: bool = False,
-    release: GivenRelease = None,
-    time_limit_s: float | None = None,
-    memory_limit_mb: float | None = None,
-    **settings: Setting,
-) -> Explored:
-    """Visit every state of a small system.
-
-    `scenario` is the name of one that ships, a YAML file, FILE.py[:NAME], or the function that makes the model. `settings` change
-    sizes, bounds and options. `node` is another implementation of Raft, `refines` names specifications that every step must
-    follow, or files with mappings. With `keep_steps`, the steps of a custom model are cached until a Python file in its folder
-    changes. Raises InvalidInput for a scenario that cannot be explored. The hazards in `forbid` count as violations.
-
-    The scenario `failover` also takes the `files` of a control plane and of workloads, and invariants in CEL by their names:
-    those of every state (`always`), and of every converged one (`eventually`).
-    """
-    from kubeproof.conformance.commands.explore.inputs import UserInputs, explore_input
-    from kubeproof.conformance.commands.explore.presenter import format_exploration
-    from kubeproof.conformance.scenarios.explore import How, explore_scenario
-    from kubeproof.conformance.scenarios.own_model import import_model
-
-    name = locate_function(scenario) if callable(scenario) else os.fspath(scenario)
-    how = How(
-        available_processors(),
-        keeps_steps=True,
-        refines=tuple(list_names(refines)),
-        node=node,
-        keeps_own_steps=keep_steps,
-        forbids=tuple(list_names(forbid)),
+    if merge is None:
+        merge = len(paths) > 1 or clock_skew_s is not None
+    options = CheckOptions(
+        files=list_names(paths),
+        format=format_,
+        spec=format_path(spec),
+        merge=merge,
+        rules=rules,
+        model=format_path(model),
+        always=dict(always or {}),
+        eventually=dict(eventually or {}),
+        release=release,
+        clock_skew=clock_skew_s,
+        cache_lag=cache_lag_s,
+        all=all_,
+        scheduler_profiles=list_names(scheduler_profiles),
+        custom_controllers=list_names(custom_controllers),
     )
-    texts = format_settings(settings)
-    if release is not None:
-        texts.append(f"release={release}".lower())
-    limits = Limits(time_limit_s, memory_limit_mb)
-    invariants = [[f"{key}={expression}" for key, expression in (given or {}).items()] for given in (always, eventually)]
-    inputs = UserInputs(list_names(files), *invariants)
-    with ExitStack() as stack:
-        if name.endswith(".py") or ".py:" in name:
-            if any(inputs):
-                raise InvalidInput(name, None, "expected files and invariants only with the scenario failover")
-            own = stack.enter_context(import_model(name))
-            result = explore_scenario(name, own.make_scenario(settings=texts), limits, how)
-        else:
-            result = explore_input(name, texts, inputs, limits, how)
-    return make_outcome(Explored, result, format_exploration)
+    with open_execution(time_limit_s, memory_limit_mb, jobs, ray) as execution:
+        return run_as_one(Checked, make_jobs(options, execution), execution)
 
 
 def manifests(
@@ -142,6 +104,8 @@ def manifests(
     accept: Mapping[str, str] | Iterable[Mapping[str, str]] = (),
     out: Path | None = None,
     suggestions: bool = True,
+    jobs: int | None = 1,
+    ray: str | None = None,
     time_limit_s: float | None = None,
     memory_limit_mb: float | None = None,
     **settings: Any,
@@ -151,58 +115,67 @@ def manifests(
     `deployed` is the version from which they are rolled out. `invariants`, `accept` and `settings`, such as nodes=6, zones=3 or
     command="helm template .", are written as in kubeproof.toml, which is not read. Raises InvalidInput.
     """
-    from kubeproof.conformance.commands.manifests.text import format_manifests_result
+    from kubeproof.conformance.commands.manifests.job import check_manifests
     from kubeproof.conformance.systems.kubernetes.invariants import read_invariants
     from kubeproof.conformance.systems.kubernetes.manifests.accepted import parse_configured
-    from kubeproof.conformance.systems.kubernetes.manifests.checking import check_applications
-    from kubeproof.conformance.systems.kubernetes.manifests.settings import Accept, Settings
+    from kubeproof.conformance.systems.kubernetes.manifests.settings import Accept
 
     settings |= {"files": [os.fspath(each) for each in paths], "from": [] if deployed is None else [os.fspath(deployed)]}
-    wanted = make_entry(Settings, "manifests", **settings, events=list_names(events))
+    options = make_entry(ManifestsOptions, "manifests", **settings, events=list_names(events))
     entries = [accept] if isinstance(accept, Mapping) else accept
     accepted = [parse_configured(make_entry(Accept, "manifests", **entry), "manifests()", None) for entry in entries]
-    limits = Limits(time_limit_s, memory_limit_mb)
-    folder = format_path(out)
-    results = check_applications(
-        wanted, limits, read_invariants(invariants, "manifests()", has_tables=True), accepted, out=folder, suggest=suggestions
-    )
-    return Outcomes(make_outcome(Examined, each, format_manifests_result) for each in results)
+    options.no_suggestions |= not suggestions
+    parsed = read_invariants(invariants, "manifests()", has_tables=True)
+    with open_execution(time_limit_s, memory_limit_mb, jobs, ray, out) as execution:
+        results = check_manifests(options, execution, parsed, accepted, execution.limits())
+    return Outcomes(make_outcome(Examined, present(result)) for result in results)
 
 
 def prove(
     *specs: Path,
     only: str | None = None,
+    mutants: bool = False,
+    explain: bool = False,
+    second_opinion: bool = False,
+    update_hints: bool = False,
+    jobs: int | None = None,
+    ray: str | None = None,
     time_limit_s: float | None = None,
     memory_limit_mb: float | None = None,
 ) -> Outcomes[Proved]:
     """Prove the properties of specifications, for any number of members.
 
     Each is the name of one that ships, or FILE.py[:NAME]. Without names all that ship are proven. `only` names one property.
+    With `mutants`, an outcome holds if its mutant has the expected verdict.
     """
-    from kubeproof.conformance.proofs.custom import prove_all
-    from kubeproof.conformance.proofs.prove import load_hints
-    from kubeproof.conformance.proofs.work import ProofOptions
-    from kubeproof.conformance.systems.kubernetes.rules.guarantees import find_ids
-    from kubeproof.conformance.workers.processes import make_local_executor
-    from kubeproof.models.catalogue import NAMES
+    from kubeproof.conformance.commands.prove.job import prove_specifications
+    from kubeproof.conformance.commands.prove.presenter import ProofPresenter
 
-    names = tuple(os.fspath(each) for each in specs) or NAMES
-    how = ProofOptions(make_local_executor(available_processors()), load_hints(set(names) & set(NAMES)))
-    results = prove_all(names, only, how, Limits(time_limit_s, memory_limit_mb), find_ids(only or ""))
-    return Outcomes(make_outcome(Proved, each) for each in results)
+    options = ProveOptions(list_names(specs), only, mutants, explain, second_opinion, update_hints)
+    with open_execution(time_limit_s, memory_limit_mb, jobs, ray) as execution:
+        results = prove_specifications(options, execution, execution.limits())
+        return Outcomes(make_ci_outcome(Proved, ProofPresenter(result, explain)) for result in results)
 
 
 def simulate(
-    nodes: int = 3,
+    nodes: int | None = None,
     *,
     seed: int = 1,
-    events: int = 10_000,
+    events: int | None = None,
     faults: Names = (),
     bugs: Names = (),
     liveness: bool = False,
     spec: Path | None = None,
     settings: Mapping[str, Any] | None = None,
     out: Path | None = None,
+    system: str | None = None,
+    seeds: int = 1,
+    masters: int | None = None,
+    topology: str | None = None,
+    workload: Names = (),
+    release: GivenRelease = None,
+    jobs: int | None = None,
+    ray: str | None = None,
     time_limit_s: float | None = None,
     memory_limit_mb: float | None = None,
 ) -> Simulated:
@@ -214,38 +187,36 @@ def simulate(
 
     With `spec`, which is the name of one that ships or FILE.py[:NAME], the events are random steps of that specification.
     `settings` then has the size or the elements of sorts, and initial values.
+    `system` may also be "etcd" or "cluster". Of several `seeds`, the worst outcome is returned.
     """
-    from kubeproof.conformance.scenarios.scenario import resolve_switches
-    from kubeproof.conformance.systems.raft.simulation import simulate as simulate_raft
+    from kubeproof.conformance.commands.simulate.job import make_jobs
 
-    limits = Limits(time_limit_s, memory_limit_mb)
-    target = format_path(out)
-    if spec is not None:
-        from kubeproof.conformance.check.specification import open_specification
-        from kubeproof.conformance.validation.instances import make_header
-        from kubeproof.conformance.validation.simulation import simulate_specification
-
-        if faults or bugs or liveness:
-            raise TypeError("simulate() takes no faults, bugs or liveness with spec")
-        name = os.fspath(spec)
-        with open_specification(name) as loaded:
-            header = make_header(loaded, settings or {}, "settings")
-            result = simulate_specification(name, loaded, header, seed=seed, steps_max=events, out=target, limits=limits)
-        return make_outcome(Simulated, result)
-    if settings:
-        raise TypeError("simulate() takes settings only with spec")
-    result = simulate_raft(
-        "raft",
-        nodes=nodes,
+    if spec is None:
+        system = system or "raft"
+    else:
+        nodes = None
+        events = STEPS_OF_SPECIFICATION if events is None else events
+    options = make_entry(
+        SimulateOptions,
+        "simulate",
+        system=system,
+        spec=format_path(spec),
         seed=seed,
+        seeds=seeds,
+        masters=masters,
+        nodes=nodes,
+        topology=topology,
         events=events,
         faults=list_names(faults),
-        bug=(*resolve_switches(list_names(bugs)),),
+        workload=list_names(workload),
+        bugs=list_names(bugs),
+        set=settings or {},
         liveness=liveness,
-        out=target,
-        limits=limits,
+        out=format_path(out),
+        release=release,
     )
-    return make_outcome(Simulated, result)
+    with open_execution(time_limit_s, memory_limit_mb, jobs, ray) as execution:
+        return run_as_one(Simulated, make_jobs(options, execution), execution)
 
 
 def schedule(
@@ -254,17 +225,18 @@ def schedule(
     *,
     config: Path | None = None,
     release: GivenRelease = None,
+    plugins: Path | None = None,
+    without_bugs: bool = False,
     time_limit_s: float | None = None,
+    memory_limit_mb: float | None = None,
 ) -> Placed:
     """Predict where kube-scheduler places a pod, and why not elsewhere.
 
     `cluster` has files as `kubectl get nodes,pods -A -o json` prints them. `pod` is the file of a manifest, or NAMESPACE/NAME of
     a pending pod. `config` is a KubeSchedulerConfiguration. Raises InvalidInput for files that cannot be read.
     """
-    from kubeproof.conformance.schedule.placement import place
+    from kubeproof.conformance.commands.schedule.job import make_jobs
 
-    settings = format_path(config)
-    return make_outcome(
-        Placed,
-        place(list_names(cluster), pod, settings, Limits(time_limit_s), None, release=read_release(release)),
-    )
+    options = ScheduleOptions(list_names(cluster), pod, format_path(config), format_path(plugins), without_bugs, release)
+    with open_execution(time_limit_s, memory_limit_mb) as execution:
+        return run_as_one(Placed, make_jobs(options, execution), execution)

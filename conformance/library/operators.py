@@ -9,14 +9,11 @@ from __future__ import annotations
 import os
 from collections.abc import Sequence
 
-from kubeproof.conformance.commands.operator.presenter import format_operator_result
-from kubeproof.conformance.library.arguments import Names, format_path, list_names
-from kubeproof.conformance.library.outcomes import Tested, make_outcome
-from kubeproof.conformance.operators.harness.surroundings import Surroundings
-from kubeproof.conformance.operators.options import PATIENCE_S, Options, split_command
-from kubeproof.conformance.run.configuration import read_pattern
-from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.releases import GivenRelease, read_release
+from kubeproof.conformance.commands.operator.options import OperatorOptions
+from kubeproof.conformance.library.arguments import Names, list_names, make_entry, open_execution
+from kubeproof.conformance.library.outcomes import Tested, run_as_one
+from kubeproof.conformance.operators.options import PATIENCE_S, split_command
+from kubeproof.conformance.run.releases import GivenRelease
 
 
 def operator(
@@ -34,6 +31,9 @@ def operator(
     jobs: int | None = None,
     release: GivenRelease = None,
     upgrade_from: str | Sequence[str | os.PathLike[str]] = (),
+    pairs: bool = False,
+    resume: bool = False,
+    ray: str | None = None,
     time_limit_s: float | None = None,
     memory_limit_mb: float | None = None,
 ) -> Tested:
@@ -42,15 +42,24 @@ def operator(
     `command` starts it: a list of words, or a text that is split as by a shell. The other arguments are the options of
     `kubeproof operator`. Raises InvalidInput for a bad plan, and for an operator that fails without a fault.
     """
-    from kubeproof.conformance.operators.result import check_operator
+    from kubeproof.conformance.commands.operator.job import make_jobs
 
-    words = split_command(command)
-    options = Options(faults, service_account, patience_s, read_pattern(only, "only"), replay, format_path(out), jobs)
-    options = options._replace(
-        surroundings=Surroundings.parse(network, list_names(stubs)), upgrade_from=(*split_command(upgrade_from),)
+    options = make_entry(
+        OperatorOptions,
+        "operator",
+        plan=os.fspath(plan),
+        command=split_command(command),
+        faults=faults,
+        pairs=pairs,
+        service_account=service_account,
+        network=network,
+        stubs=list_names(stubs),
+        patience=patience_s,
+        only=only,
+        replay=replay,
+        resume=resume,
+        release=release,
+        upgrade_from=split_command(upgrade_from),
     )
-    if release is not None:
-        options = options._replace(release=read_release(release))
-    return make_outcome(
-        Tested, check_operator(os.fspath(plan), words, options, Limits(time_limit_s, memory_limit_mb)), format_operator_result
-    )
+    with open_execution(time_limit_s, memory_limit_mb, jobs, ray, out) as execution:
+        return run_as_one(Tested, make_jobs(options, execution), execution)

@@ -14,15 +14,14 @@ from typing import Any, Self, TypeVar
 import click
 import msgspec
 
+from kubeproof.conformance.commands.execution import Execution
 from kubeproof.conformance.commands.job import Job
-from kubeproof.conformance.report.hazards import list_reachable_hazards
-from kubeproof.conformance.report.results import ResultFormatter, format_result
+from kubeproof.conformance.report.presenter import AnyPresenter, Presenter
 from kubeproof.conformance.run.details.exploration import WorkloadSearch
 from kubeproof.conformance.run.details.failover import Excess, OutageTimes
 from kubeproof.conformance.run.details.timing import FailoverTimes
-from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.properties import require_properties
-from kubeproof.conformance.run.verdict import Details, Result, Verdict
+from kubeproof.conformance.run.verdict import SEVERITY, Details, Result, Verdict
 from kubeproof.conformance.systems.kubernetes.rules.guarantees import find_ids, translate_id
 
 COLOURS = {Verdict.HOLDS: "#1a7f37", Verdict.VIOLATED: "#cf222e", Verdict.UNKNOWN: "#9a6700", Verdict.INVALID: "#8250df"}
@@ -62,7 +61,7 @@ class Outcome(msgspec.Struct, frozen=True, kw_only=True):
         names = [translate_id(name, {*self.properties, *self.not_judged}) for name in properties]
         required = require_properties(Result(self.subject, "", self.verdict, seconds=self.seconds, details=details), names)
         if required.verdict is not Verdict.HOLDS:
-            raise AssertionError(_format_plain_text(required, format_result))
+            raise AssertionError(_format_plain_text(Presenter(required)))
         return self
 
     def __bool__(self) -> bool:
@@ -331,18 +330,29 @@ def has_property(outcome: Outcome, name: str) -> bool:
     return any(name in find_ids(own) for own in (*outcome.properties, *outcome.not_judged))
 
 
-def make_outcome(kind: type[Kind], result: Result, lines: ResultFormatter = format_result) -> Kind:
-    """Convert a result to an outcome of this class. `lines` formats its text."""
-    fields = result.as_json() | {"holds": result.verdict is Verdict.HOLDS, "text": _format_plain_text(result, lines)}
+def make_outcome(kind: type[Kind], presenter: AnyPresenter) -> Kind:
+    """Convert a result to an outcome of this class."""
+    result = presenter.result
+    fields = result.as_json() | {"holds": result.verdict is Verdict.HOLDS, "text": _format_plain_text(presenter)}
     if kind is Explored:
-        fields["hazards"] = [hazard.id for hazard in list_reachable_hazards(result)]
+        fields["hazards"] = [hazard.id for hazard in presenter.hazards]
     return msgspec.convert(fields, kind)
 
 
-def run_job(kind: type[Kind], job: Job, limits: Limits) -> Kind:
-    """Return the outcome of a job. Unlike on the command line, its exceptions reach the caller."""
-    return make_outcome(kind, job.judge(job.subject, limits), job.lines)
+def make_ci_outcome(kind: type[Kind], presenter: AnyPresenter) -> Kind:
+    """Return an outcome with the verdict for CI, in which a mutant holds if it is refuted as expected."""
+    return msgspec.structs.replace(make_outcome(kind, presenter), verdict=presenter.ci_verdict, holds=presenter.has_passed)
 
 
-def _format_plain_text(result: Result, lines: ResultFormatter) -> str:
-    return "\n".join(map(click.unstyle, lines(result)))
+def run_jobs(kind: type[Kind], jobs: Iterable[Job], execution: Execution) -> Outcomes[Kind]:
+    """Return the outcome of each job. Unlike on the command line, their exceptions reach the caller."""
+    return Outcomes(make_outcome(kind, job.present(job.judge(job.subject, execution.limits()))) for job in jobs)
+
+
+def run_as_one(kind: type[Kind], jobs: Iterable[Job], execution: Execution) -> Kind:
+    """Return the outcome of the only job, or the first with the worst verdict."""
+    return max(run_jobs(kind, jobs, execution), key=lambda outcome: SEVERITY[outcome.verdict])
+
+
+def _format_plain_text(presenter: AnyPresenter) -> str:
+    return "\n".join(map(click.unstyle, presenter.format_text()))

@@ -124,7 +124,7 @@ def _require_support() -> None:
 def _check_traces(test: pytest.Function, paths: list[Path], format_: str | None = None, spec: str | Path | None = None) -> None:
     """Fail the test unless its trace holds, and has checked those of the project's required properties that apply to it."""
     _require_support()
-    from kubeproof.conformance.commands.verify.project import read_project
+    from kubeproof.conformance.commands.configuration import read_project
     from kubeproof.conformance.library.functions import check
     from kubeproof.conformance.library.outcomes import has_property
     from kubeproof.conformance.run.verdict import InvalidInput

@@ -3,15 +3,21 @@
 from __future__ import annotations
 
 import os
-from contextlib import closing
 
-from kubeproof.conformance.commands.compare.job import make_comparison
-from kubeproof.conformance.commands.compare.presenter import format_comparison
-from kubeproof.conformance.commands.explore.presenter import format_bug
-from kubeproof.conformance.library.arguments import Path, Setting, format_path, format_settings
-from kubeproof.conformance.library.outcomes import Compared, Injected, Outcome, Outcomes, Replayed, make_outcome
-from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.commands.bugs.options import BugOptions
+from kubeproof.conformance.commands.compare.options import DEFAULTS, CompareOptions
+from kubeproof.conformance.commands.interaction.options import InteractionOptions
+from kubeproof.conformance.commands.replay.options import ReplayOptions
+from kubeproof.conformance.library.arguments import Path, Setting, format_path, open_execution
+from kubeproof.conformance.library.outcomes import (
+    Compared,
+    Injected,
+    Outcome,
+    Outcomes,
+    Replayed,
+    run_as_one,
+    run_jobs,
+)
 
 
 def replay(
@@ -27,25 +33,26 @@ def replay(
 
     With `real`, a counterexample of a failover runs on the Kubernetes from the PATH, and is violated if that confirms it.
     """
-    limits = Limits(time_limit_s, memory_limit_mb)
-    if not real:
-        from kubeproof.conformance.scenarios.replay import replay as replay_run
+    from kubeproof.conformance.commands.replay.job import make_jobs
 
-        return make_outcome(Replayed, replay_run(os.fspath(run), limits, node, format_path(model)))
-    if node or model:
-        raise InvalidInput("real", None, "expected no node or model: only Runs of `explore failover` run on Kubernetes")
-    from kubeproof.conformance.conform.real.replay import RealCluster
-
-    with closing(RealCluster()) as cluster:
-        return make_outcome(Replayed, cluster.replay(os.fspath(run), limits))
+    options = ReplayOptions([os.fspath(run)], node, format_path(model), real)
+    with open_execution(time_limit_s, memory_limit_mb) as execution:
+        return run_as_one(Replayed, make_jobs(options, execution), execution)
 
 
-def bugs(*ids: str, time_limit_s: float | None = None, memory_limit_mb: float | None = None) -> Outcomes[Injected]:
+def bugs(
+    *ids: str,
+    jobs: int | None = None,
+    ray: str | None = None,
+    time_limit_s: float | None = None,
+    memory_limit_mb: float | None = None,
+) -> Outcomes[Injected]:
     """Check that documented bugs are found, and nothing without them. Without ids, these are all whose nodes are installed."""
-    from kubeproof.conformance.scenarios.track_record import check_bug, find_skip_reason, load_bugs
+    from kubeproof.conformance.commands.bugs.job import make_jobs
 
-    chosen = ids or [id_ for id_, scenario in load_bugs().items() if find_skip_reason(scenario) is None]
-    return Outcomes(make_outcome(Injected, check_bug(id_, Limits(time_limit_s, memory_limit_mb)), format_bug) for id_ in chosen)
+    options = BugOptions([*ids])
+    with open_execution(time_limit_s, memory_limit_mb, jobs, ray) as execution:
+        return run_jobs(Injected, make_jobs(options, execution), execution)
 
 
 def compare(
@@ -54,21 +61,26 @@ def compare(
     *,
     observable: bool = False,
     steps: int | None = None,
-    seed: int = 1,
+    seed: int = DEFAULTS.seed,
     jobs: int | None = None,
     time_limit_s: float | None = None,
     memory_limit_mb: float | None = None,
     **settings: Setting,
 ) -> Compared:
     """Compare an implementation of Raft with the reference in each state of a scenario, or for random `steps`."""
-    check = make_comparison(node, format_settings(settings), observable=observable, steps=steps, seed=seed, jobs=jobs)
-    return make_outcome(Compared, check(os.fspath(scenario), Limits(time_limit_s, memory_limit_mb)), format_comparison)
+    from kubeproof.conformance.commands.compare.job import make_jobs
+
+    options = CompareOptions([os.fspath(scenario)], node, observable, settings, steps, seed)
+    with open_execution(time_limit_s, memory_limit_mb, jobs) as execution:
+        return run_as_one(Compared, make_jobs(options, execution), execution)
 
 
 def interaction(
     path: Path, *, rewrite: bool = False, time_limit_s: float | None = None, memory_limit_mb: float | None = None
 ) -> Outcome:
     """Run a datadriven file of etcd-io/raft on the reference. With `rewrite`, its expected output is replaced."""
-    from kubeproof.conformance.systems.raft.interaction import run_file
+    from kubeproof.conformance.commands.interaction.job import make_jobs
 
-    return make_outcome(Outcome, run_file(os.fspath(path), Limits(time_limit_s, memory_limit_mb), rewrite=rewrite))
+    options = InteractionOptions([os.fspath(path)], rewrite)
+    with open_execution(time_limit_s, memory_limit_mb) as execution:
+        return run_as_one(Outcome, make_jobs(options, execution), execution)

@@ -7,7 +7,8 @@ from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager
 from typing import TYPE_CHECKING
 
-from kubeproof.conformance.library.arguments import Path, Setting, format_settings, locate_function
+from kubeproof.conformance.commands.options import list_assignments
+from kubeproof.conformance.library.arguments import Path, Setting, locate_function
 from kubeproof.conformance.run.releases import GivenRelease
 from kubeproof.conformance.run.verdict import InvalidInput
 
@@ -29,7 +30,7 @@ def step(scenario: Path, *, node: str | None = None, release: GivenRelease = Non
     name = "" if callable(scenario) else os.fspath(scenario)
     if not name or name.endswith(".py") or ".py:" in name:
         raise InvalidInput("step()", None, "expected a scenario or a Run; for a model of your own, use `with step_model(...)`")
-    texts = format_settings(settings)
+    texts = list_assignments(settings)
     if release is not None:
         texts.append(f"release={release}".lower())
     if ".ndjson" not in os.path.basename(name):
@@ -49,7 +50,7 @@ def step_model(model: Path | Callable[..., Model], run: Path | None = None, **se
     from kubeproof.conformance.scenarios.own_model import import_model
 
     name = locate_function(model) if callable(model) else os.fspath(model)
-    texts = format_settings(settings)
+    texts = list_assignments(settings)
     with ExitStack() as stack:
         own = stack.enter_context(import_model(name))
         if run is None:

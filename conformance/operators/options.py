@@ -1,7 +1,7 @@
 """The options of `kubeproof operator`: how many faults a test has, which tests run, how long they wait, and where.
 
-`Options` is what a campaign (campaign.py) takes. `Configured` is the subset that a repository's configuration can set for
-`kubeproof verify`. The *patience* is how long a test waits for a silent operator to act, for example on a timer.
+`Options` is what a campaign (campaign.py) takes. The *patience* is how long a test waits for an idle operator to act,
+for example on a timer.
 """
 
 from __future__ import annotations
@@ -13,29 +13,12 @@ import shutil
 from collections.abc import Callable, Sequence
 from typing import NamedTuple
 
-import msgspec
-
-from kubeproof.conformance.operators.harness.surroundings import Network, Surroundings
-from kubeproof.conformance.run.releases import GivenRelease
+from kubeproof.conformance.operators.harness.surroundings import Surroundings
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.workers.executor import Executor
 from kubeproof.impl.release import MIXED, Release
 
 PATIENCE_S = 5.0
-
-
-class Configured(msgspec.Struct, forbid_unknown_fields=True):
-    """An entry of `operators` in a repository's configuration."""
-
-    plan: str
-    command: str | list[str]
-    service_account: str | None = None
-    faults: int = 1
-    patience: float = PATIENCE_S
-    network: Network = "loopback"
-    stubs: list[str] = []
-    release: GivenRelease = None
-    upgrade_from: str | list[str] = ""
 
 
 def split_command(command: str | Sequence[str | os.PathLike[str]]) -> list[str]:

@@ -1,15 +1,12 @@
 """Presents results and traces to people: as terminal text, as an HTML page, and in the formats of other viewers.
 
-Nothing here decides a verdict. The command line and the library share these modules, so both print the same text.
+Nothing here decides a verdict, or knows a command: what is special to one is in its folder of commands/.
 
 - lines.py marks what only `-v` prints, and wraps text. tables.py lays out tables.
-- opening.py has the first sentences of a result. results.py formats one of any kind, reading it through fields.py.
-- exploration.py, hazards.py, failover_table.py, outages.py, manifests.py, operators.py, components.py, apiserver.py, store.py,
-  placement.py, proofs.py and timing.py format the results of single commands.
+- presenter.py is what all writers ask about a result. It builds on opening.py, results.py, fields.py and annotations.py.
 - history.py reads a Run, kubeproof's trace file, for display. text.py prints it, and exports.py converts it.
 - pictures.py chooses the diagram of a Run. sequence.py prepares that of a failover, and raft.py that of Raft.
-- page.py fills the Jinja templates of `--report`. time_axis.py supplies the timeline of a control plane's logs, and
-  outage_charts.py the charts of `kubeproof failover`.
+- page.py fills the Jinja templates of `--report`.
 """
 
 from __future__ import annotations
@@ -18,8 +15,9 @@ from collections.abc import Sequence
 from importlib.util import find_spec
 from typing import BinaryIO
 
+from kubeproof.conformance.report.presenter import AnyPresenter
 from kubeproof.conformance.run.extras import format_install_command
-from kubeproof.conformance.run.verdict import InvalidInput, Result
+from kubeproof.conformance.run.verdict import InvalidInput
 
 
 def require_extra(asked_by: str = "--report") -> None:
@@ -28,8 +26,8 @@ def require_extra(asked_by: str = "--report") -> None:
         raise InvalidInput(asked_by, None, f"needs the extra `report`: {format_install_command('report')}")
 
 
-def write_report(file: BinaryIO, results: Sequence[Result]) -> None:
+def write_report(file: BinaryIO, presenters: Sequence[AnyPresenter]) -> None:
     """Write an HTML page. Jinja is optional and slow to import, so it is imported only here."""
     from kubeproof.conformance.report.page import write_page
 
-    write_page(file, results)
+    write_page(file, presenters)

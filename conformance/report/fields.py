@@ -9,13 +9,7 @@ from collections.abc import Sequence
 
 from msgspec import UNSET
 
-from kubeproof.conformance.run.details.check import CheckDetails, Incident
-from kubeproof.conformance.run.details.evidence import Evidence, EvidenceDetails, PropertyViolation
-from kubeproof.conformance.run.details.exploration import BugDetails, ExplorationDetails
-from kubeproof.conformance.run.details.manifests import ManifestsDetails
-from kubeproof.conformance.run.details.proof import ProofDetails
-from kubeproof.conformance.run.details.replay import ReplayDetails
-from kubeproof.conformance.run.details.simulation import SimulationDetails
+from kubeproof.conformance.run.details.evidence import Evidence, EvidenceDetails, RejectionDetails
 from kubeproof.conformance.run.verdict import Result
 
 
@@ -33,36 +27,8 @@ def get_evidence(result: Result) -> Sequence[Evidence]:
     return ()
 
 
-def get_violations(result: Result) -> Sequence[PropertyViolation]:
-    """Return the violations that have evidence of their own, the main one first."""
-    if isinstance(result.details, CheckDetails | ManifestsDetails | ReplayDetails):
-        return result.details.violations or ()
-    return ()
-
-
-def get_counterexample(result: Result) -> str | None:
-    """Return the path of the Run that a search has written for a violation."""
-    if isinstance(result.details, ExplorationDetails | BugDetails | ManifestsDetails | ProofDetails):
-        return result.details.counterexample or None
-    return None
-
-
-def get_run(result: Result) -> str | None:
-    """Return the path of the Run that the command has written: that of a simulation, or a counterexample."""
-    if isinstance(result.details, SimulationDetails):
-        return result.details.run or None
-    return get_counterexample(result)
-
-
-def get_replay_command(result: Result) -> str | None:
-    """Return the command that reproduces the result."""
-    if isinstance(result.details, CheckDetails | ExplorationDetails | BugDetails):
-        return result.details.replay or None
-    return None
-
-
-def get_incident(result: Result) -> Incident | None:
-    """Return the timeline of the logs of a control plane."""
-    if isinstance(result.details, CheckDetails):
-        return result.details.incident or None
-    return None
+def get_rejection(result: Result) -> RejectionDetails:
+    """Return what is known about the event that a checker of traces has rejected."""
+    if isinstance(result.details, RejectionDetails):
+        return result.details
+    return RejectionDetails()

@@ -158,3 +158,8 @@ def _split_words(line: str, width: int) -> Iterator[tuple[str, str]]:
             first, *others = re.split(r"(?<=,)(?=.)", word)
             yield space, first
             yield from (("", part) for part in others)
+
+
+def list_brief(lines: Iterable[str]) -> list[str]:
+    """Return the lines that the terminal prints by default."""
+    return [*select_brief(lines, Counter())]

@@ -7,15 +7,13 @@ space-time diagram, which diagram.js draws. With a counterexample comes the pict
 from __future__ import annotations
 
 import os
-from collections.abc import Collection, Mapping, Sequence, Sized
+from collections.abc import Collection, Iterable, Mapping, Sequence, Sized
 from typing import NamedTuple
 
 from msgspec import structs
 
 from kubeproof.conformance.interactive.screen import Frame
-from kubeproof.conformance.report.fields import get_line, get_run
 from kubeproof.conformance.report.history import (
-    FACTS,
     LABEL,
     RAFT_STEPS,
     SENTENCE,
@@ -25,11 +23,10 @@ from kubeproof.conformance.report.history import (
     read_history,
 )
 from kubeproof.conformance.report.sequence import Diagram, draw_sequence
-from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.details.evidence import Evidence
-from kubeproof.conformance.run.details.proof import ProofDetails, SpecificationState
+from kubeproof.conformance.run.details.proof import SpecificationState
 from kubeproof.conformance.run.run import SPECIFICATION
-from kubeproof.conformance.run.verdict import InvalidInput, Result
+from kubeproof.conformance.run.verdict import InvalidInput
 
 LABELS = (LABEL, "verb", "op", "method", "code")
 """The arguments that say more about an event than its action, which is the same for all requests."""
@@ -54,23 +51,14 @@ class Picture(NamedTuple):
         return isinstance(events, Sized) and len(events) == len(self.frames)
 
 
-def draw_result(result: Result, evidence: Sequence[Evidence]) -> Picture:
-    """Return the picture of the Run that a command has written or read, or of a single file of Raft facts."""
-    details = result.details
-    if isinstance(details, ProofDetails):
-        return Picture(states=details.states or ())
-    if written := get_run(result):
-        return draw_run(written, evidence, get_line(result), is_fresh=True)
-    # Merged files have no common order of lines, and a pipe cannot be read again.
-    if result.subject == "-" or not os.path.isfile(result.subject):
-        return Picture()
-    if result.kind == "replay":
-        return draw_run(result.subject, evidence, get_line(result))
-    if isinstance(details, CheckDetails) and details.format == "run":
-        return draw_run(result.subject, evidence, get_line(result), rules=details.rules or None)
-    if isinstance(details, CheckDetails) and details.format == FACTS:
-        return _draw_facts(result.subject, evidence, get_line(result))
-    return Picture()
+def is_drawable(subject: str) -> bool:
+    """Return whether an input is one file. Merged files have no common order of lines, and a pipe cannot be read again."""
+    return subject != "-" and os.path.isfile(subject)
+
+
+def cite_steps(steps: Iterable[str]) -> list[Evidence]:
+    """Return the steps of a counterexample as evidence."""
+    return [Evidence(None, None, step) for step in steps]
 
 
 def draw_run(
@@ -100,7 +88,8 @@ def draw_run(
     return Picture(path, _lay_out_events(history, line, causes), frames=_list_frames(path, history))
 
 
-def _draw_facts(path: str, evidence: Sequence[Evidence], line: int | None) -> Picture:
+def draw_facts(path: str, evidence: Sequence[Evidence], line: int | None) -> Picture:
+    """Return the picture of a file with facts of Raft."""
     causes = [item.line for item in evidence if item.file == path]
     if causes:
         line = causes[-1]

@@ -1,4 +1,4 @@
-"""Scenarios, and the commands that run them: `explore`, `replay`, `compare`, `bugs` and `verify`.
+"""Scenarios, and the engines of the commands that run them: `explore`, `replay`, `compare` and `bugs`.
 
 A *scenario* is a YAML file that names a system to model-check, its size, and the expected outcome. Those that ship are in
 quick/, full/ and bugs/. This package connects them with the engines (explore/, refinement/) and the systems.
@@ -7,5 +7,4 @@ quick/, full/ and bugs/. This package connects them with the engines (explore/, 
 - explore.py runs one, with refine.py, goals.py, coverage.py and findings.py. walk.py and failover_table.py are variants.
 - recorded.py writes a counterexample as a Run, and replay.py and reproduced.py repeat it.
 - compare.py compares another Raft implementation with the reference, and track_record.py checks the documented bugs.
-- verify.py checks all that ships, and project.py, with entries.py, reads what to check in a user's repository.
 """

@@ -19,6 +19,7 @@ from kubeproof.models import catalogue
 from tools.manual import (
     bugs,
     commands,
+    entries,
     guarantees,
     ids,
     language,
@@ -71,7 +72,9 @@ TABLES: dict[str, dict[str, Callable[[], str]]] = {
         "causes": partial(table, ("id", "cause", "fix"), [(code(cause.id), cause.title, cause.fix) for cause in CAUSES.values()])
     },
     "reference/language.md": {"language": language.sections},
-    "reference/packages.md": {folder: partial(packages.list_tree, folder) for folder in packages.FOLDERS},
+    "reference/packages.md": {folder: partial(packages.list_tree, folder) for folder in packages.FOLDERS}
+    | {"entry points": entries.tabulate_entry_points},
+    "ci.md": {"entries": entries.tabulate_entries},
     "reference/properties.md": {system: partial(scenarios.properties, system) for system in EXPLORED}
     | {
         "guarantees": guarantees.guarantees,

@@ -8,10 +8,10 @@ mistake, and is reported with its line instead of as an internal error.
 from __future__ import annotations
 
 import sys
-from collections.abc import Callable, Iterator
-from contextlib import ExitStack, contextmanager, redirect_stdout
+from collections.abc import Iterator
+from contextlib import contextmanager, redirect_stdout
 from pathlib import Path
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING
 
 from kubeproof.conformance.run.names import suggest_similar
 from kubeproof.conformance.run.verdict import InvalidInput
@@ -22,33 +22,28 @@ if TYPE_CHECKING:
     from kubeproof.conformance.histories import Model
 
 
-class ChosenModel(NamedTuple):
-    """A model. `explained` turns an exception from the user's file into InvalidInput with the line."""
-
-    model: Model | None = None
-    explained: Callable[[Exception], BaseException] = lambda error: error
-
-
 @contextmanager
-def open_history_model(name: str | None) -> Iterator[ChosenModel]:
+def open_history_model(name: str | None) -> Iterator[Model | None]:
     """Yield the built-in model of this name, or that of a user's file, which stays imported during the block."""
     if name is None:
-        yield ChosenModel()
+        yield None
         return
     from kubeproof.conformance.explore.own_file import File
     from kubeproof.conformance.histories.known import MODELS
 
     if name in MODELS:
-        yield ChosenModel(MODELS[name])
+        yield MODELS[name]
         return
     path, _, defined = (name, "", "") if name.endswith(".py") else name.rpartition(":")
     if not path.endswith(".py"):
         raise InvalidInput("--model", None, f"expected FILE.py[:NAME] or one of {', '.join(MODELS)}, got {name!r}")
     file = File(Path(path))
-    with ExitStack() as stack:
-        with redirect_stdout(sys.stderr):
-            module = stack.enter_context(file.import_temporarily())
-        yield ChosenModel(_instantiate_model(path, module, defined), file.explain_error)
+    with redirect_stdout(sys.stderr), file.import_temporarily() as module:  # A model may print.
+        model = _instantiate_model(path, module, defined)
+        try:
+            yield model
+        except Exception as error:
+            raise file.explain_error(error) from error
 
 
 def _instantiate_model(path: str, module: ModuleType, name: str) -> Model:

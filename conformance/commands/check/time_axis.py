@@ -17,10 +17,10 @@ from typing import Any
 import msgspec
 from msgspec import structs
 
-from kubeproof.conformance.report.fields import get_incident
+from kubeproof.conformance.commands.check.writes import format_write_diff
 from kubeproof.conformance.report.lines import abridge, detail
-from kubeproof.conformance.report.results import INDENT, format_check_result, format_write_diff, make_printable
-from kubeproof.conformance.run.details.check import CheckDetails, UnexplainedWrite
+from kubeproof.conformance.report.results import INDENT, make_printable
+from kubeproof.conformance.run.details.check import CheckDetails, Incident, UnexplainedWrite
 from kubeproof.conformance.run.details.evidence import PropertyViolation
 from kubeproof.conformance.run.ndjson import is_regular_file, read_blocks
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
@@ -55,11 +55,10 @@ def complete_incident(result: Result) -> Result:
     return replace(result, details=structs.replace(result.details, incident=incident))
 
 
-def format_incident_report(result: Result, *, all_violations: bool = False) -> list[str]:
-    """Return the summary of an incident, the lines of its result, and its main events with their times."""
+def format_incident_report(result: Result, lines: list[str]) -> list[str]:
+    """Put the lines of a result between the summary of its incident, and the main events with their times."""
     result = complete_incident(result)
     incident = get_incident(result)
-    lines = format_check_result(result, all_violations=all_violations)
     if incident is None:
         return lines
     summary = [*map(make_printable, incident.summary)]
@@ -167,3 +166,10 @@ def _select_lines(blocks: Iterable[bytes], wanted: set[int]) -> Iterator[tuple[i
             yield number, b"\n".join([line, *following[:count]])
         if (first := first + len(lines)) > last:
             return
+
+
+def get_incident(result: Result) -> Incident | None:
+    """Return the timeline of the logs of a control plane."""
+    if isinstance(result.details, CheckDetails):
+        return result.details.incident or None
+    return None

@@ -6,14 +6,16 @@ messages and reach the same state. scenarios/compare.py does that.
 
 from __future__ import annotations
 
+from typing import Any
+
 import click
 
 from kubeproof.conformance.cli.command import Command
 from kubeproof.conformance.cli.completion import complete_scenario
-from kubeproof.conformance.cli.options import add_engine_options, make_jobs_option, require_distinct_settings, set_option
+from kubeproof.conformance.cli.options import add_engine_options, fill_options, make_jobs_option, set_option
 from kubeproof.conformance.cli.output import Report
-from kubeproof.conformance.commands.compare.job import make_comparison
-from kubeproof.conformance.commands.compare.presenter import format_comparison
+from kubeproof.conformance.commands.compare.job import make_jobs
+from kubeproof.conformance.commands.compare.options import DEFAULTS, CompareOptions
 
 
 @click.command(cls=Command, manual="comparing.md")
@@ -23,18 +25,9 @@ from kubeproof.conformance.commands.compare.presenter import format_comparison
 @set_option
 @make_jobs_option(aliases=["--threads"])
 @click.option("--steps", type=click.IntRange(min=1), metavar="N", help="Compare N steps of random walks instead, without bounds.")
-@click.option("--seed", type=click.IntRange(min=0), default=1, help="Seed of the random walks.")
+@click.option("--seed", type=click.IntRange(min=0), default=DEFAULTS.seed, help="Seed of the random walks.")
 @add_engine_options
-def compare(
-    scenarios: tuple[str, ...],
-    node: str,
-    observable: bool,
-    settings: tuple[str, ...],
-    jobs: int | None,
-    steps: int | None,
-    seed: int,
-    report: Report,
-) -> int:
+def compare(jobs: int | None, report: Report, **values: Any) -> int:
     """Compare a Raft implementation with the reference.
 
     Both take the same steps in every local state that a scenario reaches.
@@ -47,6 +40,4 @@ def compare(
       kubeproof compare raft-elections --node tikv-raft --observable
       kubeproof compare raft-membership --node etcd-raft --steps 1000000
     """
-    require_distinct_settings(settings)
-    compare_scenario = make_comparison(node, settings, observable=observable, steps=steps, seed=seed, jobs=jobs)
-    return report.check_all("comparison", scenarios, compare_scenario, format_comparison)
+    return report.run_all(*make_jobs(fill_options(CompareOptions, values), report.make_execution(jobs)))

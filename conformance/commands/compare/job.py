@@ -2,30 +2,29 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from kubeproof.conformance.commands.compare.options import CompareOptions
+from kubeproof.conformance.commands.execution import Execution
+from kubeproof.conformance.commands.job import Job
+from kubeproof.conformance.commands.options import list_assignments
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.verdict import Result
 
-from kubeproof.conformance.commands.job import CheckInput
-from kubeproof.conformance.run.limits import Limits, available_processors
-from kubeproof.conformance.run.verdict import InvalidInput, Result
 
-
-def make_comparison(
-    node: str, settings: Sequence[str], *, observable: bool, steps: int | None, seed: int, jobs: int | None
-) -> CheckInput:
-    """Return the function that compares a node in a scenario. Raises InvalidInput."""
+def make_jobs(options: CompareOptions, execution: Execution) -> list[Job]:
+    """Return a job for each scenario. Raises InvalidInput."""
     from kubeproof.conformance.explore.progress import progress_line
     from kubeproof.conformance.scenarios.compare import compare as compare_all
     from kubeproof.conformance.scenarios.compare import compare_at_random, compare_observable
 
-    if observable and steps:
-        raise InvalidInput("--steps", None, "expected no --steps with --observable: random walks compare the whole state")
+    options.require_valid()
+    settings = list_assignments(options.settings)
 
     def compare_scenario(name: str, limits: Limits) -> Result:
-        if steps:
-            return compare_at_random(name, settings, node, steps, seed, limits)
+        if options.steps:
+            return compare_at_random(name, settings, options.node, options.steps, options.seed, limits)
         with progress_line() as show:
-            if observable:
-                return compare_observable(name, settings, node, limits, show)
-            return compare_all(name, settings, node, limits, jobs or available_processors(), show)
+            if options.observable:
+                return compare_observable(name, settings, options.node, limits, show)
+            return compare_all(name, settings, options.node, limits, execution.processors, show)
 
-    return compare_scenario
+    return [Job(options.kind, name, compare_scenario) for name in options.scenarios]

@@ -2,29 +2,38 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from typing import Any
 
 import msgspec
 
 from kubeproof.conformance.report.lines import detail, indent
-from kubeproof.conformance.report.results import format_result
+from kubeproof.conformance.report.opening import AFTER_RANDOM_WALKS
+from kubeproof.conformance.report.presenter import Presenter
 from kubeproof.conformance.run.details.raft import ComparisonDetails, DifferenceGroup
-from kubeproof.conformance.run.verdict import Result
 
 CAUSES_SHOWN = 10
 TEXT_MAX = 400
 
 
-def format_comparison(result: Result) -> list[str]:
-    """Return the result, and for each group of differences its fields, its first step, and both values of each field."""
-    lines = format_result(result)
-    if not isinstance(result.details, ComparisonDetails):
+class ComparisonPresenter(Presenter[ComparisonDetails]):
+    """The comparison of a Raft library with the reference."""
+
+    def format_text(self) -> list[str]:
+        lines = super().format_text()
+        for number, cause in enumerate(self.details.differences):
+            group = indent(format_differences(cause))
+            lines += group if number < CAUSES_SHOWN else detail(group, "more difference", 1)
         return lines
-    for number, cause in enumerate(result.details.differences):
-        group = indent(format_differences(cause))
-        lines += group if number < CAUSES_SHOWN else detail(group, "more difference", 1)
-    return lines
+
+    def format_block(self) -> Iterable[str]:
+        return [line for cause in self.details.differences for line in format_differences(cause)]
+
+    def advise_on_gaps(self) -> str:
+        return AFTER_RANDOM_WALKS if self.details.walked else ""
+
+    def advise_on_violation(self) -> str:
+        return "next: for each difference, decide whether the implementation (theirs) or the reference (ours) is wrong"
 
 
 def format_differences(cause: DifferenceGroup) -> Iterator[str]:

@@ -1,18 +1,17 @@
 """`kubeproof explore`: model-checks a small system by visiting every reachable state.
 
-The input is a scenario, which names a system with its size and faults, or a user's model in Python. This module rejects options
-that exclude each other, and dispatches to one of three modes: the exhaustive search (scenarios/explore.py), random walks
-(scenarios/walk.py), or the table of all failovers (explore_all.py).
+The input is a scenario, which names a system with its size and faults, or a user's model in Python.
 """
 
 from __future__ import annotations
 
-import sys
-from dataclasses import replace
+from collections.abc import Sequence
+from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 import click
+from msgspec import structs
 
 from kubeproof.conformance.catalogue import MAPS
 from kubeproof.conformance.cli import manual
@@ -22,31 +21,23 @@ from kubeproof.conformance.cli.interactive import interactive_option, reject_oth
 from kubeproof.conformance.cli.options import (
     add_engine_options,
     cluster_option,
+    fill_options,
     forbid_option,
-    keep_runs_in,
     keep_steps_option,
     make_jobs_option,
     out_option,
     release_option,
-    require_distinct_settings,
     set_option,
 )
-from kubeproof.conformance.cli.output import Report
+from kubeproof.conformance.cli.output import Report, count_inputs, print_note
 from kubeproof.conformance.cli.scenario_help import print_scenarios, write_settings
-from kubeproof.conformance.cli.table import print_text
-from kubeproof.conformance.commands.explore.inputs import UserInputs, explore_input, load_input, split_arguments
-from kubeproof.conformance.commands.explore.presenter import format_exploration
-from kubeproof.conformance.report.lines import make_printable
-from kubeproof.conformance.run.limits import Limits, available_processors
-from kubeproof.conformance.run.verdict import Result
-from kubeproof.impl.release import Release
+from kubeproof.conformance.commands.explore.inputs import load_input, split_arguments
+from kubeproof.conformance.commands.explore.job import collect_inputs, make_jobs, make_table, resolve_options
+from kubeproof.conformance.commands.explore.options import DEFAULTS, ExploreOptions
+from kubeproof.conformance.commands.options import list_assignments
 
 if TYPE_CHECKING:
     from kubeproof.conformance.workers.cluster import Cluster
-
-
-def _note(text: str) -> None:
-    print_text([make_printable(text)], sys.stderr)
 
 
 class _Explore(Command):
@@ -69,7 +60,7 @@ class _Explore(Command):
     "--list", "list_", is_flag=True, help="Describe the scenarios that ship, or those that mention each word in SCENARIO."
 )
 @click.option("--group", type=click.Choice(["quick", "full", "bugs"]), help="All scenarios of a group.")
-@click.option("--all", "all_", is_flag=True, help="Explore a failover with each workload and fault, and print a table.")
+@click.option("--all", is_flag=True, help="Explore a failover with each workload and fault, and print a table.")
 @click.option("--pairs", is_flag=True, help="With --all: also try pairs of faults.")
 @set_option
 @click.option("--faults", cls=Option, stands_for="--set fault=NAME", multiple=True, metavar="NAME")
@@ -78,7 +69,7 @@ class _Explore(Command):
 @click.option("--exact", is_flag=True, help="Store complete states instead of fingerprints.")
 @click.option(
     "--checkpoint",
-    type=click.Path(file_okay=False, path_type=Path),
+    type=click.Path(file_okay=False),
     metavar="DIR",
     help="Save the search in this folder, and resume it from there.",
 )
@@ -103,36 +94,20 @@ class _Explore(Command):
 @click.option(
     "--walks", type=click.IntRange(min=1), metavar="N", help="Take N random walks instead, for systems that are too large."
 )
-@click.option("--seed", type=click.IntRange(min=0), default=1, help="Seed of the random walks.")
+@click.option("--seed", type=click.IntRange(min=0), default=DEFAULTS.seed, help="Seed of the random walks.")
 @interactive_option
 @out_option
 @cluster_option
 @add_engine_options
 def explore(
-    scenarios: tuple[str, ...],
     list_: bool,
-    group: str | None,
-    all_: bool,
-    pairs: bool,
-    settings: tuple[str, ...],
     faults: tuple[str, ...],
-    release: Release | None,
-    jobs: int | None,
-    exact: bool,
-    checkpoint: Path | None,
-    refines: tuple[str, ...],
-    forbid: tuple[str, ...],
-    always: tuple[str, ...],
-    eventually: tuple[str, ...],
-    node: str | None,
-    models: tuple[str, ...],
-    keep_steps: bool,
-    walks: int | None,
-    seed: int,
     interactive: bool,
     out: Path | None,
+    jobs: int | None,
     cluster: Cluster | None,
     report: Report,
+    **values: Any,
 ) -> int:
     """Visit every state of a small system.
 
@@ -155,87 +130,41 @@ def explore(
       kubeproof explore raft-elections --node "python my_raft.py"
       kubeproof explore --model my_system.py --set clients=3
     """
+    options = fill_options(ExploreOptions, values)
     if interactive:
         reject_other_options("--set", "--faults", "--release", "--node", "--model", "--always", "--eventually")
     if list_:
-        print_scenarios(scenarios, group, report)
+        print_scenarios(options.scenarios, options.group, report)
         return 0
-    from kubeproof.conformance.scenarios.scenario import list_shipped, load, select_release
-
-    if settings:  # several may follow one --set
-        settings = (*settings, *[each for each in scenarios if "=" in each])
-        scenarios = tuple([each for each in scenarios if "=" not in each])
-    settings += (*select_release(release), *[f"fault={fault}" for fault in faults])
-    require_distinct_settings(settings)
-    scenarios, files = split_arguments(scenarios)
-    inputs = UserInputs(files, always, eventually)
-    from kubeproof.conformance.scenarios.track_record import find_skip_reason
-
-    if group:
-        for path in list_shipped(group):
-            if release and load(path.stem).find_release() is None:
-                print_text([f"skipped: {path.stem}: it has no release of Kubernetes"], sys.stderr)
-            elif node is None and (why := find_skip_reason(load(path.stem))):
-                print_text([f"skipped: {path.stem}: {why}"], sys.stderr)
-            else:
-                scenarios = (*scenarios, path.stem)
-    if not scenarios and not models:
-        raise click.UsageError("expected a SCENARIO, --model, --group or --list")
-    if any(inputs) and (len(scenarios) != 1 or models or all_ or node):
-        raise click.UsageError("expected one SCENARIO, and no --all, --model or --node, with files, --always or --eventually")
-    if node is not None and models:
-        raise click.UsageError("expected no --node with --model: a model has no nodes")
-    if walks and (exact or checkpoint or refines):
-        raise click.UsageError("expected no --exact, --checkpoint or --refines with --walks, which visit few states")
-    if checkpoint is not None and len(scenarios) + len(models) > 1:
-        raise click.UsageError("expected one SCENARIO or --model with --checkpoint")
-    if cluster is not None and (exact or checkpoint):
-        raise click.UsageError("expected no --exact or --checkpoint with --ray")
-    if pairs and not all_:
-        raise click.UsageError("expected --all with --pairs; a single pair is --set fault=FIRST,SECOND faults=2")
-    if all_ and len(scenarios) != 1:
-        raise click.UsageError("expected one SCENARIO with --all: kubeproof explore failover --all")
-    if all_ and (models or node or walks or checkpoint or refines):
-        raise click.UsageError("expected no --model, --node, --walks, --checkpoint or --refines with --all")
+    execution = report.make_execution(jobs, cluster, out)
+    options = resolve_options(_sort_arguments(options, faults), execution)
     if interactive:
-        if len(scenarios) + len(models) != 1:
-            raise click.UsageError("expected one SCENARIO or --model with --interactive")
-        if models:
-            return serve_model(models[0], settings)
-        return serve_scenario(load_input(scenarios[0], settings, inputs, node, _note))
-    from kubeproof.conformance.explore.progress import progress_line
-    from kubeproof.conformance.scenarios.explore import How, explore_scenario
-    from kubeproof.conformance.scenarios.own_model import import_model
-    from kubeproof.conformance.scenarios.walk import walk
+        return _serve(options)
+    planned = make_jobs(options, execution)
+    if report.as_json or not options.all:
+        return report.run_all(*planned)
+    from kubeproof.conformance.commands.explore.overview import format_overview
 
-    keep_runs_in(out)
-    if all_:
-        from kubeproof.conformance.commands.explore.overview import explore_all
-        from kubeproof.conformance.scenarios.failover_table import Table
-        from kubeproof.conformance.workers.processes import make_local_executor
+    results = [job.run(report.make_limits()) for job in count_inputs(planned)]
+    return report.end(report.print_together(results, partial(format_overview, make_table(options))))
 
-        table = Table(scenarios[0], settings, How(exact=exact, forbids=forbid), has_pairs=pairs)
-        return explore_all(table, cluster or make_local_executor(jobs or available_processors()), report)
-    subjects = (*scenarios, *models)
-    # All workers share a single search; of several, each is done by one worker.
-    is_single_search = len(subjects) == 1 and not walks
-    sharing = cluster if is_single_search else None
-    executor = None if is_single_search else cluster
-    threads = jobs or (1 if executor else available_processors())
 
-    def search(name: str, limits: Limits) -> Result:
-        with progress_line() as show:
-            how = How(threads, exact, checkpoint, progress=show, refines=refines, node=node, keeps_steps=True, cluster=sharing)
-            how = replace(how, keeps_own_steps=keep_steps, forbids=forbid)
-            if name not in models:
-                return explore_input(name, settings, inputs, limits, how)
-            with import_model(name) as own:
-                return explore_scenario(name, own.make_scenario(settings=settings), limits, how)
+def _sort_arguments(options: ExploreOptions, faults: Sequence[str]) -> ExploreOptions:
+    """Separate the scenarios from the files, and from the further settings that may follow one `--set`."""
+    arguments = options.scenarios
+    settings = list_assignments(options.settings)
+    if settings:
+        settings += [argument for argument in arguments if "=" in argument]
+        arguments = [argument for argument in arguments if "=" not in argument]
+    settings += [f"fault={fault}" for fault in faults]
+    scenarios, files = split_arguments(arguments)
+    return structs.replace(options, scenarios=[*scenarios], files=[*files], settings=settings)
 
-    def take_walks(name: str, limits: Limits) -> Result:
-        if name not in models:
-            return walk(name, load_input(name, settings, inputs, node, _note), walks or 0, seed, limits, forbid)
-        with import_model(name) as own:
-            return walk(name, own.make_scenario(settings=settings), walks or 0, seed, limits, forbid)
 
-    return report.check_all("exploration", subjects, take_walks if walks else search, format_exploration, executor)
+def _serve(options: ExploreOptions) -> int:
+    settings = list_assignments(options.settings)
+    if len(options.scenarios) + len(options.models) != 1:
+        raise click.UsageError("expected one SCENARIO or --model with --interactive")
+    if options.models:
+        return serve_model(options.models[0], settings)
+    return serve_scenario(load_input(options.scenarios[0], settings, collect_inputs(options), options.node, print_note))

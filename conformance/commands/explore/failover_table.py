@@ -10,7 +10,7 @@ from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from string import ascii_uppercase
 
-from kubeproof.conformance.report.hazards import list_reachable_hazards
+from kubeproof.conformance.commands.explore.hazards import list_reachable_hazards
 from kubeproof.conformance.run.verdict import Result, Verdict
 
 NO_HAZARD = "-"

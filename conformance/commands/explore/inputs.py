@@ -1,4 +1,4 @@
-"""The job of `kubeproof explore` for a scenario, which may have the files of a user's cluster and invariants."""
+"""Loads or explores a scenario, which may have the files of a user's cluster and invariants."""
 
 from __future__ import annotations
 
@@ -8,10 +8,13 @@ from collections.abc import Callable, Sequence
 from dataclasses import replace
 from typing import TYPE_CHECKING, NamedTuple
 
+from kubeproof.conformance.commands.configuration import HERE
+from kubeproof.conformance.commands.expectations import read_expectations
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput, Result
 
 if TYPE_CHECKING:
+    from kubeproof.conformance.failover.search.result import Expectations
     from kubeproof.conformance.scenarios.explore import How
     from kubeproof.conformance.scenarios.scenario import Scenario
     from kubeproof.conformance.systems.kubernetes.invariants import Invariant
@@ -59,7 +62,7 @@ def explore_input(name: str, settings: Sequence[str], inputs: UserInputs, limits
     if scenario.files:
         from kubeproof.conformance.failover.search.result import explore_files
 
-        return explore_files(name, scenario, list_stated(name, settings), _read_invariants(inputs), limits, how)
+        return explore_files(name, scenario, list_stated(name, settings), _read_expectations(inputs), limits, how)
     return explore(name, settings, limits, replace(how, invariants=_write_invariants(inputs)))
 
 
@@ -73,7 +76,7 @@ def load_input(
     if scenario.files:
         from kubeproof.conformance.failover.search.result import choose_scenario
 
-        chosen, note = choose_scenario(name, scenario, list_stated(name, settings), _read_invariants(inputs))
+        chosen, note = choose_scenario(name, scenario, list_stated(name, settings), _read_expectations(inputs))
         if note and tell:
             tell(note)
         return chosen
@@ -88,6 +91,12 @@ def has_files(name: str) -> bool:
         return bool(load(name).files)
     except InvalidInput:  # Its exploration reports that.
         return False
+
+
+def _read_expectations(inputs: UserInputs) -> Expectations:
+    from kubeproof.conformance.failover.search.result import Expectations
+
+    return Expectations(_read_invariants(inputs), *read_expectations(HERE))
 
 
 def _read_invariants(inputs: UserInputs) -> Sequence[Invariant]:

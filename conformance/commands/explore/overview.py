@@ -1,15 +1,14 @@
 """`kubeproof explore failover --all`: an overview of what each kind of failover can do to each kind of workload.
 
 Every pair of a workload and a fault is a cell of the table, and one exploration (scenarios/failover_table.py). The cells run in
-parallel. Instead of dozens of results, the user gets one table of the reachable hazards (report/failover_table.py), and each
+parallel. Instead of dozens of results, the user gets one table of the reachable hazards (failover_table.py), and each
 distinct failure once.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 
-from kubeproof.conformance.cli.output import Report, count_inputs
 from kubeproof.conformance.commands.explore.failover_table import (
     NO_HAZARD,
     assign_letters,
@@ -17,33 +16,18 @@ from kubeproof.conformance.commands.explore.failover_table import (
     make_pair_rows,
     make_rows,
 )
-from kubeproof.conformance.commands.explore.presenter import format_exploration
-from kubeproof.conformance.commands.job import Job
+from kubeproof.conformance.commands.table import present
 from kubeproof.conformance.report.lines import abridge
 from kubeproof.conformance.report.results import format_verdict, make_printable
 from kubeproof.conformance.report.tables import tabulate
-from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import SEVERITY, Result, Verdict
-from kubeproof.conformance.scenarios.ahead import Ahead
 from kubeproof.conformance.scenarios.failover_table import Cell, Table
 from kubeproof.conformance.systems.kubernetes.model.failover.properties import HAZARDS
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
-from kubeproof.conformance.workers.executor import Executor
-
-KIND = "exploration"
 
 
-def explore_all(table: Table, executor: Executor, report: Report) -> int:
-    """Print a JSON result for each cell, or else the table. Return the exit code of all cells."""
-    subjects = [*table.cells]
-    ahead = Ahead(
-        KIND, table.explore_cell, subjects, lambda: Limits(report.time_limit, report.memory_limit), executor, table.get_batch
-    )
-    # The workers apply the limits. A Job is used only to turn a cell's exception into its result.
-    jobs = [Job(KIND, subject, lambda subject, _: ahead(subject)) for subject in subjects]
-    if report.as_json:
-        return report.run_all(*jobs)
-    results = [report.required.apply(job.run(Limits())) for job in count_inputs(jobs)]
+def format_overview(table: Table, results: Sequence[Result]) -> list[str]:
+    """Return the table of the hazards, from a result for each cell."""
     cells = dict(zip(table.cells.values(), results, strict=True))
     singles = {(cell.workload, cell.fault): result for cell, result in cells.items() if not cell.pair}
     letters = assign_letters(HAZARDS)
@@ -51,7 +35,7 @@ def explore_all(table: Table, executor: Executor, report: Report) -> int:
     figures = f"{format_count(len(results), 'exploration')}, Kubernetes {table.release.label.partition(':')[0]}"
     shared = [setting for setting in table.settings if not setting.startswith(("workload=", "fault="))]
     command = " ".join(("kubeproof explore", table.name, "-v --set", *shared, *Cell("WORKLOAD", "FAULT").settings))
-    lines = [
+    return [
         f"{format_verdict(worst)}  {make_printable(table.name)}  ({figures})",
         *tabulate(make_rows(singles, letters), heads=1),
         *_format_pairs(cells, letters),
@@ -59,12 +43,8 @@ def explore_all(table: Table, executor: Executor, report: Report) -> int:
         "A letter is a hazard that this fault can cause. Kubernetes allows these:",
         *tabulate([*make_legend(results, letters), (NO_HAZARD, "", "No hazard is reachable within the bounds.")]),
         f"The bounds of a cell, the steps to its hazards, and what prevents them: `{make_printable(command)}`",
-        *abridge([line for result in results for line in format_exploration(result)], _format_failures(results)),
+        *abridge([line for result in results for line in present(result).format_text()], _format_failures(results)),
     ]
-    report.print_lines(lines)
-    for result in results:
-        report.annotate(result)
-    return report.end(results)
 
 
 def _format_pairs(cells: Mapping[Cell, Result], letters: Mapping[str, str]) -> Iterator[str]:
@@ -89,7 +69,7 @@ def _format_failures(results: Iterable[Result]) -> Iterator[str]:
             groups.setdefault((result.verdict, result.property or result.message), []).append(result)
     for (verdict, cause), (first, *others) in groups.items():
         if verdict is Verdict.VIOLATED:
-            yield from format_exploration(first)
+            yield from present(first).format_text()
         else:
             yield (f"{format_verdict(verdict)}  {make_printable(first.subject)}: {make_printable(cause)}")
         if others:

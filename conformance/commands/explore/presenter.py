@@ -7,33 +7,138 @@ that the system allows, each with the steps that reach it.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from typing import TYPE_CHECKING
 
+from kubeproof.conformance.commands.explore.hazards import list_reachable_hazards, summarize_hazards
 from kubeproof.conformance.commands.explore.searches import format_searches
-from kubeproof.conformance.report.hazards import explain_hazard, list_reachable_hazards, summarize_hazards, tabulate_hazards
-from kubeproof.conformance.report.lines import abridge, detail, indent, keep_whole
-from kubeproof.conformance.report.results import (
-    format_findings,
-    format_heading,
-    format_result,
-    format_unchecked,
-    format_verdict,
-    make_printable,
-)
+from kubeproof.conformance.commands.requirements import decide_expectation
+from kubeproof.conformance.report.hazards import explain_hazard, tabulate_hazards
+from kubeproof.conformance.report.lines import abridge, detail, indent, list_brief
+from kubeproof.conformance.report.opening import AFTER_RANDOM_WALKS, point_to_help
+from kubeproof.conformance.report.presenter import Presenter
+from kubeproof.conformance.report.results import format_heading, format_unchecked, make_printable
+from kubeproof.conformance.run.details.evidence import Evidence
 from kubeproof.conformance.run.details.exploration import (
-    BugDetails,
     ExplorationDetails,
     ExploredHazard,
     RefinementCounts,
     SearchBound,
 )
+from kubeproof.conformance.run.details.manifests import Place
 from kubeproof.conformance.run.verdict import Result, Verdict, format_step_count
 
+if TYPE_CHECKING:
+    from kubeproof.conformance.report.pictures import Picture
 
-def format_exploration(result: Result) -> list[str]:
-    """Return the lines of a result."""
-    details = ExplorationDetails() | result.details  # An input that cannot be read has only the common fields.
-    lines = [*format_findings(result), *format_searches(details)]
+
+AS_USUAL = frozenset({"resumed", "local_step_seconds", "expected", "expected_property", "as_expected"})
+"""These details matter only to programs, if the verdict is the expected one."""
+
+
+class ExplorationPresenter(Presenter[ExplorationDetails]):
+    """The search of one scenario or model."""
+
+    template = "commands/explore/section.html"
+    hidden_figures = ("prevention",)
+
+    @property
+    def ci_verdict(self) -> Verdict:
+        misses_violation = self.details.expected is Verdict.VIOLATED and self.details.as_expected is False
+        if misses_violation and self.result.verdict is Verdict.HOLDS:
+            return decide_expectation(self.result, is_met=False)
+        return self.result.verdict
+
+    @property
+    def hazards(self) -> Sequence[ExploredHazard]:
+        return list_reachable_hazards(self.result)
+
+    @property
+    def counterexample(self) -> str | None:
+        return self.details.counterexample or None
+
+    @property
+    def replay(self) -> str | None:
+        return self.details.replay or None
+
+    def list_work(self, *, has_statistics: bool) -> Iterator[str]:
+        if self.details.settings:
+            settings = dict(setting.partition("=")[::2] for setting in self.details.settings.split())
+            workloads = [*dict.fromkeys(search.workload for search in self.details.searches or ())]
+            if len(workloads) > 2:
+                yield f"{len(workloads)} workloads"
+            elif workload := " and ".join(workloads) or settings.get("workload"):
+                yield f"workload {workload}"
+            if settings.get("faults", "1") == "1":
+                yield f"fault {settings['fault']}"
+            else:
+                yield f"{settings['faults']} faults of {settings['fault']}"
+        yield from super().list_work(has_statistics=has_statistics)
+
+    def state_claim(self) -> str:
+        bounds = self.details.bounds
+        if not bounds:
+            return "no reachable state violates a checked property"
+        within = " ".join(f"{name}={bound.value}" for name, bound in bounds.items())
+        hint = " (--set raises them)" if all(bound.is_size for bound in bounds.values()) else ""
+        return f"no violation within the bounds {within}{hint}"
+
+    def advise_on_gaps(self) -> str:
+        return AFTER_RANDOM_WALKS if self.details.walked else ""
+
+    def advise_on_violation(self) -> str:
+        if self.details.prevention:
+            return f"prevented by: {self.details.prevention}"
+        if self.details.as_expected:
+            return f"next: nothing to fix, as this scenario demonstrates the violation; {point_to_help(self.result)}"
+        return "next: change the system or its settings so that these steps cannot happen, and explore it again"
+
+    def format_text(self) -> list[str]:
+        lines = [*self.format_findings(), *_format_coverage(self.result, self.details)]
+        return [*format_heading(self, summarize_hazards(self.result)), *indent(lines)]
+
+    def locate(self, place: Place | None = None) -> tuple[str, int]:
+        path, line = super().locate(place)
+        if (path, line) == (self.counterexample, 1) and self.details.at:
+            return path, self.details.at.line
+        return path, line
+
+    def label_verdict(self) -> tuple[str, str]:
+        if self.result.verdict is Verdict.HOLDS and self.hazards:
+            return "holds with hazards", "unknown"
+        return super().label_verdict()
+
+    def list_opening_sentences(self) -> list[str]:
+        return [summarize_hazards(self.result), *super().list_opening_sentences()]
+
+    def format_block(self) -> Iterable[str]:
+        return list_brief(format_searches(self.details))
+
+    def select_figures(self) -> dict[str, object]:
+        figures = super().select_figures()
+        if self.details.as_expected:
+            return {name: value for name, value in figures.items() if name not in AS_USUAL}
+        return figures
+
+    def draw_hazards(self) -> Iterator[tuple[ExploredHazard, Picture, list[Evidence]]]:
+        """Yield each reachable hazard with its picture and its steps."""
+        from kubeproof.conformance.report.pictures import Picture, cite_steps, draw_run
+
+        for hazard in self.hazards:
+            steps = cite_steps(hazard.steps or ())
+            picture = draw_run(hazard.run, steps, is_fresh=True) if hazard.run else Picture()
+            yield hazard, picture, steps
+
+    def scale_levels(self) -> list[tuple[int, float]]:
+        """Return the number of new states in each level of the search, also as a percentage of the largest level."""
+        counts = self.details.levels or []
+        most = max(counts, default=0) or 1
+        return [(count, 100 * count / most) for count in counts]
+
+
+def _format_coverage(result: Result, details: ExplorationDetails) -> list[str]:
+    """Return what the search has covered and reached, and what it has not."""
+    lines = format_searches(details)
     for spec, counts in (details.refines or {}).items():
         refinement = [_format_refinement(spec, counts)]
         lines += refinement if counts.refused else detail(refinement, "refinement check")
@@ -50,23 +155,7 @@ def format_exploration(result: Result) -> list[str]:
         lines += detail([*bounds, *_format_statistics(details)])
     elif details.needs_all_steps:
         lines += bounds
-    return [*format_heading(result, summarize_hazards(result)), *indent(lines)]
-
-
-def format_bug(result: Result, *, is_named: bool = True) -> list[str]:
-    """Return whether a documented bug was found, and how. With `is_named`, its effect is printed by default, too."""
-    details = result.details
-    if not isinstance(details, BugDetails):
-        return format_result(result)
-    outcome = result.message
-    if result.verdict is Verdict.HOLDS:
-        outcome = f"found when injected ({result.property}), and nothing without it"
-    figures = f"{details.reference}, {details.states:,} states, {result.seconds:.1f} s"
-    row = make_printable(f"{result.subject}  ({figures})  {outcome}")
-    steps = []
-    if details.replay:
-        steps = [f"with the bug: {details.violation}", *detail(details.story, "step"), keep_whole(f"replay: {details.replay}")]
-    return [f"{format_verdict(result.verdict)}  {row}", *indent(steps if is_named else detail(steps, "counterexample", 1))]
+    return lines
 
 
 def _format_statistics(details: ExplorationDetails) -> Iterator[str]:

@@ -7,7 +7,8 @@ from functools import partial
 from math import ceil
 
 from kubeproof.conformance.report.lines import abridge, detail, indent, keep_first, keep_whole
-from kubeproof.conformance.report.results import format_result, format_verdict, make_printable
+from kubeproof.conformance.report.presenter import Presenter
+from kubeproof.conformance.report.results import format_verdict, make_printable
 from kubeproof.conformance.report.tables import tabulate
 from kubeproof.conformance.run.decision import Account, account_for, decide
 from kubeproof.conformance.run.details.failover import FailoverDetails, OutageTimes
@@ -34,7 +35,7 @@ WORKLOAD_COLUMNS_MAX = 4
 
 def format_cluster(results: Sequence[Result]) -> list[str]:
     """Return the verdict on a cluster, its table, and what to do. A result that is about no failure follows by itself."""
-    others = [line for result in results if not list_rows([result]) for line in format_result(result)]
+    others = [line for result in results if not list_rows([result]) for line in Presenter(result).format_text()]
     rows = list_rows(results)
     if not rows:
         return others
@@ -67,11 +68,6 @@ def summarize_cluster(results: Sequence[Result]) -> tuple[Verdict, str]:
     if accepted := [row.failure for row in rows if row.accepted is not None]:
         parts.append(f"accepted: {_name_some(accepted, NAMED_MAX)}")
     return verdict, "; ".join(parts)
-
-
-def format_failure(result: Result) -> list[str]:
-    """Return the table of one failure by itself."""
-    return format_cluster([result])
 
 
 def list_rows(results: Iterable[Result]) -> list[FailoverDetails]:

@@ -2,25 +2,31 @@
 
 from __future__ import annotations
 
-from fractions import Fraction
+from typing import Any
 
 import click
 
 from kubeproof.conformance.cli.command import Command, Option
-from kubeproof.conformance.cli.durations import Duration
-from kubeproof.conformance.cli.options import add_common_options
+from kubeproof.conformance.cli.options import add_common_options, fill_options
 from kubeproof.conformance.cli.output import Report
-from kubeproof.conformance.commands.failover_time.job import RELEASES_LEASE, make_timing_job
+from kubeproof.conformance.commands.failover_time.job import RELEASES_LEASE, make_jobs
+from kubeproof.conformance.commands.failover_time.options import DEFAULTS, TimingOptions
 
 
 @click.command(cls=Command, manual="failover.md")
-@click.option("--lease", type=Duration(), default="15s", show_default=True, help="--leader-elect-lease-duration")
-@click.option("--renew", type=Duration(), default="10s", show_default=True, help="--leader-elect-renew-deadline")
-@click.option("--retry", type=Duration(), default="2s", show_default=True, help="--leader-elect-retry-period")
-@click.option("--clock-ratio", metavar="R", default="1", show_default=True, help="Rate of the fastest clock to the slowest: 1.01")
+@click.option("--lease", metavar="DURATION", default=DEFAULTS.lease, show_default=True, help="--leader-elect-lease-duration")
+@click.option("--renew", metavar="DURATION", default=DEFAULTS.renew, show_default=True, help="--leader-elect-renew-deadline")
+@click.option("--retry", metavar="DURATION", default=DEFAULTS.retry, show_default=True, help="--leader-elect-retry-period")
+@click.option(
+    "--clock-ratio",
+    metavar="R",
+    default=str(DEFAULTS.clock_ratio),
+    show_default=True,
+    help="Rate of the fastest clock to the slowest: 1.01",
+)
 @click.option(
     "--step-down",
-    "releases",
+    "step_down",
     cls=Option,
     aliases=["--releases"],
     is_flag=True,
@@ -30,9 +36,7 @@ from kubeproof.conformance.commands.failover_time.job import RELEASES_LEASE, mak
     "--component", type=click.Choice(list(RELEASES_LEASE)), help="Check only this one. By default both have the timing."
 )
 @add_common_options
-def failover_time(
-    lease: Fraction, renew: Fraction, retry: Fraction, clock_ratio: str, releases: bool, component: str | None, report: Report
-) -> int:
+def failover_time(report: Report, **values: Any) -> int:
     """Time without a leader after each kind of failure, for the timing of your control plane.
 
     It is `violated` if this timing allows two leaders of kube-controller-manager or of kube-scheduler. After a pause no timing
@@ -43,4 +47,4 @@ def failover_time(
       kubeproof failover-time --lease 15s --renew 10s --retry 2s
       kubeproof failover-time --lease 137s --renew 107s --retry 26s --clock-ratio 1.01
     """
-    return report.run_all(make_timing_job(lease, renew, retry, clock_ratio, releases=releases, component=component))
+    return report.run_all(*make_jobs(fill_options(TimingOptions, values), report.make_execution()))

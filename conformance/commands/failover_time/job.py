@@ -8,17 +8,21 @@ overlap with its successor under any timing, so only the other failures count as
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping
+from contextlib import suppress
 from dataclasses import replace
 from fractions import Fraction
 from typing import TYPE_CHECKING
 
-from kubeproof.conformance.commands.failover_time.presenter import format_timing
+from kubeproof.conformance.commands.execution import Execution
+from kubeproof.conformance.commands.failover_time.options import TimingOptions
 from kubeproof.conformance.commands.job import Job
 from kubeproof.conformance.run.decision import Account, decide, report_gap
 from kubeproof.conformance.run.details.timing import FailoverTimes, TimingDetails
+from kubeproof.conformance.run.durations import parse_duration
 from kubeproof.conformance.run.findings import AnyFinding, Finding
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import LimitReached, Limits
+from kubeproof.conformance.run.names import require_known
 from kubeproof.conformance.run.verdict import InvalidInput, Result
 
 if TYPE_CHECKING:
@@ -29,10 +33,8 @@ RELEASES_LEASE = {"kube-controller-manager": False, "kube-scheduler": True}
 """Whether a component releases its Lease when it exits (impl/release.py, MANAGERS_RELEASE_LEASES)."""
 
 
-def make_timing_job(
-    lease: Fraction, renew: Fraction, retry: Fraction, clock_ratio: str, *, releases: bool, component: str | None
-) -> Job:
-    """Return the job that evaluates a timing for one component, or for both."""
+def make_jobs(options: TimingOptions, _execution: Execution) -> list[Job]:
+    """Return the job that evaluates a timing for one component, or for both. Raises InvalidInput."""
     from kubeproof.conformance.systems.election.failover_time import (
         Timing,
         analyze_component,
@@ -40,14 +42,21 @@ def make_timing_job(
         compute_survivable_outage,
     )
 
-    names = [component] if component else [name for name in RELEASES_LEASE if RELEASES_LEASE[name] or not releases]
+    lease = _read_timer("--lease", options.lease)
+    renew = _read_timer("--renew", options.renew)
+    retry = _read_timer("--retry", options.retry)
+    releases = options.step_down
+    names = [name for name in RELEASES_LEASE if RELEASES_LEASE[name] or not releases]
+    if options.component:
+        names = [options.component]
+        require_known("--component", names, RELEASES_LEASE)
 
     def check_timing(subject: str, limits: Limits) -> Result:
         try:
             timing = Timing(lease, renew, retry, releases or RELEASES_LEASE[names[0]])
         except ValueError as error:
             raise InvalidInput("timing", None, str(error)) from error
-        ratio = _parse_ratio(clock_ratio)
+        ratio = _parse_ratio(str(options.clock_ratio))
         try:
             limits.check()
         except LimitReached as limit:
@@ -64,7 +73,7 @@ def make_timing_job(
             message = f"two leaders are possible after: {'; '.join(finding.message for finding in findings)}"
         return decide(Account([ONE_LEADER], findings)).make_summary(subject, "timing", details, message=message)
 
-    return Job("timing", f"{float(lease):g}/{float(renew):g}/{float(retry):g} s", check_timing, format_timing)
+    return [Job("timing", f"{float(lease):g}/{float(renew):g}/{float(retry):g} s", check_timing)]
 
 
 def _tabulate(failures: Iterable[Failure]) -> dict[str, FailoverTimes]:
@@ -92,3 +101,10 @@ def _parse_ratio(text: str) -> Fraction:
 
 def _convert_to_float(value: Fraction | None) -> float | None:
     return None if value is None else float(value)
+
+
+def _read_timer(name: str, given: str | float) -> Fraction:
+    with suppress(ValueError):
+        if seconds := parse_duration(given):
+            return seconds
+    raise InvalidInput(name, None, f"expected a positive duration, such as 15s, got {given!r}")

@@ -6,27 +6,38 @@ afterwards, and whether two can be active at the same time. systems/election/fai
 
 from __future__ import annotations
 
+from collections.abc import Iterator
+
 from kubeproof.conformance.report.lines import indent
-from kubeproof.conformance.report.results import format_result
+from kubeproof.conformance.report.presenter import Presenter
 from kubeproof.conformance.report.tables import tabulate
 from kubeproof.conformance.run.details.timing import TimingDetails
-from kubeproof.conformance.run.verdict import Result
 
 
-def format_timing(result: Result) -> list[str]:
-    """Return the result for people."""
-    return [*format_result(result), *indent(format_failures(result))]
+class TimingPresenter(Presenter[TimingDetails]):
+    """The timers of a leader election."""
 
+    hidden_figures = ("outage_survived",)
 
-def format_failures(result: Result) -> list[str]:
-    """Return the table of the failures. An invalid timing has none."""
-    if not isinstance(result.details, TimingDetails):
-        return []
-    rows = []
-    for component, failures in result.details.components.items():
-        rows.append((component, "without a leader", "two leaders"))
-        for name, times in failures.items():
-            together = "no" if times.together is None else f"for up to {times.together:g} s"
-            rows.append((f"  {name}", f"{times.first:g} to {times.last:g} s", together))
-    outage = f"the leader survives an outage of the API server that is shorter than {result.details.outage_survived:g} s"
-    return [*tabulate(rows), outage]
+    def list_work(self, *, has_statistics: bool) -> Iterator[str]:
+        yield "lease duration/renew deadline/retry period"
+        yield from super().list_work(has_statistics=has_statistics)
+
+    def advise_on_violation(self) -> str:
+        """Each further second of the lease delays the next leader by one. No lease helps against a pause."""
+        components = self.details.components.values()
+        overlap = max(times.together or 0 for failures in components for name, times in failures.items() if name != "pause")
+        return f"next: raise --leader-elect-lease-duration by {int(overlap) + 1} s, which makes a failover that much slower"
+
+    def format_text(self) -> list[str]:
+        return [*super().format_text(), *indent(self.format_block())]
+
+    def format_block(self) -> list[str]:
+        rows = []
+        for component, failures in self.details.components.items():
+            rows.append((component, "without a leader", "two leaders"))
+            for name, times in failures.items():
+                together = "no" if times.together is None else f"for up to {times.together:g} s"
+                rows.append((f"  {name}", f"{times.first:g} to {times.last:g} s", together))
+        outage = f"the leader survives an outage of the API server that is shorter than {self.details.outage_survived:g} s"
+        return [*tabulate(rows), outage]

@@ -6,20 +6,22 @@ the reference behaves like etcd's library. The runner is in systems/raft/interac
 
 from __future__ import annotations
 
-from functools import partial
+from typing import Any
 
 import click
 
 from kubeproof.conformance.cli.command import Command
-from kubeproof.conformance.cli.options import add_engine_options
+from kubeproof.conformance.cli.options import add_engine_options, fill_options
 from kubeproof.conformance.cli.output import Report
+from kubeproof.conformance.commands.interaction.job import make_jobs
+from kubeproof.conformance.commands.interaction.options import InteractionOptions
 
 
 @click.command(cls=Command, manual="systems.md")
-@click.argument("paths", metavar="PATH...", nargs=-1, required=True)
+@click.argument("files", metavar="PATH...", nargs=-1, required=True)
 @click.option("--rewrite", is_flag=True, help="Replace the expected output in the files by the reference's.")
 @add_engine_options
-def interaction(paths: tuple[str, ...], rewrite: bool, report: Report) -> int:
+def interaction(report: Report, **values: Any) -> int:
     """Run etcd-io/raft's datadriven files on the reference.
 
     Interaction, confchange and quorum files are recognised by content; a failing directive is shown as a diff.
@@ -32,6 +34,4 @@ def interaction(paths: tuple[str, ...], rewrite: bool, report: Report) -> int:
       kubeproof interaction campaign.txt
       kubeproof interaction --rewrite what-if.txt
     """
-    from kubeproof.conformance.systems.raft.interaction import run_file
-
-    return report.check_all("interaction", paths, partial(run_file, rewrite=rewrite))
+    return report.run_all(*make_jobs(fill_options(InteractionOptions, values), report.make_execution()))

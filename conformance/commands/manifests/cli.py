@@ -8,7 +8,7 @@ systems/kubernetes/manifests/checking.py.
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -17,10 +17,14 @@ import click
 from kubeproof.conformance.cli import manual
 from kubeproof.conformance.cli.command import Command, Option
 from kubeproof.conformance.cli.completion import make_id_completer
-from kubeproof.conformance.cli.options import add_engine_options, cluster_option, jobs_option, release_option
+from kubeproof.conformance.cli.options import add_engine_options, cluster_option, fill_options, jobs_option, release_option
 from kubeproof.conformance.cli.output import Report
-from kubeproof.conformance.commands.manifests.job import collect_results, generate_event_jobs
-from kubeproof.conformance.run.limits import Limits, available_processors
+from kubeproof.conformance.commands.configuration import HERE, read_project
+from kubeproof.conformance.commands.expectations import read_expectations
+from kubeproof.conformance.commands.manifests.job import check_manifests, collect_results, generate_event_jobs
+from kubeproof.conformance.commands.manifests.options import ManifestsOptions
+from kubeproof.conformance.commands.manifests.text import format_closing_notes, format_patches
+from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.progress import is_progress_shown, show_progress
 from kubeproof.conformance.run.verdict import Result
 
@@ -70,27 +74,19 @@ COUNT = click.IntRange(min=1)
 @click.option(
     "--scores",
     type=click.Choice(["even", "any"]),
-    default="even",
     help="Pods go to the best nodes of an evenly loaded cluster (default), or to any node that fits.",
 )
 @click.option("--ignore-unknown-fields", is_flag=True, help="Name unknown fields and omit them, instead of rejecting the input.")
-@click.option("--seed", type=int, default=0, metavar="S", help="For the random walks that follow an unfinished search.")
-@click.option("--out", type=click.Path(file_okay=False), metavar="DIR", help="Write a Run of each violation to DIR.")
+@click.option("--seed", type=int, metavar="S", help="For the random walks that follow an unfinished search.")
+@click.option(
+    "--out", type=click.Path(file_okay=False, path_type=Path), metavar="DIR", help="Write a Run of each violation to DIR."
+)
 @click.option("--no-suggestions", is_flag=True, help="Do not search for small changes that fix each violation.")
 @jobs_option
 @release_option
 @cluster_option
 @add_engine_options
-def manifests(
-    always: Sequence[str],
-    eventually: Sequence[str],
-    out: str | None,
-    no_suggestions: bool,
-    jobs: int | None,
-    cluster: Cluster | None,
-    report: Report,
-    **settings: Any,
-) -> int:
+def manifests(out: Path | None, jobs: int | None, cluster: Cluster | None, report: Report, **values: Any) -> int:
     """Explore what rollouts, drains and failures can do to your workloads.
 
     FILE has manifests or the dump of a cluster, in YAML or JSON; it may be - for standard input, or a folder, whose charts
@@ -103,32 +99,21 @@ def manifests(
       kubectl get nodes,deploy,sts,ds,pods,pdb,svc,pvc,pv,sc -A -o yaml | kubeproof manifests - --event drain
       kubeproof manifests new.yaml --from old.yaml --always 'few=objects("pods").size() <= 5'
     """
-    from kubeproof.conformance.commands.manifests.text import format_closing_notes, format_patches
-    from kubeproof.conformance.commands.verify.project import read_expectations, read_project
-    from kubeproof.conformance.systems.kubernetes.manifests.checking import check_applications
-    from kubeproof.conformance.systems.kubernetes.manifests.settings import Settings
-    from kubeproof.conformance.workers.processes import make_local_executor
-
-    wanted = Settings(**settings)
+    options = fill_options(ManifestsOptions, values)
+    execution = report.make_execution(jobs, cluster, out)
 
     def explore_events(limits: Limits) -> list[Result]:
-        from kubeproof.conformance.systems.kubernetes.invariants import parse_invariant_options
+        invariants, accepted = read_expectations(HERE)
+        if project := read_project(HERE):
+            options.kinds = project.kinds
+            options.release = options.release or project.release
+        return check_manifests(options, execution, invariants, accepted, limits, progress=_make_counter())
 
-        invariants, accepted = read_expectations(Path())
-        if project := read_project(Path()):
-            wanted.kinds = project.kinds
-            wanted.release = wanted.release or project.release
-        invariants += parse_invariant_options(always, eventually)
-        executor = cluster or make_local_executor(jobs or available_processors())
-        show = _make_counter()
-        return check_applications(
-            wanted, limits, invariants, accepted, out=out, executor=executor, progress=show, suggest=not no_suggestions
-        )
-
-    found = collect_results(wanted.subject, explore_events, Limits(report.time_limit, report.memory_limit))
-    results = [report.print(job.run(Limits()), job.lines) for job in generate_event_jobs(found, wanted.subject)]
+    found = collect_results(options.subject, explore_events, report.make_limits())
+    presenters = [report.print(job.run(Limits()), job.present) for job in generate_event_jobs(found, options.subject)]
+    results = [presenter.result for presenter in presenters]
     report.print_lines(format_closing_notes(results))
-    return report.end(results, format_patches(results))
+    return report.end(presenters, format_patches(results))
 
 
 def _make_counter() -> Callable[[int, int], None]:

@@ -5,16 +5,60 @@ from __future__ import annotations
 import time
 from collections.abc import Callable, Iterator, Sequence
 from functools import partial
+from typing import TYPE_CHECKING
 
+from kubeproof.conformance.commands.execution import Execution
 from kubeproof.conformance.commands.job import Job
+from kubeproof.conformance.commands.manifests.causes import find_causes, find_obstacles
+from kubeproof.conformance.commands.manifests.options import ManifestsOptions
+from kubeproof.conformance.commands.manifests.presenter import ManifestsPresenter
+from kubeproof.conformance.commands.options import list_assignments
 from kubeproof.conformance.run.decision import report_gap
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.internal_errors import report_internal_error
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput, Result
 
-BASE_SUBJECT = "--base"
-"""The subject of the result that says which applications differ from the base."""
+if TYPE_CHECKING:
+    from kubeproof.conformance.systems.kubernetes.invariants import Invariant
+    from kubeproof.conformance.systems.kubernetes.manifests.accepted import Acceptance
+    from kubeproof.conformance.systems.kubernetes.manifests.base import Base
+
+
+def check_manifests(
+    options: ManifestsOptions,
+    execution: Execution,
+    invariants: Sequence[Invariant],
+    accepted: Sequence[Acceptance],
+    limits: Limits,
+    *,
+    progress: Callable[[int, int], None] | None = None,
+    base: Base | None = None,
+    is_last: bool = True,
+) -> list[Result]:
+    """Return a result for each event. The invariants of the options are added to `invariants`. Raises InvalidInput."""
+    from kubeproof.conformance.systems.kubernetes.manifests.checking import check_applications
+
+    return check_applications(
+        options,
+        limits,
+        (*invariants, *parse_invariants(options)),
+        accepted,
+        out=str(execution.out) if execution.out else None,
+        executor=execution.make_executor(),
+        progress=progress,
+        suggest=not options.no_suggestions,
+        base=base,
+        is_last=is_last,
+    )
+
+
+def parse_invariants(options: ManifestsOptions) -> tuple[Invariant, ...]:
+    """Return the invariants among the options. Raises InvalidInput."""
+    from kubeproof.conformance.systems.kubernetes.invariants import parse_invariant_options
+
+    parsed = parse_invariant_options(list_assignments(options.always), list_assignments(options.eventually))
+    return tuple(invariant.resolve() for invariant in parsed)
 
 
 def collect_results(subject: str, check: Callable[[Limits], list[Result]], limits: Limits) -> list[Result]:
@@ -30,14 +74,8 @@ def collect_results(subject: str, check: Callable[[Limits], list[Result]], limit
 
 def generate_event_jobs(results: Sequence[Result], subject: str | None) -> Iterator[Job]:
     """Yield a job that prints each result. Results name their application unless it is `subject`."""
-    from kubeproof.conformance.commands.manifests.causes import find_causes, find_obstacles
-    from kubeproof.conformance.commands.manifests.text import format_manifests_result
-
     causes = find_causes(results)
     obstacles = find_obstacles(results)
-
-    def format_event(result: Result) -> list[str]:
-        return format_manifests_result(result, is_named=result.subject != subject, causes=causes, obstacles=obstacles)
-
     for result in results:
-        yield Job("manifests", result.subject, partial(lambda known, *_: known, result), format_event)
+        present = partial(ManifestsPresenter, is_named=result.subject != subject, causes=causes, obstacles=obstacles)
+        yield Job("manifests", result.subject, partial(lambda known, *_: known, result), present)

@@ -12,7 +12,7 @@ from collections.abc import Iterator
 from functools import cache
 from pathlib import Path
 
-from kubeproof.conformance.commands.verify.project import FILE, OWN_FILE
+from kubeproof.conformance.commands.configuration import FILE, OWN_FILE
 from kubeproof.conformance.report.fields import get_evidence
 from kubeproof.conformance.run.details.manifests import Place
 from kubeproof.conformance.run.limits import Limits

@@ -12,7 +12,7 @@ from collections.abc import Callable, Iterator, Sequence
 
 from kubeproof.conformance.commands.manifests.causes import Cause, Obstacle, Symptom, find_causes, find_obstacles, find_warnings
 from kubeproof.conformance.report.lines import INDENT, abridge, detail, indent, keep_first, keep_whole, set_layout, wrap
-from kubeproof.conformance.report.results import format_title, format_verdict, make_printable
+from kubeproof.conformance.report.results import format_verdict, make_printable
 from kubeproof.conformance.run.details.manifests import BaseDetails, ManifestsDetails, ManifestViolation, Place, Suggestion
 from kubeproof.conformance.run.properties import list_checked, list_unchecked
 from kubeproof.conformance.run.verdict import Result, Verdict
@@ -290,3 +290,9 @@ def _format_place(place: Place) -> str:
     file = "standard input" if place.file == "-" else place.file
     where = f"{file}:{place.line}" if place.line else file
     return f"{place.what} ({', '.join(filter(None, (where, place.source)))})"
+
+
+def format_title(result: Result) -> str:
+    """Return the application of a result with its event."""
+    event = result.details.event if isinstance(result.details, ManifestsDetails) else ""
+    return ": ".join(filter(None, (result.subject, event)))

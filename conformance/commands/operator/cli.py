@@ -8,13 +8,13 @@ from the repository's configuration, as `kubeproof verify` does. The campaign st
 from __future__ import annotations
 
 import os
-import re
+from collections.abc import Sequence
 from functools import wraps
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import click
-from click.core import ParameterSource
+from msgspec import structs
 
 from kubeproof.conformance.cli.command import Command
 from kubeproof.conformance.cli.durations import Seconds
@@ -23,14 +23,16 @@ from kubeproof.conformance.cli.options import (
     add_engine_options,
     add_pairs_option,
     cluster_option,
+    fill_options,
     make_jobs_option,
     make_release_option,
-    parse_pattern,
 )
 from kubeproof.conformance.cli.output import Report
-from kubeproof.conformance.commands.operator.job import add_releases, make_operator_job
-from kubeproof.conformance.operators.options import PATIENCE_S, Configured, Options, split_command
-from kubeproof.impl.release import Release
+from kubeproof.conformance.commands.configuration import HERE, read_project
+from kubeproof.conformance.commands.execution import Execution
+from kubeproof.conformance.commands.operator.job import make_jobs
+from kubeproof.conformance.commands.operator.options import OperatorOptions
+from kubeproof.conformance.operators.options import PATIENCE_S, split_command
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -39,19 +41,21 @@ if TYPE_CHECKING:
 
 
 def add_campaign_options(command: Callable[..., int]) -> Callable[..., int]:
-    """Add the options of a campaign, and those of every engine. The command receives Options and a Report."""
+    """Add the options of a campaign, and those of every engine. The command receives an Execution and a Report."""
 
     @add_pairs_option
     @click.option(
         "--patience",
         type=Seconds(),
-        default=PATIENCE_S,
         help=f"A state has converged after this time without a write. Default: {PATIENCE_S:g}s.",
     )
-    @click.option("--only", metavar="REGEX", callback=parse_pattern, help="Run only the tests whose names match.")
+    @click.option("--only", metavar="REGEX", help="Run only the tests whose names match.")
     @click.option("--replay", metavar="TEST", help="Run only the test of this name.")
     @click.option(
-        "--out", type=click.Path(file_okay=False), metavar="DIR", help="Write the timeline and the log of each group to DIR."
+        "--out",
+        type=click.Path(file_okay=False, path_type=Path),
+        metavar="DIR",
+        help="Write the timeline and the log of each group to DIR.",
     )
     @make_jobs_option("6 to 12 tests for each processor")
     @click.option("--resume", is_flag=True, help="Skip the tests that an interrupted run of the same command has passed.")
@@ -63,22 +67,11 @@ def add_campaign_options(command: Callable[..., int]) -> Callable[..., int]:
     @add_engine_options
     @wraps(command)
     def with_options(
-        faults: int,
-        patience: float,
-        only: re.Pattern[str] | None,
-        replay: str | None,
-        out: str | None,
-        jobs: int | None,
-        resume: bool,
-        upgrade_from: str | None,
-        release: Release | None,
-        cluster: Cluster | None,
-        **arguments: Any,
+        out: Path | None, jobs: int | None, cluster: Cluster | None, upgrade_from: str | None, report: Report, **values: Any
     ) -> int:
-        options = Options(faults, None, patience, only, replay, out, jobs, cluster, resume, release=release)
-        if upgrade_from is not None:
-            options = options._replace(upgrade_from=(*split_command(upgrade_from),) or ("",))
-        return command(options=options, **arguments)
+        if upgrade_from is not None:  # An unset variable in a script must not omit the upgrade.
+            values["upgrade_from"] = split_command(upgrade_from) or [""]
+        return command(execution=report.make_execution(jobs, cluster, out), report=report, **values)
 
     return with_options
 
@@ -101,16 +94,7 @@ def add_campaign_options(command: Callable[..., int]) -> Callable[..., int]:
     "--accept", "groups", multiple=True, metavar="GROUP", help="Record in the plan that this effect is intended. Repeatable."
 )
 @add_campaign_options
-def operator(
-    plan: str,
-    command: tuple[str, ...],
-    service_account: str | None,
-    stubs: tuple[str, ...],
-    network: str | None,
-    groups: tuple[str, ...],
-    options: Options,
-    report: Report,
-) -> int:
+def operator(groups: tuple[str, ...], execution: Execution, report: Report, **values: Any) -> int:
     """Test an unmodified operator with each crash, stale cache and change of leader.
 
     PLAN is a YAML file with the setup of the cluster and the steps of a user. COMMAND starts the operator, with your rights and a
@@ -124,37 +108,26 @@ def operator(
       kubeproof operator plan.yaml --pairs --time-limit 10m -- kopf run --all-namespaces handlers.py
       kubeproof operator plan.yaml --accept same_state-1a2b3c
     """
+    options = fill_options(OperatorOptions, values)
     if groups:
         from kubeproof.conformance.operators.accepting import accept
 
-        accept(plan, groups)
-        click.echo(f"{plan} accepts {', '.join(groups)}", err=True)
-        if not command:
+        accept(options.plan, groups)
+        click.echo(f"{options.plan} accepts {', '.join(groups)}", err=True)
+        if not options.command:
             return 0
-    configured = None
-    if not command:
-        configured = _find_entry(plan)
-        context = click.get_current_context()
-        if context.get_parameter_source("faults") is ParameterSource.DEFAULT and not context.params["pairs"]:
-            options = options._replace(faults=configured.faults)
-        if context.get_parameter_source("patience") is ParameterSource.DEFAULT:
-            options = options._replace(patience_s=configured.patience)
-        command = (*split_command(configured.command),)
-        service_account = service_account or configured.service_account
-        options = options._replace(upgrade_from=options.upgrade_from or (*split_command(configured.upgrade_from),))
-        stubs = stubs or (*configured.stubs,)
-        network = network or configured.network
-    options = add_releases(options, configured)
-    job = make_operator_job(plan, command, options._replace(service_account=service_account), network or "loopback", stubs)
-    return report.run_all(job)
+    project = read_project(HERE)
+    if not options.command:
+        given = {name: getattr(options, name) for name, value in values.items() if value not in (None, ()) and value is not False}
+        if click.get_current_context().params["faults"] == 1:
+            given |= {"pairs": False, "faults": 1}
+        options = structs.replace(_find_entry(options.plan, project.operators if project else ()), **given)
+    return report.run_all(*make_jobs(options, execution, project.release if project else None))
 
 
-def _find_entry(plan: str) -> Configured:
+def _find_entry(plan: str, entries: Sequence[OperatorOptions]) -> OperatorOptions:
     """Return the configuration's entry for a plan. Raises UsageError unless there is exactly one."""
-    from kubeproof.conformance.commands.verify.project import read_project
-
-    project = read_project(Path())
-    found = [each for each in project.operators if os.path.abspath(each.plan) == os.path.abspath(plan)] if project else []
+    found = [entry for entry in entries if os.path.abspath(entry.plan) == os.path.abspath(plan)]
     if len(found) != 1:
         raise click.UsageError(
             "expected the operator's command after --, or one entry for this plan in the configuration's `operators`"

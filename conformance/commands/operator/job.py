@@ -1,49 +1,48 @@
-"""The job that tests an operator, with what the repository's configuration says about it."""
+"""The job of `kubeproof operator`. The campaign starts in operators/result.py."""
 
 from __future__ import annotations
 
-from collections.abc import Sequence
-from pathlib import Path
-
-from kubeproof.conformance.commands.job import Job, choose_subfolder
-from kubeproof.conformance.commands.operator.presenter import format_operator_result
+from kubeproof.conformance.commands.execution import Execution
+from kubeproof.conformance.commands.job import Job
+from kubeproof.conformance.commands.operator.options import CampaignOptions, OperatorOptions
 from kubeproof.conformance.operators.harness.surroundings import Surroundings
-from kubeproof.conformance.operators.options import Configured, Options, split_command
+from kubeproof.conformance.operators.options import Options, split_command
+from kubeproof.conformance.run.configuration import read_pattern
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.progress import show_progress
-from kubeproof.conformance.run.releases import read_release
+from kubeproof.conformance.run.releases import GivenRelease, read_release
 from kubeproof.conformance.run.verdict import Result
 
 
-def make_configured_job(configured: Configured, options: Options) -> Job:
-    """Return the job of `kubeproof verify` for an entry of `operators`."""
-    options = add_releases(options, configured)._replace(
-        faults=configured.faults,
-        service_account=configured.service_account,
-        patience_s=configured.patience,
-        out=choose_subfolder(options.out, configured.plan),
-        upgrade_from=(*split_command(configured.upgrade_from),),
+def make_jobs(options: OperatorOptions, execution: Execution, default_release: GivenRelease = None) -> list[Job]:
+    """Return the job that tests an operator. `default_release` counts if neither the options nor the plan name one."""
+    campaign = configure_campaign(options, execution)._replace(
+        faults=2 if options.pairs else options.faults,
+        service_account=options.service_account,
+        default_release=read_release(default_release),
+        progress=show_progress,
     )
-    return make_operator_job(configured.plan, configured.command, options, configured.network, configured.stubs)
-
-
-def add_releases(options: Options, configured: Configured | None) -> Options:
-    """Add the releases in the repository's configuration. That of an entry counts before the plan's, the general one after it."""
-    from kubeproof.conformance.commands.verify.project import read_project
-
-    if configured and configured.release and not options.release:
-        return options._replace(release=read_release(configured.release))
-    project = read_project(Path())
-    return options._replace(default_release=read_release(project.release)) if project else options
-
-
-def make_operator_job(plan: str, command: str | Sequence[str], options: Options, network: str, stubs: Sequence[str]) -> Job:
-    """Return the job that tests an operator with a plan."""
 
     def check_plan(file: str, limits: Limits) -> Result:
         from kubeproof.conformance.operators.result import check_operator
 
-        chosen = options._replace(progress=show_progress, surroundings=Surroundings.parse(network, stubs))
-        return check_operator(file, split_command(command), chosen, limits)
+        surroundings = Surroundings.parse(options.network, options.stubs)
+        return check_operator(file, split_command(options.command), campaign._replace(surroundings=surroundings), limits)
 
-    return Job("operator", plan, check_plan, format_operator_result)
+    return [Job(options.kind, options.plan, check_plan)]
+
+
+def configure_campaign(options: CampaignOptions, execution: Execution) -> Options:
+    """Return what the engine takes. Raises InvalidInput."""
+    return Options(
+        faults=2 if options.pairs else 1,
+        patience_s=options.patience,
+        only=read_pattern(options.only, "--only"),
+        replay=options.replay,
+        out=str(execution.out) if execution.out else None,
+        jobs=execution.jobs,
+        cluster=execution.cluster,
+        resume=options.resume,
+        release=read_release(options.release) if options.release else None,
+        upgrade_from=(*split_command(options.upgrade_from),),
+    )

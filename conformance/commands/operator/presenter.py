@@ -9,10 +9,20 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
 
+from kubeproof.conformance.report.annotations import Annotation, annotate_violation
 from kubeproof.conformance.report.lines import INDENT, abridge, detail, indent, keep_first, keep_whole
-from kubeproof.conformance.report.opening import advise, format_release
-from kubeproof.conformance.report.results import format_result, format_unchecked, format_verdict, make_printable
-from kubeproof.conformance.run.details.campaign import CampaignDetails, CampaignEvent, ComponentDetails, FailureGroup, KnownHazard
+from kubeproof.conformance.report.opening import format_release
+from kubeproof.conformance.report.presenter import Presenter
+from kubeproof.conformance.report.results import format_unchecked, format_verdict, make_printable
+from kubeproof.conformance.run.details.campaign import (
+    CampaignDetails,
+    CampaignEvent,
+    ComponentDetails,
+    FailureGroup,
+    KnownHazard,
+    PlanViolation,
+)
+from kubeproof.conformance.run.details.manifests import Place
 from kubeproof.conformance.run.verdict import Result, Verdict
 
 WRITES_MAX = 14
@@ -22,11 +32,32 @@ REMARKS_MAX = 3
 WIDTH = 200
 
 
-def format_operator_result(result: Result) -> list[str]:
-    """Return the lines of a result."""
-    details = result.details
-    if not isinstance(details, CampaignDetails):
-        return format_result(result)
+class OperatorPresenter(Presenter[CampaignDetails]):
+    """The tests of an operator with one plan."""
+
+    template = "commands/operator/section.html"
+    hidden_figures = ("covered",)
+    is_of_component = False
+
+    def format_text(self) -> list[str]:
+        return _format_campaign(self.result, self.details, self.advise())
+
+    def advise_on_violation(self) -> str:
+        return "next: fix the program and run the replay; if an effect is intended, add its id to `accept` in the plan"
+
+    def list_annotations(self) -> list[Annotation]:
+        violations = self.details.violations
+        if self.result.verdict is Verdict.VIOLATED and violations and all(violation.file for violation in violations):
+            return [*map(self._annotate, violations)]
+        return super().list_annotations()
+
+    def _annotate(self, violation: PlanViolation) -> Annotation:
+        place = Place(violation.property, violation.file, violation.line)
+        story = [item.what for item in violation.evidence if item.line is None]
+        return annotate_violation(self, violation.property, violation.message, story, place)
+
+
+def _format_campaign(result: Result, details: CampaignDetails, advice: str) -> list[str]:
     groups = details.groups
     noun = "group" if len(groups) == 1 else "groups"
     failed = f", {details.failed:,} failed in {len(groups)} {noun}" if groups else ""
@@ -43,14 +74,14 @@ def format_operator_result(result: Result) -> list[str]:
         lines += label_lines("covered", [details.covered])
     if result.verdict is Verdict.VIOLATED:  # Otherwise the gaps are the message.
         lines += label_lines("doubts", details.gaps)
-    if not isinstance(details, ComponentDetails):  # A component has many, which components.py tabulates.
+    if not isinstance(details, ComponentDetails):  # A component has many, which its presenter tabulates.
         lines += [line for hazard in details.hazards for line in describe_hazard(hazard)]
     denied = label_lines("denied", [request.message for request in details.denied])
     lines += keep_first(denied, 1, "more denied request") if result.verdict is Verdict.HOLDS else denied
     lines += keep_first(label_lines("accepted", [effect.message for effect in details.accepted]), 1, "more accepted effect")
     lines += detail(label_lines("masked", details.masks), "masked field")
     lines += keep_first(label_lines("notes", details.notes), _count_shown_notes(details), "more note")
-    if advice := advise(result):
+    if advice:
         lines.append(advice)
     return [first, *indent([*lines, *format_unchecked(result)])]
 

@@ -1,30 +1,34 @@
-"""`kubeproof prove`, which proves specifications with an SMT solver, and `kubeproof spec`, which prints or exports one.
-
-This module parses the options. The proofs are run by proofs/, and formatted by report/proofs.py.
-"""
+"""`kubeproof prove`, which proves specifications with an SMT solver, and `kubeproof spec`, which prints or exports one."""
 
 from __future__ import annotations
 
 import json
 from collections.abc import Iterable, Iterator
+from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 import click
 
 from kubeproof.conformance.cli import manual
 from kubeproof.conformance.cli.command import Command
 from kubeproof.conformance.cli.completion import make_id_completer
-from kubeproof.conformance.cli.options import add_engine_options, cluster_option, jobs_option, json_option, print_listing
+from kubeproof.conformance.cli.options import (
+    add_engine_options,
+    cluster_option,
+    fill_options,
+    jobs_option,
+    json_option,
+    print_listing,
+)
 from kubeproof.conformance.cli.output import Report
 from kubeproof.conformance.cli.table import print_text
-from kubeproof.conformance.commands.prove.text import format_mutant, format_proof, format_strengthenings, summarize_proofs
-from kubeproof.conformance.run.limits import Limits, available_processors
-from kubeproof.conformance.run.progress import show_progress
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.commands.prove.job import prove_specifications
+from kubeproof.conformance.commands.prove.options import ProveOptions
+from kubeproof.conformance.commands.prove.presenter import ProofPresenter
+from kubeproof.conformance.commands.prove.text import format_strengthenings, summarize_proofs
 
 if TYPE_CHECKING:
-    from kubeproof.conformance.proofs.work import Progress
     from kubeproof.conformance.workers.cluster import Cluster
 
 
@@ -36,7 +40,6 @@ complete_specification = make_id_completer("specification", manual.SPECIFICATION
 @click.option("--list", "list_", is_flag=True, help="List the specifications that ship, or the properties of each SPEC.")
 @click.option(
     "--property",
-    "property_",
     metavar="NAME",
     shell_complete=make_id_completer("property"),
     help="Prove only this property and its dependencies.",
@@ -48,18 +51,7 @@ complete_specification = make_id_completer("specification", manual.SPECIFICATION
 @click.option("--update-hints", is_flag=True, help="Prove without hints, and save the hypotheses used as new hints.")
 @cluster_option
 @add_engine_options
-def prove(
-    specs: tuple[str, ...],
-    list_: bool,
-    property_: str | None,
-    jobs: int | None,
-    mutants: bool,
-    explain: bool,
-    second_opinion: bool,
-    update_hints: bool,
-    cluster: Cluster | None,
-    report: Report,
-) -> int:
+def prove(list_: bool, jobs: int | None, cluster: Cluster | None, report: Report, **values: Any) -> int:
     """Prove the specifications, whatever the cluster's size.
 
     The proofs hold for any number of members, terms and writes. SPEC is the name of a specification that ships (default: all),
@@ -72,40 +64,15 @@ def prove(
       kubeproof prove raft --property leader_completeness --explain
       kubeproof prove --mutants
     """
+    options = fill_options(ProveOptions, values)
     if list_:
-        print_listing(_list_properties(specs) if specs else _list_specifications(), as_json=report.as_json)
+        print_listing(_list_properties(options.specs) if options.specs else _list_specifications(), as_json=report.as_json)
         return 0
-    from kubeproof.conformance.proofs.custom import check_all_mutants, prove_all
-    from kubeproof.conformance.proofs.custom_file import is_file_name
-    from kubeproof.conformance.proofs.prove import load_hints
-    from kubeproof.conformance.proofs.second_opinion import check_satisfiability, require_cvc5
-    from kubeproof.conformance.proofs.work import ProofOptions
-    from kubeproof.conformance.systems.kubernetes.rules.guarantees import find_ids
-    from kubeproof.conformance.workers.processes import make_local_executor
-    from kubeproof.models import catalogue
-
-    if mutants and (property_ or second_opinion):
-        raise click.UsageError("expected no --property or --second-opinion with --mutants")
-    if (cluster or update_hints) and any(map(is_file_name, specs)):
-        raise click.UsageError("expected no --ray or --update-hints with a file")
-    if second_opinion:
-        try:
-            require_cvc5()
-        except InvalidInput as error:
-            raise click.UsageError(str(error)) from None
-    names = specs or catalogue.NAMES
-    lines = format_mutant if mutants else format_proof
-    hints = {} if update_hints and not mutants else load_hints(set(names) & {*catalogue.NAMES, *catalogue.LINKS})
-    opinion = check_satisfiability if second_opinion else None
-    on_progress = _make_counter("mutants" if mutants else "obligations")
-    executor = cluster or make_local_executor(jobs or available_processors())
-    how = ProofOptions(executor, hints, update_hints, opinion, on_progress, resumes=True)
-    limits = Limits(report.time_limit, report.memory_limit)
-    aliases = find_ids(property_ or "")
-    pending = check_all_mutants(names, how, limits) if mutants else prove_all(names, property_, how, limits, aliases)
-    results = [report.print(result, lambda each: lines(each, explain)) for result in pending]
-    report.print_lines(summarize_proofs(results, explain))
-    return report.end(results, format_strengthenings(results))
+    pending = prove_specifications(options, report.make_execution(jobs, cluster), report.make_limits(), resumes=True)
+    presenters = [report.print(result, partial(ProofPresenter, explain=options.explain)) for result in pending]
+    results = [presenter.result for presenter in presenters]
+    report.print_lines(summarize_proofs(results, options.explain))
+    return report.end(presenters, format_strengthenings(results))
 
 
 @click.command(cls=Command, manual="proofs.md")
@@ -140,10 +107,6 @@ def spec(name: str, folder: Path | None, as_json: bool) -> int:
     else:
         print_text("\n".join(describe_specification(load_specification(name))).split("\n"))
     return 0
-
-
-def _make_counter(noun: str) -> Progress:
-    return lambda done, total: show_progress(f"{done:,} of {total:,} {noun}")
 
 
 def _list_properties(names: Iterable[str]) -> Iterator[dict[str, str]]:

@@ -7,24 +7,26 @@ those or only of the reference.
 
 from __future__ import annotations
 
-from contextlib import closing
+from typing import Any
 
 import click
 
 from kubeproof.conformance.cli.command import Command
 from kubeproof.conformance.cli.interactive import interactive_option, reject_other_options, serve_run
-from kubeproof.conformance.cli.options import add_engine_options
+from kubeproof.conformance.cli.options import add_engine_options, fill_options
 from kubeproof.conformance.cli.output import Report
+from kubeproof.conformance.commands.replay.job import make_jobs
+from kubeproof.conformance.commands.replay.options import ReplayOptions
 
 
 @click.command(cls=Command, manual="command-line.md")
-@click.argument("runs", metavar="RUN...", nargs=-1, required=True)
+@click.argument("files", metavar="RUN...", nargs=-1, required=True)
 @click.option("--node", metavar="NODE", help="The implementation of the Run. Required for a custom one.")
 @click.option("--model", metavar="FILE.py[:NAME]", help="The custom model or specification, if the Run was made with one.")
 @click.option("--real", is_flag=True, help="Replay a Run of `explore failover` on the etcd and Kubernetes from the PATH.")
 @interactive_option
 @add_engine_options
-def replay(runs: tuple[str, ...], node: str | None, model: str | None, real: bool, interactive: bool, report: Report) -> int:
+def replay(interactive: bool, report: Report, **values: Any) -> int:
     """Reproduce a recorded Run, and compare it.
 
     Runs of the simulator and of the explorer are compared event by event. RUN is a file (compressed, too)
@@ -40,21 +42,8 @@ def replay(runs: tuple[str, ...], node: str | None, model: str | None, real: boo
       kubeproof replay failover-more_pods.ndjson --real
       kubeproof replay failover-more_pods.ndjson --interactive
     """
+    options = fill_options(ReplayOptions, values)
     if interactive:
         reject_other_options("--node", "--model")
-        return serve_run(runs, node, model)
-    if real:
-        if node or model:
-            raise click.UsageError("--real replays Runs of `explore failover`, which have no --node or --model")
-        return _replay_on_real_components(runs, report)
-    from kubeproof.conformance.scenarios.replay import replay as replay_run
-
-    return report.check_all("replay", runs, lambda run, limits: replay_run(run, limits, node, model))
-
-
-def _replay_on_real_components(runs: tuple[str, ...], report: Report) -> int:
-    from kubeproof.conformance.conform.real.replay import RealCluster
-    from kubeproof.conformance.record.interruption import interrupt_on_signals
-
-    with interrupt_on_signals(), closing(RealCluster()) as cluster:
-        return report.check_all("replay", runs, cluster.replay)
+        return serve_run(options.files, options.node, options.model)
+    return report.run_all(*make_jobs(options, report.make_execution()))

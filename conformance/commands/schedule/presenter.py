@@ -7,17 +7,31 @@ preemption would help, and then the others with the filter that rejected them. M
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from itertools import groupby
 
 from msgspec import UNSET
 
+from kubeproof.conformance.report.presenter import Presenter
 from kubeproof.conformance.report.tables import tabulate
 from kubeproof.conformance.run.details.placement import PlacementDetails
 
 ALIKE_MAX = 20
 """More nodes with the same reason share a row."""
 WORD = re.compile(r"[A-Z]?[a-z]+")
+
+
+class PlacementPresenter(Presenter[PlacementDetails]):
+    """Where a pod is placed, and why not elsewhere."""
+
+    def format_text(self) -> list[str]:
+        return [*super().format_text(), *self.format_block()]
+
+    def format_block(self) -> Iterable[str]:
+        return format_table(self.details)
+
+    def advise_on_violation(self) -> str:
+        return "next: change the pod or the nodes so that one of these reasons no longer applies"
 
 
 def format_table(details: PlacementDetails) -> list[str]:

@@ -1,16 +1,17 @@
 """`kubeproof verify`: the one command for CI, which runs every check that a repository's configuration names.
 
-jobs/repository.py makes the jobs, and groups.py prints their summary. Without a configuration, it checks kubeproof's own
-proofs, scenarios and traces instead (scenarios/verify.py).
+job.py makes the jobs, and summary.py formats their summary. Without a configuration, it checks kubeproof's own
+proofs, scenarios and traces instead (shipped.py).
 """
 
 from __future__ import annotations
 
-import sys
-from contextlib import ExitStack
+import time
+from collections.abc import Callable, Iterable
 from dataclasses import replace
+from itertools import groupby
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 import click
 
@@ -18,17 +19,32 @@ from kubeproof.conformance.cli.command import Command
 from kubeproof.conformance.cli.options import (
     add_engine_options,
     cluster_option,
+    fill_options,
     jobs_option,
-    keep_runs_in,
     keep_steps_option,
     out_option,
     release_option,
 )
 from kubeproof.conformance.cli.output import Report
-from kubeproof.conformance.cli.table import print_text
-from kubeproof.conformance.commands.verify.summary import print_groups, print_jobs, write_summary
+from kubeproof.conformance.commands.job import Job
+from kubeproof.conformance.commands.manifests.text import format_closing_notes, format_patches
+from kubeproof.conformance.commands.table import present
+from kubeproof.conformance.commands.verify.options import VerifyOptions
+from kubeproof.conformance.commands.verify.summary import (
+    GROUP_NAMES,
+    format_ending,
+    format_group,
+    format_total,
+    is_skipped,
+    list_caveats,
+    list_single_failures,
+    write_summary,
+)
+from kubeproof.conformance.report.presenter import AnyPresenter
 from kubeproof.conformance.run.files import write_atomically
-from kubeproof.impl.release import Release
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.progress import show_position
+from kubeproof.conformance.run.verdict import Result
 
 if TYPE_CHECKING:
     from kubeproof.conformance.workers.cluster import Cluster
@@ -49,17 +65,7 @@ if TYPE_CHECKING:
 @cluster_option
 @add_engine_options
 def verify(
-    quick: bool,
-    shipped: bool,
-    no_shipped: bool,
-    base: str | None,
-    summary: str | None,
-    out: Path | None,
-    release: Release | None,
-    keep_steps: bool,
-    jobs: int | None,
-    cluster: Cluster | None,
-    report: Report,
+    summary: str | None, out: Path | None, jobs: int | None, cluster: Cluster | None, report: Report, **values: Any
 ) -> int:
     """Check a repository, or what ships with kubeproof.
 
@@ -74,44 +80,76 @@ def verify(
       kubeproof verify --base origin/main
       kubeproof verify --shipped --quick
     """
-    from kubeproof.conformance.commands.verify.job import HERE, Verification, share_limits
-    from kubeproof.conformance.commands.verify.project import FILE, OWN_FILE, TABLE, Project, name_configuration, read_project
+    from kubeproof.conformance.commands.verify.job import Verification, check_shipped, choose_project
 
-    if shipped and no_shipped:
-        raise click.UsageError("--shipped and --no-shipped exclude each other")
-    if shipped and base:
-        raise click.UsageError("--shipped and --base exclude each other")
+    options = fill_options(VerifyOptions, values | {"time_limit": report.time_limit, "memory_limit": report.memory_limit})
     if summary:
         file = click.get_current_context().with_resource(write_atomically(summary, "--summary"))
         report = replace(report, files=(*report.files, (write_summary, file)))
-    keep_runs_in(out)
-    limits = share_limits(report.time_limit, report.memory_limit)
-    project = None if shipped else read_project(HERE)
-    if project is None and base and not no_shipped:
-        project = Project(manifests=["."])
+    execution = report.make_execution(jobs, cluster, out)
+    project = choose_project(options)
     if project is None:
-        if no_shipped:
-            raise click.ClickException(f"neither {OWN_FILE} nor {TABLE} in {FILE} says what to check; run `kubeproof init`")
-        if release:
-            raise click.UsageError("--release needs a configuration: what ships has pinned outcomes for the default")
-        if not shipped:
-            print_text(
-                [f"no {TABLE} in {FILE}: checking what ships with kubeproof (`kubeproof init` adds the table)"], sys.stderr
-            )
-        from kubeproof.conformance.commands.verify.shipped import describe_skipped, run_groups
-
-        if line := describe_skipped(is_quick=quick):
-            print_text([line], sys.stderr)
-        return print_groups(run_groups(limits, cluster, jobs=jobs, is_quick=quick), report, verbose=report.verbose)
-    for node in project.nodes:
-        if not node.scenarios:
-            print_text(
-                [f"{name_configuration(HERE)}: the node {node.command!r} is not checked, as it has no scenarios"], sys.stderr
-            )
-    verification = Verification(project, limits, base, out, release, jobs, keep_steps, cluster)
+        return print_groups(check_shipped(options, execution), report)
+    verification = Verification(project, options, execution)
     # Requirements are applied when a result is printed, so also to one that an interrupted run has left.
     report = replace(report, required=verification.make_requirements(report.required.properties))
-    with ExitStack() as resources:
-        code = print_jobs(report, verification.generate_jobs(resources), limits)
+    print_jobs = _print_each if report.as_json or report.verbose else _print_summary
+    code = print_jobs(report, verification.generate_jobs(), verification.limits)
     verification.end(code)
     return code
+
+
+def print_groups(groups: Iterable[tuple[str, Iterable[Result]]], report: Report) -> int:
+    """Print a line for each group of what ships, and then the failures. JSON and `-v` have every result instead."""
+    presenters: list[AnyPresenter] = []
+    if report.as_json or report.verbose:
+        presenters = [report.print(result) for _, group in groups for result in group]
+    else:
+        for name, group in groups:
+            pending = (present(report.required.apply(result)) for result in group)
+            presenters += _print_group(name, pending, report, time.perf_counter(), has_caveats=False)
+        for presenter in presenters:
+            if not presenter.has_passed:
+                report.show(presenter)
+    report.print_lines([format_total([presenter.result for presenter in presenters])])
+    return report.end(presenters)
+
+
+def _print_each(report: Report, jobs: Iterable[Job], limits: Callable[[], Limits]) -> int:
+    presenters = [report.print(job.run(limits()), job.present) for job in jobs]
+    results = [presenter.result for presenter in presenters]
+    report.print_lines([*format_closing_notes(results), *format_patches(results)])
+    return report.end(presenters)
+
+
+def _print_summary(report: Report, jobs: Iterable[Job], limits: Callable[[], Limits]) -> int:
+    """Run the jobs of a user's repository, with a group for each kind, and return the exit code."""
+    presenters: list[AnyPresenter] = []
+    started = time.perf_counter()  # Manifests are explored when their first job is requested.
+    for kind, group in groupby(jobs, lambda job: job.kind):
+        pending = (job.present(report.required.apply(job.run(limits()))) for job in group)
+        presenters += _print_group(GROUP_NAMES.get(kind, kind), pending, report, started, has_caveats=True)
+        started = time.perf_counter()
+    for presenter in list_single_failures(presenters):
+        report.show(presenter)
+    results = [presenter.result for presenter in presenters]
+    if not is_skipped(results):
+        report.omitted["passed part"] += sum(map(bool, results))
+    report.annotate(*[presenter for presenter in presenters if presenter.result.kind == "failover"])
+    report.print_lines(format_ending(results))
+    return report.end(presenters)
+
+
+def _print_group(
+    name: str, pending: Iterable[AnyPresenter], report: Report, started: float, *, has_caveats: bool
+) -> list[AnyPresenter]:
+    """Wait for the results of a group, print its line, and return them."""
+    presenters = []
+    show_position(name)
+    for presenter in pending:
+        presenters.append(presenter)
+        show_position(f"{name}, part {len(presenters) + 1}")
+    results = [presenter.result for presenter in presenters]
+    remarks = list_caveats(results) if has_caveats else ()
+    report.print_lines([format_group(name, results, time.perf_counter() - started, remarks)])
+    return presenters

@@ -10,12 +10,9 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
-from kubeproof.conformance.commands.verify.project import locate_error, read_table
+from kubeproof.conformance.commands.configuration import HERE, locate_error, read_table
 from kubeproof.conformance.run.configuration import Keys, reject_key
-from kubeproof.conformance.run.verdict import InputError, InvalidInput
-
-PLURAL_KEYS = {name: f"{name}s" for name in ("event", "stub", "context", "resource", "custom_controller", "custom_fault")}
-"""The other keys are named like their options."""
+from kubeproof.conformance.run.verdict import InputError, InvalidInput, Result
 
 
 def point_at_key(error: InputError, folder: Path, entry: Keys) -> InvalidInput | None:
@@ -25,10 +22,9 @@ def point_at_key(error: InputError, folder: Path, entry: Keys) -> InvalidInput |
     culprit = error.where
     values = dict(_list_values(read_table(folder), ()))
     name = culprit.removeprefix("--").replace("-", "_")
-    key = PLURAL_KEYS.get(name, name)
-    # An only entry may be written without a list, and then has no position.
-    for keys in ((*entry, key), (*entry[:-1], key)):
-        if entry and keys in values:
+    # The key of a repeatable option is its plural. An only entry may be written without a list, and then has no position.
+    for keys in [(*parent, key) for parent in (entry, entry[:-1]) for key in (name, f"{name}s")]:
+        if len(keys) > 1 and keys in values:
             return locate_error(folder, reject_key(keys, error.problem))
     for keys, value in values.items():
         if value == culprit and not (folder / culprit).exists():
@@ -44,3 +40,10 @@ def _list_values(value: Any, keys: Keys) -> Iterator[tuple[Keys, Any]]:
     elif isinstance(value, list):
         for position, item in enumerate(value):
             yield from _list_values(item, (*keys, position))
+
+
+def attribute_result(result: Result, entry: Keys) -> Result:
+    """Let the message about invalid input name its key in the configuration. `entry` is where the job's own keys are."""
+    if result.input_error and (error := point_at_key(result.input_error, HERE, entry)):
+        return error.make_result(result.subject, result.kind, result.details, seconds=result.seconds)
+    return result

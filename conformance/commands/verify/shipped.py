@@ -2,7 +2,7 @@
 
 That is the proofs of the specifications, the traces of Raft and of real components, the interaction tests of Raft, the quick
 scenarios, and a set of simulations. Each part gives one result, which holds if its outcome is the expected one: a scenario that
-must find a violation holds when it finds it. project.py covers `verify` in a user's repository.
+must find a violation holds when it finds it. job.py covers `verify` in a user's repository.
 """
 
 from __future__ import annotations
@@ -46,7 +46,7 @@ from kubeproof.conformance.workers.executor import Executor
 from kubeproof.conformance.workers.processes import make_local_executor
 from kubeproof.models.catalogue import NAMES
 
-PACKAGE = Path(__file__).parents[2]
+PACKAGE = Path(__file__).parents[3]
 REAL = PACKAGE / "traces/real"
 """It has a folder of recordings for each real component."""
 NODE_SCENARIOS = ("hashicorp-raft-restart", "tikv-raft-restart")

@@ -16,7 +16,6 @@ from typing import NamedTuple
 import msgspec
 from msgspec import UNSET
 
-from kubeproof.conformance.commands.verify.project import read_expectations
 from kubeproof.conformance.explore.explorer import Exploration
 from kubeproof.conformance.failover.search.planning import Search, SearchPlan, plan_searches
 from kubeproof.conformance.failover.search.reading import ClusterFiles, read_cluster
@@ -32,6 +31,7 @@ from kubeproof.conformance.scenarios.scenario import Scenario
 from kubeproof.conformance.systems.kubernetes.inputs.applications import Application
 from kubeproof.conformance.systems.kubernetes.invariants import READABLE, Invariant, read_invariants
 from kubeproof.conformance.systems.kubernetes.invariants.static import select_for
+from kubeproof.conformance.systems.kubernetes.manifests.accepted import Acceptance
 from kubeproof.conformance.systems.kubernetes.model.failover.given import NAME
 from kubeproof.conformance.systems.kubernetes.model.failover.properties import GUARANTEES, HAZARDS
 
@@ -45,6 +45,14 @@ ASSUMED = (
     "users delete pods only in the searches that need it (--set deletions=1 adds that to all)",
     "containers never fail; the steps call the old and the new image app:1 and app:2",
 )
+
+
+class Expectations(NamedTuple):
+    """The invariants that are given as options, and those of the repository's configuration with its accepted violations."""
+
+    given: Sequence[Invariant] = ()
+    configured: Sequence[Invariant] = ()
+    accepted: Sequence[Acceptance] = ()
 
 
 class SearchResult(NamedTuple):
@@ -73,15 +81,14 @@ RunSize = Callable[[Search, Scenario, int | None], SearchResult]
 
 
 def read_plan(
-    name: str, scenario: Scenario, stated: Sequence[str], invariants: Sequence[Invariant], limits: Limits
+    name: str, scenario: Scenario, stated: Sequence[str], expected: Expectations, limits: Limits
 ) -> tuple[ClusterFiles, SearchPlan]:
-    """Read the files of a scenario, and the invariants of the configuration. Raises InvalidInput and LimitReached."""
-    configured, accepted = read_expectations(Path())
-    configured = tuple(invariant for invariant in configured if not invariant.written_kinds)
+    """Read the files of a scenario, and plan their searches. Raises InvalidInput and LimitReached."""
+    configured = [invariant for invariant in expected.configured if not invariant.written_kinds]
     applying = [invariant for path in scenario.files for invariant in select_for(Application(path), configured)]
     own = read_invariants(scenario.invariants, name, has_tables=True)
-    invariants = [*dict.fromkeys(applying), *[invariant.resolve(READABLE) for invariant in (*own, *invariants)]]
-    cluster = read_cluster(scenario.files, invariants, accepted, scenario.release, limits)
+    invariants = [*dict.fromkeys(applying), *[invariant.resolve(READABLE) for invariant in (*own, *expected.given)]]
+    cluster = read_cluster(scenario.files, invariants, expected.accepted, scenario.release, limits)
     taken = {*GUARANTEES, *HAZARDS}
     for invariant in cluster.invariants:
         if invariant.name in taken:
@@ -90,11 +97,9 @@ def read_plan(
     return cluster, plan_searches(cluster, scenario, stated, limits)
 
 
-def choose_scenario(
-    name: str, scenario: Scenario, stated: Sequence[str], invariants: Sequence[Invariant]
-) -> tuple[Scenario, str]:
+def choose_scenario(name: str, scenario: Scenario, stated: Sequence[str], expected: Expectations) -> tuple[Scenario, str]:
     """Return the first search of some files at its largest size, and a sentence on the others. Raises InvalidInput."""
-    _, plan = read_plan(name, scenario, stated, invariants, Limits())
+    _, plan = read_plan(name, scenario, stated, expected, Limits())
     if not plan.searches:
         raise InvalidInput(scenario.files[0], None, f"expected a workload that can be searched: {_explain_nothing(plan)}")
     first, *others = plan.searches
@@ -110,7 +115,7 @@ def _select(search: Search) -> str:
 
 
 def explore_files(
-    name: str, scenario: Scenario, stated: Sequence[str], invariants: Sequence[Invariant], limits: Limits, how: How
+    name: str, scenario: Scenario, stated: Sequence[str], expected: Expectations, limits: Limits, how: How
 ) -> Result:
     """Explore a scenario with files. `stated` names the settings that the user has given. Raises InvalidInput."""
     started = time.perf_counter()
@@ -120,7 +125,7 @@ def explore_files(
     if how.refines or scenario.refines or how.checkpoint or how.cluster:
         raise InvalidInput(subject, None, "expected no --refines, --checkpoint or --ray with files")
     try:
-        cluster, plan = read_plan(name, scenario, stated, invariants, limits)
+        cluster, plan = read_plan(name, scenario, stated, expected, limits)
     except LimitReached as limit:
         return report_gap(subject, "exploration", Gap(GapKind.LIMIT, f"{limit} while the files were read"))
     most = None if "replicas" in stated or limits.has_time_limit else STATES_MAX

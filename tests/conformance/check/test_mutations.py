@@ -11,7 +11,7 @@ from random import Random
 import pytest
 
 from kubeproof.conformance.check import check_file
-from kubeproof.conformance.commands.verify.project import read_project
+from kubeproof.conformance.commands.configuration import read_project
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.scenarios.scenario import load

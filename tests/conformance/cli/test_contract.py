@@ -19,7 +19,10 @@ import pytest
 from kubeproof.conformance.cli.annotations import annotate
 from kubeproof.conformance.cli.junit import write_junit
 from kubeproof.conformance.cli.main import cli
-from kubeproof.conformance.cli.output import Report, locate_finding
+from kubeproof.conformance.cli.output import Report
+from kubeproof.conformance.cli.repository import locate_finding
+from kubeproof.conformance.commands.job import Job
+from kubeproof.conformance.commands.table import present
 from kubeproof.conformance.report.results import make_printable
 from kubeproof.conformance.run.extras import EXTRAS
 from kubeproof.conformance.run.limits import Limits
@@ -142,7 +145,7 @@ def test_an_exception_of_the_engine_is_code_4_and_hides_no_subject(capsys: pytes
             raise RuntimeError(PLANTED)
         return Result(subject, "check", Verdict.HOLDS)
 
-    assert Report(as_json=True).check_all("check", ["first", "second"], judge) == 4
+    assert Report(as_json=True).run_all(Job("check", "first", judge), Job("check", "second", judge)) == 4
     answers = [json.loads(line) for line in capsys.readouterr().out.splitlines()]
     assert [answer["verdict"] for answer in answers] == ["unknown", "holds"]
     assert f"RuntimeError: {PLANTED}" in answers[0]["message"]
@@ -250,12 +253,18 @@ def test_sarif_and_annotations_name_the_line(tmp_path: Path, monkeypatch: pytest
 def test_a_violated_scenario_is_shown_at_its_file(subject: str) -> None:
     evidence = [{"file": "/tmp/way.ndjson", "line": None, "what": "1. a: begin"}]
     details = {"counterexample": "/tmp/way.ndjson", "evidence": evidence}
-    assert locate_finding(Result(subject, "exploration", Verdict.VIOLATED, details=details)) == (subject.partition(":")[0], 1)
-    assert locate_finding(Result("raft-crash", "exploration", Verdict.VIOLATED, details=details)) == ("/tmp/way.ndjson", 1)
+    assert locate_finding(present(Result(subject, "exploration", Verdict.VIOLATED, details=details))) == (
+        subject.partition(":")[0],
+        1,
+    )
+    assert locate_finding(present(Result("raft-crash", "exploration", Verdict.VIOLATED, details=details))) == (
+        "/tmp/way.ndjson",
+        1,
+    )
 
 
 def test_annotations_escape_what_would_end_them(capsys: pytest.CaptureFixture[str]) -> None:
-    annotate(Result("a,b:c.ndjson", "check", Verdict.VIOLATED, "p", "100%\n::error::x"))
+    annotate(present(Result("a,b:c.ndjson", "check", Verdict.VIOLATED, "p", "100%\n::error::x")))
     assert capsys.readouterr().err == "::error file=a%2Cb%3Ac.ndjson,line=1,title=violated%3A p::100%25%0A::error::x\n"
 
 
@@ -302,7 +311,7 @@ def test_junit_escapes_what_means_no_good(text: str, kind: str, field: str) -> N
     file = BytesIO()
     evidence = [{"file": text, "line": 1, "what": text}]
     result = Result(text, kind, Verdict.VIOLATED, text, text, details={"evidence": evidence, field: text})
-    Report(as_json=True, files=((write_junit, file),)).end([result])
+    Report(as_json=True, files=((write_junit, file),)).end([present(result)])
     case = ElementTree.fromstring(file.getvalue())[0]
     assert case.get("name") == make_printable(text)
     assert len(case) == 1

@@ -2,15 +2,16 @@
 
 import json
 from importlib import import_module
-from pkgutil import iter_modules
+from pkgutil import iter_modules, walk_packages
 
 import click
 import pytest
 
 from kubeproof.conformance import cli as package
+from kubeproof.conformance import commands as folders
 from kubeproof.conformance.cli.main import GROUPS, cli
 from kubeproof.conformance.cli.output import Report
-from kubeproof.conformance.commands.verify.summary import print_groups
+from kubeproof.conformance.commands.verify.cli import print_groups
 from kubeproof.conformance.run.decision import Account, decide
 from kubeproof.conformance.run.verdict import Result, Verdict
 from tests import commands
@@ -43,6 +44,8 @@ def test_json_has_every_part(capsys):
 
 def test_the_help_lists_each_command_once():
     modules = [import_module(f"kubeproof.conformance.cli.{each.name}") for each in iter_modules(package.__path__)]
+    names = [module.name for module in walk_packages(folders.__path__, f"{folders.__name__}.")]
+    modules += [import_module(name) for name in names if name.endswith(".cli")]
     defined = {each for module in modules for each in vars(module).values() if isinstance(each, click.Command)} - {cli}
     nested = {each for group in defined for each in getattr(group, "commands", {}).values()}
     assert sorted(name for names in GROUPS.values() for name in names) == sorted(each.name for each in defined - nested)

@@ -18,7 +18,7 @@ import psutil
 import pytest
 
 from kubeproof.conformance.check import check_file
-from kubeproof.conformance.commands.verify.project import read_project
+from kubeproof.conformance.commands.configuration import read_project
 from kubeproof.conformance.record.kubernetes.kubeconfig import read_kubeconfig
 from kubeproof.conformance.report.history import read_history
 from kubeproof.conformance.run.limits import Limits

@@ -12,7 +12,7 @@ from click.testing import CliRunner
 
 import kubeproof
 from kubeproof.conformance.cli.main import cli
-from kubeproof.conformance.commands.verify.project import read_project
+from kubeproof.conformance.commands.configuration import read_project
 from tests import commands
 from tests.conformance.systems.kubernetes.manifests.test_reading import APART, BOTH, WEB, annotated
 

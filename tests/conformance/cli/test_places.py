@@ -2,8 +2,8 @@
 
 import pytest
 
-from kubeproof.conformance.cli.output import locate_finding
-from kubeproof.conformance.cli.repository import relate_to_root
+from kubeproof.conformance.cli.repository import locate_finding, relate_to_root
+from kubeproof.conformance.commands.table import present
 from kubeproof.conformance.run.verdict import Result, Verdict
 
 
@@ -23,10 +23,13 @@ def test_paths_start_at_the_nearest_root(tmp_path):
 
 @pytest.mark.parametrize(("kind", "subject"), [("check", "traces/*.ndjson"), ("exploration", "raft-crash"), ("proof", "raft")])
 def test_a_subject_that_is_no_file_is_shown_at_the_configuration(kind, subject):
-    assert locate_finding(Result(subject, kind, Verdict.UNKNOWN)) == ("kubeproof.toml", 1)
+    assert locate_finding(present(Result(subject, kind, Verdict.UNKNOWN))) == ("kubeproof.toml", 1)
 
 
 def test_a_counterexample_outside_of_the_repository_is_shown_at_the_configuration(tmp_path):
     (tmp_path / "run.ndjson").write_text("")
     details = {"counterexample": str(tmp_path / "run.ndjson"), "at": {"actor": "a", "step": 6, "line": 7}}
-    assert locate_finding(Result("raft-crash", "exploration", Verdict.VIOLATED, details=details)) == ("kubeproof.toml", 1)
+    assert locate_finding(present(Result("raft-crash", "exploration", Verdict.VIOLATED, details=details))) == (
+        "kubeproof.toml",
+        1,
+    )

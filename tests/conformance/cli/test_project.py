@@ -10,7 +10,11 @@ from pathlib import Path
 
 import pytest
 
-from kubeproof.conformance.commands.verify.project import Node, Project, Subject, list_subjects, read_project
+from kubeproof.conformance.commands.configuration import read_project
+from kubeproof.conformance.commands.explore.options import ExploreOptions
+from kubeproof.conformance.commands.replay.options import ReplayOptions
+from kubeproof.conformance.commands.verify.entries import list_entries
+from kubeproof.conformance.commands.verify.project import Node, Project
 from tests import commands
 
 ROOT = Path(__file__).parents[3]
@@ -101,16 +105,16 @@ def test_the_time_limit_is_for_everything(tmp_path: Path) -> None:
     assert (done.returncode, [json.loads(line)["verdict"] for line in done.stdout.splitlines()]) == (2, ["unknown"] * 2)
 
 
-def test_subjects(tmp_path: Path) -> None:
+def test_entries(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
     for name in ("b.yaml", "a.yaml"):
         (tmp_path / name).touch()
     project = Project(explore=["*.yaml", "raft-crash"], replay=["*.gz"], nodes=[Node("./raft", ["raft-elections"])])
-    assert [*list_subjects(project, tmp_path)] == [
-        Subject("replay", "*.gz"),
-        Subject("exploration", "a.yaml"),
-        Subject("exploration", "b.yaml"),
-        Subject("exploration", "raft-crash"),
-        Subject("exploration", "raft-elections", "./raft"),
+    assert [*list_entries(project)] == [
+        (("replay", 0), ReplayOptions(["*.gz"])),
+        (("explore", 0), ExploreOptions(["a.yaml", "b.yaml"])),
+        (("explore", 1), ExploreOptions(["raft-crash"])),
+        (("nodes", 0), ExploreOptions(["raft-elections"], node="./raft")),
     ]
 
 

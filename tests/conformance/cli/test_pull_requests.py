@@ -35,7 +35,7 @@ ALONE = WEB.replace("replicas: 2", "replicas: 1")
 def folder(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     monkeypatch.setenv("HELM_CACHE_HOME", str(tmp_path / ".cache"))
-    monkeypatch.setattr("kubeproof.conformance.commands.verify.job.available_processors", lambda: 1)
+    monkeypatch.setattr("kubeproof.conformance.commands.execution.available_processors", lambda: 1)
 
 
 def git(*arguments):

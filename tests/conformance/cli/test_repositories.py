@@ -12,7 +12,7 @@ from click.testing import CliRunner
 
 import kubeproof
 from kubeproof.conformance.cli.main import cli
-from kubeproof.conformance.commands.verify.project import read_project
+from kubeproof.conformance.commands.configuration import read_project
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.applications import find_applications

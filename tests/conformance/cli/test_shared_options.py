@@ -11,6 +11,8 @@ from click.testing import CliRunner
 from kubeproof.conformance.cli.command import is_common
 from kubeproof.conformance.cli.main import cli
 from kubeproof.conformance.commands.operator.cli import add_campaign_options
+from kubeproof.conformance.commands.operator.job import configure_campaign
+from kubeproof.conformance.commands.operator.options import CampaignOptions
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.workers.processes import Processes
 from tools.manual.commands import list_commands
@@ -161,8 +163,8 @@ def test_threads_stands_for_jobs(name):
 def test_pairs_stands_for_two_faults(words, faults):
     @click.command()
     @add_campaign_options
-    def command(options, **_):
-        return options.faults
+    def command(pairs, execution, **_):
+        return configure_campaign(CampaignOptions(pairs=pairs), execution).faults
 
     assert command.main(words, standalone_mode=False) == faults
 

@@ -16,7 +16,7 @@ import pytest
 from click.testing import CliRunner
 
 from kubeproof.conformance.commands.conform.store.cli import store
-from kubeproof.conformance.commands.conform.store.presenter import format_store_result
+from kubeproof.conformance.commands.table import present
 from kubeproof.conformance.conform.store import compaction, concurrency, events, probe, progress, result, watch
 from kubeproof.conformance.conform.store.needs import COMPACTION_NEEDS, EXTRAS, NEEDS
 from kubeproof.conformance.record.etcd.client import DEADLINE_EXCEEDED, PERMISSION_DENIED, Client, Failed
@@ -136,7 +136,7 @@ def test_a_violation_or_a_timeout_hides_no_other_row(check):
     checked = check(Broken, "create|counts|past_reads")
     assert checked.details["properties"] == {"create": "unknown", "counts": "violated", "past_reads": "holds"}
     assert (checked.verdict, checked.property) == ("violated", "counts")
-    text = "\n".join(format_store_result(checked))
+    text = "\n".join(present(checked).format_text())
     assert "VIOLATED  counts      lists end early" in text
     assert "Kubernetes relies on it in etcd3/store.go" in text
 
@@ -229,7 +229,7 @@ def test_a_race_is_repeated_until_its_time_is_up(check, monkeypatch, row, in_a_r
     checked = check(Proxy, row, race_s=3)
     assert checked.message == "the store meets each checked need of Kubernetes"
     assert checked.details["needs"][0]["attempts"] == 3 * in_a_round
-    assert f"({3 * in_a_round} attempts)" in "\n".join(format_store_result(checked))
+    assert f"({3 * in_a_round} attempts)" in "\n".join(present(checked).format_text())
 
 
 def test_the_versions_of_which_kubernetes_requests_progress():

@@ -11,10 +11,11 @@ from click.testing import CliRunner
 
 import kubeproof
 from kubeproof.conformance.cli.main import cli
-from kubeproof.conformance.commands.verify.project import Project, read_table
+from kubeproof.conformance.commands.configuration import read_table
+from kubeproof.conformance.commands.conform.component import job as components
+from kubeproof.conformance.commands.verify.project import Project
 from kubeproof.conformance.conform.components import COMPONENTS
 from kubeproof.conformance.conform.store import result as store
-from kubeproof.conformance.jobs import components
 from kubeproof.conformance.nodes import etcd_raft_go
 from kubeproof.conformance.run.decision import Account, decide
 from tests.attacks.inputs import make_conform_apiserver
@@ -26,14 +27,10 @@ ROOT = Path(__file__).parents[3]
 WITH_VERDICT = [name for name in COMMANDS if "--junit" in list_flags(name)]
 FUNCTIONS = {"conform controller-manager": "conform", "conform scheduler": "conform"}
 NO_FUNCTION = {"report": "It is `check` with a page."}
-KEYS = {"operator": "operators"}
+KEYS = {"operator": "operators", "failover-time": "failover_time"}
 NO_KEY = {
     **NO_FUNCTION,
     "verify": "It reads the keys.",
-    "failover-time": "`failover` has the same flags in a file.",
-    "schedule": "It is about one moment of a cluster.",
-    "compare": "A correct library may differ from the reference. `nodes` checks its properties.",
-    **dict.fromkeys(("simulate", "bugs", "interaction"), "It checks the reference, and nothing of a repository."),
 }
 TWO_ZONES = "zones: {a: {control-plane: 2, workers: 2}, b: {control-plane: 1, workers: 2}}\nfailures: [zone]\n"
 

@@ -8,6 +8,7 @@ from typing import Any
 import pytest
 from msgspec import json
 
+from kubeproof.conformance.commands.verify import shipped as verify
 from kubeproof.conformance.explore.plain import make_initial_state
 from kubeproof.conformance.nodes import properties
 from kubeproof.conformance.nodes.catalogue import create_node
@@ -17,7 +18,7 @@ from kubeproof.conformance.nodes.programs import HASHICORP, PROGRAMS, TIKV, Prog
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.run import Header
 from kubeproof.conformance.run.verdict import InvalidInput, Verdict
-from kubeproof.conformance.scenarios import recorded, track_record, verify
+from kubeproof.conformance.scenarios import recorded, track_record
 from kubeproof.conformance.scenarios.compare import compare_observable
 from kubeproof.conformance.scenarios.explore import How, explore
 from kubeproof.conformance.scenarios.replay import replay

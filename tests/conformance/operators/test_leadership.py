@@ -10,7 +10,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from kubeproof.conformance.commands.operator.presenter import format_operator_result
+from kubeproof.conformance.commands.table import present
 from kubeproof.conformance.operators import leadership
 from kubeproof.conformance.operators.campaign import is_starved
 from kubeproof.conformance.operators.harness.inputs import CUTS, Fault, OperatorTest, Point, Step
@@ -85,7 +85,7 @@ def test_an_operator_stops_writing_before_its_lease_expires(run_campaign, tmp_pa
     for group in result.details.groups:
         assert group.effect.startswith("the operator writes ConfigMap a-1 ")
         assert "a successor may start" in "\n".join(group.writes)
-        assert "advice:   " + group.advice in "\n".join(format_operator_result(result))
+        assert "advice:   " + group.advice in "\n".join(present(result).format_text())
 
 
 @pytest.mark.parametrize(
@@ -103,7 +103,7 @@ def test_what_client_go_allows_is_a_hazard(run_campaign, tmp_path, options, id_)
     is_late = has_written_late(tmp_path / "journal")
     assert [hazard.id for hazard in result.details.hazards] == [id_] * is_late
     assert (PROPERTY in result.details.not_judged) == is_late
-    assert (f"hazard:   {id_}" in "\n".join(format_operator_result(result))) == is_late
+    assert (f"hazard:   {id_}" in "\n".join(present(result).format_text())) == is_late
 
 
 @pytest.mark.slow

@@ -9,7 +9,7 @@ import pytest
 from click.testing import CliRunner
 
 from kubeproof.conformance.cli.init import init
-from kubeproof.conformance.commands.verify.project import read_project
+from kubeproof.conformance.commands.configuration import read_project
 from kubeproof.conformance.operators.accepting import accept
 from kubeproof.conformance.operators.harness.record import Key
 from kubeproof.conformance.operators.plan import read_plan

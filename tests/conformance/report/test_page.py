@@ -14,6 +14,7 @@ from click.testing import CliRunner
 from kubeproof.conformance.check import check_file
 from kubeproof.conformance.cli.main import cli
 from kubeproof.conformance.commands.failover.outages import HEADS
+from kubeproof.conformance.commands.table import present
 from kubeproof.conformance.proofs.chain import list_links
 from kubeproof.conformance.report import write_report
 from kubeproof.conformance.run.limits import Limits
@@ -34,7 +35,7 @@ SCHEMES = [("light", 1280), ("dark", 800), ("light", 380)]
 
 def write(path: Path, *results: Result) -> Path:
     with path.open("wb") as file:
-        write_report(file, results)
+        write_report(file, [*map(present, results)])
     return path
 
 
@@ -179,7 +180,7 @@ def test_a_missing_extra_is_reported_before_the_work(monkeypatch: pytest.MonkeyP
 def test_a_page_without_a_browser() -> None:
     file = BytesIO()
     explored = Result("two", "exploration", Verdict.HOLDS, details={"distinct": 3, "levels": [1, 2]})
-    write_report(file, [explored, Result("x \ud800", "check", Verdict.UNKNOWN)])
+    write_report(file, [present(explored), present(Result("x \ud800", "check", Verdict.UNKNOWN))])
     page = file.getvalue().decode()
     assert 'title="1: 2"' in page
     assert "states <b>3</b>" in page

@@ -12,20 +12,19 @@ import pytest
 from click.testing import CliRunner
 from jsonschema import Draft202012Validator
 
-from kubeproof.conformance.cli import (
-    bugs,
-    check,
-    compare,
-    explore,
-    failover,
-    failover_time,
-    interaction,
-    manifests,
-    prove,
-    replay,
-    schedule,
-    simulate,
-)
+from kubeproof.conformance.commands.bugs import cli as bugs
+from kubeproof.conformance.commands.check import cli as check
+from kubeproof.conformance.commands.compare import cli as compare
+from kubeproof.conformance.commands.explore import cli as explore
+from kubeproof.conformance.commands.failover import cli as failover
+from kubeproof.conformance.commands.failover_time import cli as failover_time
+from kubeproof.conformance.commands.interaction import cli as interaction
+from kubeproof.conformance.commands.manifests import cli as manifests
+from kubeproof.conformance.commands.prove import cli as prove
+from kubeproof.conformance.commands.prove.text import format_proof
+from kubeproof.conformance.commands.replay import cli as replay
+from kubeproof.conformance.commands.schedule import cli as schedule
+from kubeproof.conformance.commands.simulate import cli as simulate
 from kubeproof.conformance.conform.campaign import ComponentUnderTest
 from kubeproof.conformance.conform.components import COMPONENTS
 from kubeproof.conformance.conform.reference import make_reference_command
@@ -198,5 +197,5 @@ def test_the_source_reads_details_by_attribute():
 
 def test_a_refuted_custom_property_is_explained_without_a_strength():
     details = ProofDetails(spec="lock", sentence="One holder.", source="a paper", steps=2)
-    lines = prove.format_proof(Result("lock.py alone", "proof", Verdict.VIOLATED, details=details), explain=True)
+    lines = format_proof(Result("lock.py alone", "proof", Verdict.VIOLATED, details=details), explain=True)
     assert lines[-1].strip() == "source: a paper"

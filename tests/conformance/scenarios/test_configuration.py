@@ -7,8 +7,9 @@ import pytest
 from click.testing import CliRunner
 from msgspec import inspect
 
+from kubeproof.conformance.commands.configuration import read_project
 from kubeproof.conformance.commands.verify.cli import verify
-from kubeproof.conformance.commands.verify.project import Project, read_project
+from kubeproof.conformance.commands.verify.project import Project
 from kubeproof.conformance.operators.accepting import accept
 from kubeproof.conformance.operators.plan import read_plan
 from kubeproof.conformance.run.configuration import InvalidKey, convert
@@ -28,7 +29,10 @@ VALUES = ["A.b", "a/b", " ", 1, 0, 1.5, True, None, [], [1], {}, {"odd": 1}]
         ),
         ("manifests = [\n'a',\n{ nodes = 0 },\n'b',\n]", "3: `nodes` in entry 2 of `manifests`: expected at least 1, got 0"),
         ("[manifests]\ncommand = '''\na\n'''\nzones = 1.5", "5: `zones` in `manifests`: expected a whole number, got 1.5"),
-        ("[other]\ncheck = 1\n[tool.kubeproof]\ncheck = [\n'a',\n2]", "6: entry 2 of `check`: expected text, got 2"),
+        (
+            "[other]\ncheck = 1\n[tool.kubeproof]\ncheck = [\n'a',\n2]",
+            "6: entry 2 of `check`: expected text or keys and values, got 2",
+        ),
         ("\n[[operators]]\nplan = 'a'", "2: entry 1 of `operators`: expected the key command, there is none"),
         ("[accept]\nobject = 'web'", "2: `object` in `accept`: expected KIND/NAME, such as deployment/web, got 'web'"),
     ],

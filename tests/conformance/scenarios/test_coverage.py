@@ -11,7 +11,7 @@ from click.testing import CliRunner
 
 import kubeproof
 from kubeproof.conformance.commands.explore.cli import explore as explore_command
-from kubeproof.conformance.commands.explore.presenter import format_exploration
+from kubeproof.conformance.commands.table import present
 from kubeproof.conformance.commands.verify.cli import verify as verify_command
 from kubeproof.conformance.explore import known_steps
 from kubeproof.conformance.run.limits import Limits
@@ -79,7 +79,7 @@ def walked(**parts: str) -> Result:
 
 
 def text(result: Result) -> str:
-    return "\n".join(format_exploration(result))
+    return "\n".join(present(result).format_text())
 
 
 # ---- nothing to check

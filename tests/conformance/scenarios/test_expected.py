@@ -9,7 +9,7 @@ import pytest
 
 from kubeproof.conformance.cli.junit import write_junit
 from kubeproof.conformance.cli.output import Report
-from kubeproof.conformance.commands.explore.presenter import format_exploration
+from kubeproof.conformance.commands.job import Job
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Result
 from kubeproof.conformance.scenarios.explore import explore
@@ -47,12 +47,12 @@ def test_an_unexpected_outcome_is_visible(
     monkeypatch.setattr("tempfile.tempdir", str(tmp_path))
     path = tmp_path / "own.yaml"
     path.write_text(text)
-    assert Report(as_json=False).check_all("exploration", [str(path)], judge, format_exploration) == code
+    assert Report(as_json=False).run_all(Job("exploration", str(path), judge)) == code
     lines = [each.strip() for each in capsys.readouterr().out.splitlines() if each.strip().startswith("expected")]
     assert lines == ([] if line is None else [line])
     junit = tmp_path / "junit.xml"
     with junit.open("wb") as file:
-        assert Report(as_json=True, files=((write_junit, file),)).check_all("exploration", [str(path)], judge) == code
+        assert Report(as_json=True, files=((write_junit, file),)).run_all(Job("exploration", str(path), judge)) == code
     answer = json.loads(capsys.readouterr().out)
     assert (answer["verdict"], answer["as_expected"]) == (verdict, as_expected)
     assert ("<failure" in junit.read_text()) is (code == 1)

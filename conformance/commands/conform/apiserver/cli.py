@@ -3,20 +3,18 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from pathlib import Path
 from typing import Any
 
 import click
-import msgspec
 
 from kubeproof.conformance.cli.command import Command, Option
 from kubeproof.conformance.cli.completion import make_id_completer
 from kubeproof.conformance.cli.durations import Seconds
-from kubeproof.conformance.cli.options import add_engine_options, create_out_folder, forbid_option, make_list_option
+from kubeproof.conformance.cli.options import add_engine_options, fill_options, forbid_option, make_list_option
 from kubeproof.conformance.cli.output import Report
-from kubeproof.conformance.commands.conform.apiserver.job import make_api_server_job
+from kubeproof.conformance.commands.conform.apiserver.job import make_jobs
+from kubeproof.conformance.commands.conform.apiserver.options import DEFAULTS, ApiServerOptions
 from kubeproof.conformance.run.verdict import InvalidInput
-from kubeproof.conformance.scenarios.entries import ApiServerEntry
 
 
 def _parse_commands(_context: click.Context, _parameter: click.Parameter, texts: Sequence[str]) -> dict[str, str]:
@@ -66,23 +64,25 @@ def _parse_commands(_context: click.Context, _parameter: click.Parameter, texts:
     cls=Option,
     aliases=["--seconds"],
     type=Seconds(0, 3600),
-    default="2s",
+    default=f"{DEFAULTS.duration}s",
     show_default=True,
     help="Run the clients for this time without a fault, and then under each fault.",
 )
-@click.option("--rounds", type=click.IntRange(1), default=1, show_default=True, metavar="N", help="Do that N times.")
+@click.option(
+    "--rounds", type=click.IntRange(1), default=DEFAULTS.rounds, show_default=True, metavar="N", help="Do that N times."
+)
 @click.option("--seed", type=click.IntRange(0), metavar="N", help="The seed of the clients' choices. Default: a random one.")
 @click.option(
     "--timeout",
     type=Seconds(0.1, 3600),
-    default="30s",
+    default=f"{DEFAULTS.timeout}s",
     show_default=True,
     help="Wait this long for a watch event, and four times as long for the recovery from a fault.",
 )
 @forbid_option
-@click.option("--out", type=click.Path(file_okay=False, path_type=Path), metavar="DIR", help="Save all Runs in this folder.")
+@click.option("--out", type=click.Path(file_okay=False), metavar="DIR", help="Save all Runs in this folder.")
 @add_engine_options
-def apiserver(out: Path | None, report: Report, **keys: Any) -> int:
+def apiserver(report: Report, **values: Any) -> int:
     """Test API servers with concurrent clients, enumerated races and faults.
 
     COMMAND starts a server, and gets the flags of kube-apiserver that the test needs. The default is the one on the PATH. With
@@ -96,6 +96,4 @@ def apiserver(out: Path | None, report: Report, **keys: Any) -> int:
       kubeproof conform apiserver --store 'kine --listen-address {address}'
       kubeproof conform apiserver --context a --context b --resource widgets.example.com --object widget.yaml
     """
-    job = make_api_server_job(msgspec.convert(keys, ApiServerEntry), out)
-    create_out_folder(out)
-    return report.run_all(job)
+    return report.run_all(*make_jobs(fill_options(ApiServerOptions, values), report.make_execution()))

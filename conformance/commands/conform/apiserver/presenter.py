@@ -6,25 +6,35 @@ server. A known hazard gets only a sentence in the terminal, since every run on 
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from functools import partial
 
 from kubeproof.conformance.report.hazards import tabulate_hazards
 from kubeproof.conformance.report.lines import INDENT, abridge, detail, indent, set_layout, wrap
-from kubeproof.conformance.report.results import format_result
+from kubeproof.conformance.report.opening import REPORT_TO_MAKERS
+from kubeproof.conformance.report.presenter import Presenter
 from kubeproof.conformance.report.tables import tabulate
 from kubeproof.conformance.run.details.apiserver import ApiServerDetails, Guarantee, LaneStep, ShrunkViolation
-from kubeproof.conformance.run.verdict import Result, Verdict
+from kubeproof.conformance.run.verdict import Verdict
 
 STEPS_MAX = 40
 """Of a longer example only the evidence and the faults are drawn."""
 
 
-def format_api_server_result(result: Result) -> list[str]:
-    """Return the result for people."""
-    if not isinstance(result.details, ApiServerDetails) or not result.details.requests:
-        return format_result(result)
-    return [*format_result(result), *format_guarantees(result.details, draws_hazards=False)]
+class ApiServerPresenter(Presenter[ApiServerDetails]):
+    """The tests of API servers."""
+
+    def format_text(self) -> list[str]:
+        lines = super().format_text()
+        if self.details.requests:
+            lines += format_guarantees(self.details, draws_hazards=False)
+        return lines
+
+    def format_block(self) -> Iterable[str]:
+        return format_guarantees(self.details, draws_hazards=True)
+
+    def advise_on_violation(self) -> str:
+        return REPORT_TO_MAKERS
 
 
 def format_guarantees(details: ApiServerDetails, *, draws_hazards: bool) -> list[str]:

@@ -3,18 +3,16 @@
 from __future__ import annotations
 
 from fractions import Fraction
-from pathlib import Path
 from typing import Any
 
 import click
-import msgspec
 
 from kubeproof.conformance.cli.command import Command
 from kubeproof.conformance.cli.durations import Duration
-from kubeproof.conformance.cli.options import Decorator, add_engine_options, create_out_folder, forbid_option, make_jobs_option
+from kubeproof.conformance.cli.options import Decorator, add_engine_options, fill_options, forbid_option, make_jobs_option
 from kubeproof.conformance.cli.output import Report
-from kubeproof.conformance.commands.conform.elector.job import DEFAULTS, make_elector_job
-from kubeproof.conformance.scenarios.entries import ElectorEntry
+from kubeproof.conformance.commands.conform.elector.job import make_jobs
+from kubeproof.conformance.commands.conform.elector.options import DEFAULTS, ElectorOptions
 
 
 def _convert_to_seconds(context: click.Context, parameter: click.Parameter, duration: Fraction) -> int:
@@ -44,10 +42,10 @@ def _make_marker_option(name: str, help_: str) -> Decorator:
 @click.option("--existing-lease", is_flag=True, help="Start each test with an empty Lease, for an elector that creates none.")
 @click.option("--only", metavar="REGEX", help="Run only the tests whose names match, and those without a fault that they need.")
 @forbid_option
-@click.option("--out", type=click.Path(file_okay=False, path_type=Path), metavar="DIR", help="Save all Runs in this folder.")
+@click.option("--out", type=click.Path(file_okay=False), metavar="DIR", help="Save all Runs in this folder.")
 @make_jobs_option("as many as the memory allows")
 @add_engine_options
-def elector(out: Path | None, jobs: int | None, report: Report, **keys: Any) -> int:
+def elector(report: Report, **values: Any) -> int:
     """Test leader election in any language, with a fault at each request.
 
     COMMAND starts a driver: a small program that runs the elector, and prints LEADING and STOPPED. It gets KUBECONFIG, and
@@ -59,6 +57,4 @@ def elector(out: Path | None, jobs: int | None, report: Report, **keys: Any) -> 
       kubeproof conform elector -- python examples/electors/driver.py
       kubeproof conform elector --only '^partition' --out runs -- ./driver
     """
-    job = make_elector_job(msgspec.convert(keys, ElectorEntry), out, jobs)
-    create_out_folder(out)
-    return report.run_all(job)
+    return report.run_all(*make_jobs(fill_options(ElectorOptions, values), report.make_execution()))

@@ -6,7 +6,8 @@ import re
 import shlex
 from pathlib import Path
 
-from kubeproof.conformance.commands.conform.elector.presenter import format_elector_result
+from kubeproof.conformance.commands.conform.elector.options import DEFAULTS, ElectorOptions
+from kubeproof.conformance.commands.execution import Execution, create_out_folder
 from kubeproof.conformance.commands.job import Job
 from kubeproof.conformance.operators.options import split_command
 from kubeproof.conformance.run.configuration import read_pattern
@@ -15,13 +16,10 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.names import require_known
 from kubeproof.conformance.run.progress import show_progress
 from kubeproof.conformance.run.verdict import InvalidInput, Result
-from kubeproof.conformance.scenarios.entries import ElectorEntry
-
-DEFAULTS = ElectorEntry(command=[])
 
 
-def make_elector_job(entry: ElectorEntry, out: Path | None, jobs: int | None) -> Job:
-    """Return the job that tests a driver, and saves all Runs in the existing folder `out`. Raises InvalidInput."""
+def make_jobs(options: ElectorOptions, _execution: Execution) -> list[Job]:
+    """Return the job that tests a driver. Raises InvalidInput."""
     require_extra("server", "kubeproof conform elector")
     from kubeproof.conformance.conform.elector.campaign import Plan
     from kubeproof.conformance.conform.elector.driver import Markers
@@ -31,28 +29,30 @@ def make_elector_job(entry: ElectorEntry, out: Path | None, jobs: int | None) ->
     from kubeproof.conformance.systems.election.trace.events import SECONDS_MAX, Timers
     from kubeproof.conformance.systems.election.trace.hazards import HAZARDS
 
-    command = split_command(entry.command)
+    command = split_command(options.command)
     if not command:
         raise InvalidInput("COMMAND", None, "expected the command of a driver after --; `kubeproof init --examples` has some")
-    require_known("--forbid", entry.forbid, HAZARDS)
-    if entry.lease > SECONDS_MAX:
-        raise InvalidInput("--lease", None, f"expected at most {SECONDS_MAX} seconds, got {entry.lease}")
-    timers = Timers(entry.lease, entry.renew, entry.retry)
+    require_known("--forbid", options.forbid, HAZARDS)
+    if options.lease > SECONDS_MAX:
+        raise InvalidInput("--lease", None, f"expected at most {SECONDS_MAX} seconds, got {options.lease}")
+    timers = Timers(options.lease, options.renew, options.retry)
     try:
         timers.compute_takeover_s()
     except ValueError:
         expected = "expected lease > renew > 1.2 * retry, as client-go does, even if the driver uses only some of them"
         raise InvalidInput("--lease, --renew and --retry", None, expected) from None
-    markers = Markers(_read_marker(entry.leading, "--leading"), _read_marker(entry.stopped, "--stopped"))
-    only = read_pattern(entry.only, "--only")
-    existing = EXISTING if entry.existing_lease else None
-    plan = Plan(command, timers, markers, only, entry.forbid, existing, jobs, _list_options(entry))
+    markers = Markers(_read_marker(options.leading, "--leading"), _read_marker(options.stopped, "--stopped"))
+    only = read_pattern(options.only, "--only")
+    existing = EXISTING if options.existing_lease else None
+    plan = Plan(command, timers, markers, only, options.forbid, existing, options.jobs, _list_flags(options))
+    out = Path(options.out) if options.out else None
+    create_out_folder(out)
 
     def check(subject: str, limits: Limits) -> Result:
         with interrupt_on_signals():
             return check_elector(subject, plan, out, limits, show_progress)
 
-    return Job(KIND, shlex.join(command), check, format_elector_result)
+    return [Job(KIND, shlex.join(command), check)]
 
 
 def _read_marker(text: str, option: str) -> re.Pattern[str]:
@@ -62,12 +62,12 @@ def _read_marker(text: str, option: str) -> re.Pattern[str]:
     return pattern
 
 
-def _list_options(entry: ElectorEntry) -> list[str]:
+def _list_flags(options: ElectorOptions) -> list[str]:
     """Return the options that differ from their defaults, for the command that repeats a test."""
-    options = []
+    flags = []
     for key in ("lease", "renew", "retry", "leading", "stopped"):
-        if getattr(entry, key) != getattr(DEFAULTS, key):
-            options.append(f"--{key}={getattr(entry, key)}")
-    if entry.existing_lease:
-        options.append("--existing-lease")
-    return options + [f"--forbid={hazard}" for hazard in entry.forbid]
+        if getattr(options, key) != getattr(DEFAULTS, key):
+            flags.append(f"--{key}={getattr(options, key)}")
+    if options.existing_lease:
+        flags.append("--existing-lease")
+    return flags + [f"--forbid={hazard}" for hazard in options.forbid]

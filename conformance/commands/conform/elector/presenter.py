@@ -6,24 +6,33 @@ terminal, since every elector has some.
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 
 from kubeproof.conformance.report.hazards import tabulate_hazards
 from kubeproof.conformance.report.lines import abridge, detail, indent, keep_whole
-from kubeproof.conformance.report.opening import state_outcome
-from kubeproof.conformance.report.results import format_guard, format_heading, format_result
+from kubeproof.conformance.report.opening import REPORT_TO_MAKERS
+from kubeproof.conformance.report.presenter import Presenter
+from kubeproof.conformance.report.results import format_guard, format_heading
 from kubeproof.conformance.report.tables import tabulate
 from kubeproof.conformance.run.details.elector import ElectorDetails, ElectorFinding
-from kubeproof.conformance.run.verdict import Result, Verdict
+from kubeproof.conformance.run.verdict import Verdict
 
 TESTS_SHOWN = 4
 
 
-def format_elector_result(result: Result) -> list[str]:
-    """Return the result for people."""
-    if not isinstance(result.details, ElectorDetails) or not result.details.tests:
-        return format_result(result)
-    return [*format_heading(result), *indent([state_outcome(result)]), *format_elector_findings(result.details)]
+class ElectorPresenter(Presenter[ElectorDetails]):
+    """The tests of an elector."""
+
+    def format_text(self) -> list[str]:
+        if not self.details.tests:
+            return super().format_text()
+        return [*format_heading(self), *indent([self.state_outcome()]), *self.format_block()]
+
+    def format_block(self) -> Iterable[str]:
+        return format_elector_findings(self.details)
+
+    def advise_on_violation(self) -> str:
+        return REPORT_TO_MAKERS
 
 
 def format_elector_findings(details: ElectorDetails) -> list[str]:

@@ -12,10 +12,10 @@ import click
 
 from kubeproof.conformance.cli.command import Command, Option
 from kubeproof.conformance.cli.durations import Seconds
-from kubeproof.conformance.cli.options import add_engine_options
+from kubeproof.conformance.cli.options import add_engine_options, fill_options
 from kubeproof.conformance.cli.output import Report
 from kubeproof.conformance.cli.record import ask_for_user
-from kubeproof.conformance.scenarios.entries import StoreEntry
+from kubeproof.conformance.commands.conform.store.options import DEFAULTS, StoreOptions
 
 
 @click.command("store", cls=Command, manual="conform-store.md")
@@ -33,7 +33,7 @@ from kubeproof.conformance.scenarios.entries import StoreEntry
 @click.option(
     "--timeout",
     type=Seconds(0.1, 3600),
-    default="12s",
+    default=f"{DEFAULTS.timeout}s",
     show_default=True,
     help="Wait this long for a response, an event or a notification.",
 )
@@ -43,7 +43,7 @@ from kubeproof.conformance.scenarios.entries import StoreEntry
     cls=Option,
     aliases=["--race-seconds"],
     type=Seconds(0, 86400),
-    default="10s",
+    default=f"{DEFAULTS.duration}s",
     show_default=True,
     help="Repeat each check of a race for this time.",
 )
@@ -53,7 +53,7 @@ from kubeproof.conformance.scenarios.entries import StoreEntry
     help="The Kubernetes that will use the store. Older ones work without progress requests. Default: a current one.",
 )
 @add_engine_options
-def store(user: str | None, report: Report, **keys: Any) -> int:
+def store(user: str | None, report: Report, **values: Any) -> int:
     """Check whether a store with etcd's API gives Kubernetes what it needs.
 
     Each need is checked on its own, with the requests of kube-apiserver. All keys are below /kubeproof/, and are deleted at the
@@ -64,6 +64,6 @@ def store(user: str | None, report: Report, **keys: Any) -> int:
       kubeproof conform store --endpoint http://127.0.0.1:2379 --compact
       kubeproof conform store --endpoint https://127.0.0.1:2379 --cacert ca.crt --cert client.crt --key client.key --no-compact
     """
-    from kubeproof.conformance.commands.conform.store.job import make_store_job
+    from kubeproof.conformance.commands.conform.store.job import make_jobs
 
-    return report.run_all(make_store_job(StoreEntry(**keys), ask_for_user(user)))
+    return report.run_all(*make_jobs(fill_options(StoreOptions, values), report.make_execution(), ask_for_user(user)))

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from kubeproof.conformance.commands.conform.store.presenter import format_store_result
+from kubeproof.conformance.commands.conform.store.options import StoreOptions
+from kubeproof.conformance.commands.execution import Execution
 from kubeproof.conformance.commands.job import Job
 from kubeproof.conformance.conform.store.result import KIND, Options, check_store
 from kubeproof.conformance.record.etcd.client import User
@@ -12,21 +13,20 @@ from kubeproof.conformance.run.configuration import read_pattern
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.progress import show_progress
 from kubeproof.conformance.run.verdict import InvalidInput, Result
-from kubeproof.conformance.scenarios.entries import StoreEntry
 from kubeproof.impl.release import parse_version
 
 
-def make_store_job(entry: StoreEntry, user: User | None = None) -> Job:
+def make_jobs(options: StoreOptions, _execution: Execution, user: User | None = None) -> list[Job]:
     """Return the job that tests a running store. Raises InvalidInput."""
     try:
-        release = None if entry.release is None else parse_version(entry.release)
+        release = None if options.release is None else parse_version(options.release)
     except ValueError as error:
         raise InvalidInput("--release", None, str(error)) from None
-    security = Security(entry.cacert, entry.cert, entry.key, user)
-    options = Options(security, entry.compact, read_pattern(entry.only, "--only"), entry.timeout, entry.duration, release)
+    security = Security(options.cacert, options.cert, options.key, user)
+    plan = Options(security, options.compact, read_pattern(options.only, "--only"), options.timeout, options.duration, release)
 
     def check(url: str, limits: Limits) -> Result:
         with interrupt_on_signals():
-            return check_store(url, options, limits, show_progress)
+            return check_store(url, plan, limits, show_progress)
 
-    return Job(KIND, entry.endpoint, check, format_store_result)
+    return [Job(KIND, options.endpoint, check)]

@@ -6,29 +6,39 @@ and what breaks without it. Differences from etcd that do not harm Kubernetes fo
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from functools import partial
 
 from kubeproof.conformance.report.lines import INDENT, abridge, detail, indent, set_layout, wrap
-from kubeproof.conformance.report.results import format_result, make_printable
+from kubeproof.conformance.report.opening import REPORT_TO_MAKERS
+from kubeproof.conformance.report.presenter import Presenter
+from kubeproof.conformance.report.results import make_printable
 from kubeproof.conformance.run.details.store import StoreDetails, StoreNeed
-from kubeproof.conformance.run.verdict import Result, Verdict
+from kubeproof.conformance.run.verdict import Verdict
 
 
-def format_store_result(result: Result) -> list[str]:
-    """Return the result for people."""
-    return [*format_result(result), *format_needs(result)]
+class StorePresenter(Presenter[StoreDetails]):
+    """The tests of a store."""
+
+    def format_text(self) -> list[str]:
+        return [*super().format_text(), *self.format_block()]
+
+    def format_block(self) -> Iterable[str]:
+        return format_needs(self.details)
+
+    def advise_on_violation(self) -> str:
+        return REPORT_TO_MAKERS
 
 
-def format_needs(result: Result) -> list[str]:
+def format_needs(details: StoreDetails) -> list[str]:
     """Return the table of the needs. Of what Kubernetes does not use, only the differences from etcd are listed."""
-    if not isinstance(result.details, StoreDetails) or not result.details.needs:
+    if not details.needs:
         return []
-    needs = [row for row in result.details.needs if row.required]
+    needs = [row for row in details.needs if row.required]
     unmet = [row for row in needs if row.verdict != Verdict.HOLDS]
     heads = "verdict", "need", "without it"
     lines = abridge(_tabulate_needs(heads, needs), _tabulate_needs(heads, unmet), "met need", len(needs) - len(unmet))
-    differences = [row for row in result.details.needs if not row.required and row.verdict != Verdict.HOLDS]
+    differences = [row for row in details.needs if not row.required and row.verdict != Verdict.HOLDS]
     heads = "verdict", "differs from etcd", "why it does not matter"
     return lines + detail(_tabulate_needs(heads, differences), "harmless difference", len(differences))
 

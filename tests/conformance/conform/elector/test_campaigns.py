@@ -8,7 +8,7 @@ from functools import partial
 import pytest
 
 from kubeproof.conformance.check.check import check_file
-from kubeproof.conformance.commands.conform.elector.presenter import format_elector_result
+from kubeproof.conformance.commands.table import present
 from kubeproof.conformance.conform.elector.locks import LockFormat
 from kubeproof.conformance.run.gaps import GapKind
 from kubeproof.conformance.run.limits import Limits
@@ -265,7 +265,7 @@ def test_a_finding_has_a_timeline_the_seconds_and_a_text_for_upstream(tmp_path):
     assert "kubeproof conform elector --only '^partition-silent$' -- ./driver" in report
     assert "\n".join(finding.timeline) in report
     assert "driver-1  LEADING" in (tmp_path / "partition-silent.log").read_text()
-    assert "guard gives_up_in_time fails" in "\n".join(format_elector_result(result))
+    assert "guard gives_up_in_time fails" in "\n".join(present(result).format_text())
 
 
 def test_a_leader_that_waits_for_its_successor_is_late_by_a_clear_margin():

@@ -2,7 +2,9 @@
 
 import pytest
 
-from kubeproof.conformance.failover.search.result import read_plan
+from kubeproof.conformance.commands.configuration import HERE
+from kubeproof.conformance.commands.expectations import read_expectations
+from kubeproof.conformance.failover.search.result import Expectations, read_plan
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.scenarios.scenario import list_stated, load
@@ -24,9 +26,13 @@ def plan(tmp_path, monkeypatch):
             (tmp_path / "cluster.yaml").write_text(cluster)
             files.append("cluster.yaml")
         scenario = load("failover", settings, files=files)
-        return read_plan("failover", scenario, list_stated("failover", settings), parse_invariant_options(always, ()), Limits())[
-            1
-        ]
+        return read_plan(
+            "failover",
+            scenario,
+            list_stated("failover", settings),
+            Expectations(parse_invariant_options(always, ()), *read_expectations(HERE)),
+            Limits(),
+        )[1]
 
     return make_plan
 

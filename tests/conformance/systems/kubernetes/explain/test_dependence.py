@@ -11,7 +11,7 @@ import pytest
 from benchmarks.explain_speed import AuditedCluster, build_template
 from benchmarks.mutated_writes import check_log
 from kubeproof.conformance.check import check_file
-from kubeproof.conformance.report.opening import describe_work
+from kubeproof.conformance.commands.table import present
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.explain import worlds
@@ -131,7 +131,7 @@ def test_without_a_decided_write_the_property_is_not_checked():
     events = select(record_running(), "update", "endpointslices")
     result = check(events)
     assert ID in result.details.not_judged
-    assert f"0 of {len(events)} writes decided" in describe_work(result)
+    assert f"0 of {len(events)} writes decided" in present(result).describe_work()
 
 
 def test_a_log_may_end_between_the_writes_of_a_batch():

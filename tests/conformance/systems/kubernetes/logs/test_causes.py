@@ -9,7 +9,9 @@ from io import BytesIO
 import pytest
 
 from kubeproof.conformance.check import check_file
-from kubeproof.conformance.commands.check.time_axis import build_time_axis, format_incident_report
+from kubeproof.conformance.commands.check.presenter import CheckPresenter
+from kubeproof.conformance.commands.check.time_axis import build_time_axis
+from kubeproof.conformance.commands.table import present
 from kubeproof.conformance.report import write_report
 from kubeproof.conformance.run.details.check import FieldDifference, UnexplainedWrite, WriteCounts
 from kubeproof.conformance.run.details.evidence import Evidence, PropertyViolation
@@ -61,7 +63,7 @@ def log_fields(time, fields):
 @pytest.mark.parametrize("error", [FORBIDDEN, REFUSED, "an error that no table has"], ids=["forbidden", "refused", "other"])
 def test_the_error_of_a_candidate_is_quoted_whole(tmp_path, form, error):
     result = saved(tmp_path, {"a": [(second, error) for second in (1, 3, 5)]}, LEASE_ERRORS[form])
-    what, _, why = format_incident_report(result)[:3]
+    what, _, why = CheckPresenter(result, has_timeline=True).format_text()[:3]
     assert result.verdict is Verdict.UNKNOWN
     assert error in result.message
     assert what.startswith("At 23:59:31 UTC, a cannot acquire")
@@ -82,7 +84,7 @@ def test_a_lost_lease_has_the_error_of_its_requests_and_a_nearby_sign(tmp_path, 
         "a": [(1, ACQUIRES), (99, f"{RETRIEVING}: Unauthorized"), (100, TIMES_OUT)],
         "api": [(second, f'"Unable to authenticate the request" err="{EXPIRED}"')],
     }
-    assert format_incident_report(saved(tmp_path, logs, klog))[:3] == [
+    assert CheckPresenter(saved(tmp_path, logs, klog), has_timeline=True).format_text()[:3] == [
         "At 00:01:10 UTC, a fails to renew Lease kcm.",
         "This affects Lease kube-system/kcm.",
         f'The logs state the cause "Unauthorized"{sign}.',
@@ -143,7 +145,7 @@ def test_two_leaders_of_a_term_hold_only_with_two_cluster_ids(tmp_path, wrapper,
     a, b = (start(0, member, 7, id_) if id_ else [] for member, id_ in zip("ab", ids, strict=True))
     result = saved(tmp_path, {"cp-a": [*a, *wins(4, "a", 8)], "cp-b": [*b, *second_win]}, wrapper=wrapper)
     assert result.verdict == verdict
-    assert ("term 8" in format_incident_report(result)[0]) == (verdict != "holds")
+    assert ("term 8" in CheckPresenter(result, has_timeline=True).format_text()[0]) == (verdict != "holds")
 
 
 @pytest.mark.long
@@ -204,12 +206,16 @@ def test_a_wrong_write_is_a_diff_in_the_lanes_of_its_process_and_its_workload(tm
 def test_a_violation_opens_the_report_even_if_its_log_is_gone(tmp_path):
     result = check_audit_log(tmp_path, MOVED)
     (tmp_path / "audit.log").unlink()
-    assert format_incident_report(result)[0].startswith("A property is violated: line 4: pod shop/web-5d-a is on n1")
+    assert (
+        CheckPresenter(result, has_timeline=True)
+        .format_text()[0]
+        .startswith("A property is violated: line 4: pod shop/web-5d-a is on n1")
+    )
 
 
 def test_failed_requests_of_an_audit_log_are_quoted(tmp_path):
     result = check_audit_log(tmp_path, [make_request(second, "patch", "web-5d-a", "", 403) for second in (1, 2)])
-    what, _, why = format_incident_report(result)[:3]
+    what, _, why = CheckPresenter(result, has_timeline=True).format_text()[:3]
     assert what == "At 23:59:31 UTC, ann cannot patch pods shop/web-5d-a: 403 Forbidden (2 such responses in 1.0 s)."
     assert FORBIDDEN in why
 
@@ -225,10 +231,10 @@ def test_a_diff_follows_the_names_of_items_and_hides_secrets():
 def test_an_error_stays_text(tmp_path):
     pytest.importorskip("jinja2")
     result = saved(tmp_path, {"a": [(1, "</script><img>\x07")]}, LEASE_ERRORS["text"])
-    write_report(page := BytesIO(), [result])
+    write_report(page := BytesIO(), [present(result)])
     assert b"<img" not in page.getvalue()
     assert b"&lt;img&gt;" in page.getvalue()
-    assert "\x07" not in "".join(format_incident_report(result))
+    assert "\x07" not in "".join(CheckPresenter(result, has_timeline=True).format_text())
 
 
 @pytest.mark.long
@@ -242,7 +248,7 @@ def test_an_unexplained_write_is_compared_with_the_reference(tmp_path, status, l
     result.details.writes = {"job": WriteCounts(1234, 1, 0, 0, 0)}
     marks = [mark for lane in (build_time_axis(result) or {}).get("lanes", ()) for mark in lane["marks"]]
     assert [(mark["kind"], mark["diff"][2:]) for mark in marks] == [("doubt", ["- image: web", "+ image: <img>"])] * lanes
-    write_report(page := BytesIO(), [result])
+    write_report(page := BytesIO(), [present(result)])
     assert b"<img" not in page.getvalue()
     assert b"<td>1,234</td>" in page.getvalue()
     assert (b"+ image: &lt;img&gt;" in page.getvalue()) == bool(lanes)
@@ -251,7 +257,7 @@ def test_an_unexplained_write_is_compared_with_the_reference(tmp_path, status, l
 def test_an_unconfirmed_write_opens_the_report(tmp_path):
     result = check_audit_log(tmp_path, MOVED[:2])
     result.details.unconfirmed = [PropertyViolation("rule", "a pod too many", [Evidence(result.subject, 2, "a gap")])]
-    what, subject = format_incident_report(result)[:2]
+    what, subject = CheckPresenter(result, has_timeline=True).format_text()[:2]
     assert (what, subject) == ("At 23:59:32 UTC, a pod too many (not proven).", "This affects Deployment shop/web.")
 
 
@@ -297,7 +303,7 @@ def log_apply(time, took):
 
 def test_slow_applies_are_reported_by_the_slowest(tmp_path):
     result = saved(tmp_path, {"a": [(1, "1.2s"), (20, "156.8ms"), (21, "6.66s"), (22, "900ms"), (23, "1..s")]}, log_apply)
-    what, _, why = format_incident_report(result)[:3]
+    what, _, why = CheckPresenter(result, has_timeline=True).format_text()[:3]
     assert what == "At 23:59:50 UTC, a applies a request slowly (up to 6.7s, 4 times)."
     assert why == "The logs state no cause."
 
@@ -316,7 +322,10 @@ def test_a_shutdown_is_reported_once_with_or_without_an_election(tmp_path, earli
 
 def test_a_denial_names_the_impersonated_user(tmp_path):
     denial = make_request(1, "get", "web", "", 403) | {"impersonatedUser": {"username": "bob"}}
-    assert "bob (impersonated by ann) cannot get" in format_incident_report(check_audit_log(tmp_path, [denial]))[0]
+    assert (
+        "bob (impersonated by ann) cannot get"
+        in CheckPresenter(check_audit_log(tmp_path, [denial]), has_timeline=True).format_text()[0]
+    )
 
 
 @pytest.mark.parametrize(
@@ -337,9 +346,9 @@ def test_a_denial_during_a_start_is_no_incident(tmp_path, requests, is_incident)
         event = make_request(second, verb, "web", "", code) | {"user": {"username": "system:kube-scheduler"}, "level": "Metadata"}
         event.pop("responseObject", None)
         events.append(event | {"annotations": {"authorization.k8s.io/decision": "forbid" if code == 403 else "allow"}})
-    assert ("Forbidden" in format_incident_report(check_audit_log(tmp_path, events))[0]) == is_incident
+    assert ("Forbidden" in CheckPresenter(check_audit_log(tmp_path, events), has_timeline=True).format_text()[0]) == is_incident
 
 
 def test_a_warning_affects_only_those_with_its_error(tmp_path):
     logs = {"a": [(1, FORBIDDEN)], "b": [(2, FORBIDDEN)], "c": [(300, FORBIDDEN.replace("ann", "bob"))]}
-    assert format_incident_report(saved(tmp_path, logs, klog))[1] == "This affects a and b."
+    assert CheckPresenter(saved(tmp_path, logs, klog), has_timeline=True).format_text()[1] == "This affects a and b."

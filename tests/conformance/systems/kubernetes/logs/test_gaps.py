@@ -9,7 +9,7 @@ import pytest
 
 import kubeproof
 from kubeproof.conformance.check import check_file
-from kubeproof.conformance.report.results import format_check_result
+from kubeproof.conformance.commands.table import present
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.kubernetes.objects.fields import REQUIRED, ZONE
 from tests.conformance.systems.kubernetes.logs.cluster_logs import LEASE, STEP_S, Logs, pod_spec, time
@@ -55,7 +55,7 @@ def replace_after(phase):
 
 
 def print_result(logs, folder):
-    return "\n".join(format_check_result(check_file(str(logs.save(folder, ("audit.log",))), None, Limits())))
+    return "\n".join(present(check_file(str(logs.save(folder, ("audit.log",))), None, Limits())).format_text())
 
 
 def decide(events, rule):

@@ -10,7 +10,7 @@ from typing import Any
 import pytest
 
 from kubeproof.conformance.check import check_file
-from kubeproof.conformance.report.results import format_result
+from kubeproof.conformance.commands.table import present
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Result, Verdict
 from kubeproof.conformance.systems.kubernetes.logs.facts.properties import PROPERTIES
@@ -339,7 +339,7 @@ def test_planted_bug(tmp_path: Path, name: str) -> None:
         return
     spec, action, guard = guards[name]
     assert result.details["guard"] == {"spec": spec, "action": action, "guard": guard}
-    assert format_result(result)[2] == f"          rejected by {spec}.{action}: guard {guard} fails"
+    assert present(result).format_text()[2] == f"          rejected by {spec}.{action}: guard {guard} fails"
 
 
 def test_an_address_is_given_to_another_service(tmp_path: Path) -> None:

@@ -15,7 +15,7 @@ from benchmarks.explain_speed import NAMESPACE, AuditedCluster, write_log
 from benchmarks.snapshot_speed import list_objects
 from kubeproof.conformance.check import check_file, check_merged
 from kubeproof.conformance.check.grouping import group_paths
-from kubeproof.conformance.report.results import format_check_result
+from kubeproof.conformance.commands.table import present
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.kubernetes.explain.calls import Call
 from kubeproof.conformance.systems.kubernetes.logs.facts.objects import guess_resource
@@ -209,7 +209,7 @@ def test_a_damaged_snapshot_is_invalid(check, cluster, damage, message):
 def test_a_log_without_its_start_gets_the_command(tmp_path, cluster):
     result = check_file(write_log(tmp_path / "audit.log", cluster.events), None, Limits())
     assert result.details.snapshot_command == COMMAND
-    assert any("snapshot.yaml" in line for line in format_check_result(result))
+    assert any("snapshot.yaml" in line for line in present(result).format_text())
     assert COMMAND in Path(__file__).parents[5].joinpath("docs/snapshots.md").read_text()
     assert not {"secrets", "configmaps", "cm"} & {*COMMAND.split()[2].split(",")}
 

@@ -12,7 +12,7 @@ import pytest
 
 from kubeproof.conformance.cli.junit import write_junit
 from kubeproof.conformance.cli.sarif import write_sarif
-from kubeproof.conformance.commands.explore.presenter import format_exploration
+from kubeproof.conformance.commands.table import present
 from kubeproof.conformance.explore.explorer import Broken, Exploration
 from kubeproof.conformance.explore.graph import Way
 from kubeproof.conformance.explore.plain import generate_successors, make_initial_state
@@ -240,10 +240,10 @@ def test_without_delays_a_surplus_pod_is_beyond_the_bounds() -> None:
 def test_hazards_are_reported_with_runs_that_replay() -> None:
     result = explore("failover", ["fault=pause", "deletions=0"], Limits())
     assert result.verdict is Verdict.HOLDS
-    assert format_exploration(result)[0].endswith("2 of 3 hazards reachable: more_pods, two_leaders")
+    assert present(result).format_text()[0].endswith("2 of 3 hazards reachable: more_pods, two_leaders")
     sarif, junit = io.BytesIO(), io.BytesIO()
-    write_sarif(sarif, [result])
-    write_junit(junit, [result])
+    write_sarif(sarif, [present(result)])
+    write_junit(junit, [present(result)])
     assert [each["ruleId"] for each in json.loads(sarif.getvalue())["runs"][0]["results"]] == [
         "hazard/more_pods",
         "hazard/two_leaders",

@@ -10,7 +10,7 @@ import pytest
 
 import kubeproof
 from kubeproof.conformance.check import check_file
-from kubeproof.conformance.report.results import format_check_result
+from kubeproof.conformance.commands.table import present
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.raft.facts import logs
 from tests.conformance.systems.raft.facts.samples import ORDERED, Fact, by_node, outcome, text, without
@@ -359,7 +359,7 @@ def test_a_silent_node_may_be_a_bug_of_the_library() -> None:
 
 def test_a_violation_names_both_causes(tmp_path: Path) -> None:
     (tmp_path / "log").write_bytes(text(BUGS["a lost vote"][1]))
-    assert [each.strip() for each in format_check_result(check_file(str(tmp_path / "log"), None, Limits()))[1:4]] == [
+    assert [each.strip() for each in present(check_file(str(tmp_path / "log"), None, Limits())).format_text()[1:4]] == [
         "durable_state: node 2 has lost its vote for node 1 in term 1 in a restart",
         "line 5: node 2 votes for node 1 in term 1",
         "line 12: node 2 restarts in term 1 without a vote, and its last log index is 1",

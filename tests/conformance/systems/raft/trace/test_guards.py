@@ -14,7 +14,7 @@ import pytest
 from msgspec.structs import replace as changed
 
 from kubeproof.conformance.check import check_file
-from kubeproof.conformance.report.results import format_result
+from kubeproof.conformance.commands.table import present
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.run import Header, RunWriter
 from kubeproof.conformance.systems.raft.simulation.liveness import LIVENESS
@@ -506,11 +506,11 @@ def test_a_result_tells_it(tmp_path: Path) -> None:
     result = check_file(str(path), None, Limits())
     assert result.as_json()["guard"] == {"spec": "raft", "action": "grant_vote", "guard": "voted_for_no_other"}
     assert re.fullmatch(r"it votes for node \d in term \d after it has voted for node \d", str(result.as_json()["reason"]))
-    assert "rejected by raft.grant_vote: guard voted_for_no_other fails" in format_result(result)[2]
+    assert "rejected by raft.grant_vote: guard voted_for_no_other fails" in present(result).format_text()[2]
 
 
 def test_a_result_without_guard_does_not() -> None:
     result = check_file(str(BAD), None, Limits())
     assert result.property == "durable_state"
     assert "guard" not in result.as_json()
-    assert not any("no step of" in line for line in format_result(result))
+    assert not any("no step of" in line for line in present(result).format_text())

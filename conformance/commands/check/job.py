@@ -1,0 +1,153 @@
+"""The jobs of `kubeproof check` and `report`.
+
+This is the one place that chooses how files are checked: one by one, as the logs of one cluster, or against a specification.
+check/ detects each format and runs its checker.
+"""
+
+from __future__ import annotations
+
+import shlex
+from dataclasses import replace
+from functools import partial
+
+from msgspec import structs
+
+from kubeproof.conformance.catalogue import FORMAT_NAMES
+from kubeproof.conformance.commands.check.history_model import open_history_model
+from kubeproof.conformance.commands.check.options import CheckOptions
+from kubeproof.conformance.commands.check.presenter import CheckPresenter
+from kubeproof.conformance.commands.execution import Execution
+from kubeproof.conformance.commands.job import CheckInput, Job, hash_inputs
+from kubeproof.conformance.commands.options import list_assignments
+from kubeproof.conformance.commands.table import prefer
+from kubeproof.conformance.run.details.check import CheckDetails
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.names import require_known
+from kubeproof.conformance.run.releases import read_release
+from kubeproof.conformance.run.run import peek_header
+from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
+
+
+def make_jobs(options: CheckOptions, execution: Execution, *, has_replay: bool = False) -> list[Job]:
+    """Return a job for each trace. With `has_replay`, a result names the command that repeats it. Raises InvalidInput."""
+    return execution.distribute(_list_jobs(options, execution, has_replay=has_replay), execution.cluster)
+
+
+def make_report_jobs(options: CheckOptions, execution: Execution) -> list[Job]:
+    """Return the jobs of `report`, which also tell incidents and replay counterexamples. Raises InvalidInput."""
+
+    model = options.model
+    has_counterexamples = any(header and header.is_counterexample for header in map(peek_header, options.files))
+    if has_counterexamples and model and ".py" in model:  # The file has their model, and none of a client history.
+        options = structs.replace(options, model=None)
+    replays = has_counterexamples and options.spec is None and not options.merge
+    present = prefer(partial(CheckPresenter, all_violations=options.all, has_timeline=True), CheckDetails)
+
+    def report(check: CheckInput, path: str, limits: Limits) -> Result:
+        result = _check_or_replay(check, model, path, limits) if replays else check(path, limits)
+        return present(result).complete().result
+
+    jobs = [job._replace(judge=partial(report, job.judge), present=present) for job in _list_jobs(options, execution)]
+    return execution.distribute(jobs, execution.cluster)
+
+
+def _list_jobs(options: CheckOptions, execution: Execution, *, has_replay: bool = False) -> list[Job]:
+    options.require_valid(has_cluster=execution.cluster is not None)
+    # A mistake in one of these is reported once, not for each file.
+    if options.format is not None:
+        require_known("--format", [options.format], FORMAT_NAMES)
+    _parse_invariants(options)
+    with open_history_model(options.model):
+        pass
+    processors = 1 if execution.cluster else execution.processors
+    present = prefer(partial(CheckPresenter, all_violations=options.all), CheckDetails)
+
+    def check(trace: CheckOptions, _subject: str, limits: Limits) -> Result:
+        result = _check_trace(trace, processors, limits)
+        if not has_replay:
+            return result
+        command = shlex.join(["kubeproof", "check", *trace.files, *trace.list_flags()])
+        return replace(result, details=result.details | CheckDetails(replay=command))
+
+    traces = [structs.replace(options, files=files) for files in _group_files(options)]
+    return [
+        Job(trace.kind, " ".join(trace.files), partial(check, trace), present, fingerprint=partial(_hash_trace, trace))
+        for trace in traces
+    ]
+
+
+def _group_files(options: CheckOptions) -> list[list[str]]:
+    """Return the files of each trace."""
+    from kubeproof.conformance.check.grouping import group_paths
+
+    if options.merge:
+        return [options.files]
+    if options.spec is None and options.rules is None and options.release is None:
+        return group_paths(options.files)
+    return [[path] for path in options.files]
+
+
+def _check_trace(options: CheckOptions, processors: int, limits: Limits) -> Result:
+    """Check all files of the options as one trace."""
+    from kubeproof.conformance.check import check_file, check_merged
+
+    if options.spec is not None:
+        from kubeproof.conformance.check.specification import check_against
+
+        return check_against(options.spec, options.files, options.format, limits)
+    if options.merge or len(options.files) > 1:
+        return check_merged(
+            options.files,
+            options.format,
+            limits,
+            _parse_invariants(options),
+            clock_skew=options.clock_skew,
+            cache_lag_s=options.cache_lag,
+            scheduler_profiles=options.scheduler_profiles,
+            custom_controllers=options.custom_controllers,
+            jobs=processors,
+        )
+    with open_history_model(options.model) as model:
+        return check_file(
+            options.files[0],
+            options.format,
+            limits,
+            all_violations=options.all,
+            model=model,
+            invariants=_parse_invariants(options),
+            rules=options.rules,
+            release=None if options.release is None else read_release(options.release),
+            cache_lag_s=options.cache_lag,
+            scheduler_profiles=options.scheduler_profiles,
+            custom_controllers=options.custom_controllers,
+            jobs=processors,
+        )
+
+
+def _parse_invariants(options: CheckOptions) -> tuple[object, ...]:
+    if not (options.always or options.eventually):
+        return ()
+    from kubeproof.conformance.systems.kubernetes.invariants import parse_invariant_options
+
+    return parse_invariant_options(list_assignments(options.always), list_assignments(options.eventually))
+
+
+def _hash_trace(options: CheckOptions) -> str | None:
+    if options.spec or options.model:  # They may depend on any file.
+        return None
+    return hash_inputs(options, options.files)
+
+
+def _check_or_replay(check: CheckInput, model: str | None, path: str, limits: Limits) -> Result:
+    """Check a trace, or replay a counterexample."""
+    from kubeproof.conformance.scenarios.counterexamples import check_counterexample, needs_model
+
+    header = peek_header(path)
+    if model and ".py" in model and not (header and needs_model(header)):
+        raise InvalidInput(path, None, "expected only counterexamples of a custom model with this --model")
+    if header is None or not header.is_counterexample:
+        return check(path, limits)
+    # Raft's counterexamples are also traces, but no trace shows a violation of liveness.
+    if header.system == "raft" and (checked := check(path, limits)).verdict is not Verdict.HOLDS:
+        return checked
+    return check_counterexample(path, header, limits, model)

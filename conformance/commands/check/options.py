@@ -1,0 +1,71 @@
+"""The options of `kubeproof check`."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from msgspec import structs
+
+from kubeproof.conformance.commands.options import Invariants, Options, Seconds, list_assignments, reject_option
+from kubeproof.conformance.run.releases import GivenRelease
+
+
+class CheckOptions(Options):
+    """Traces or logs, and what they are checked against."""
+
+    files: list[str]
+    format: str | None = None
+    spec: str | None = None
+    merge: bool = False
+    rules: str | None = None
+    model: str | None = None
+    always: Invariants = []
+    eventually: Invariants = []
+    release: GivenRelease = None
+    clock_skew: Seconds | None = None
+    cache_lag: Seconds | None = None
+    all: bool = False
+    scheduler_profiles: list[str] = []
+    custom_controllers: list[str] = []
+
+    kind = "check"
+    patterns = ("files",)
+
+    def require_valid(self, *, has_cluster: bool) -> None:
+        """Raise InvalidInput for options that exclude each other."""
+        if not self.files:
+            raise reject_option("files", "expected a trace or a log")
+        if self.spec is not None:
+            flags = [word.partition("=")[0] for word in self.list_flags()]
+            if has_cluster:
+                flags.append("--ray")
+            for flag in flags:
+                if flag not in ("--spec", "--format", "--merge"):
+                    raise reject_option(flag, f"expected no {flag} with --spec")
+        if has_cluster and (self.merge or "-" in self.files):
+            problem = "expected files, and no --merge, with --ray: each file is checked by itself, on any machine"
+            raise reject_option("--merge", problem)
+        if self.merge and self.rules is not None:
+            raise reject_option("--rules", "expected no --merge with --rules: a Run has the events of all nodes in one file")
+        if self.merge and self.release is not None:
+            raise reject_option("--release", "expected no --merge with --release, which is for a file of recorded responses")
+        if self.clock_skew is not None and not self.merge:
+            problem = "expected --merge with --clock-skew: the lines of one file are taken in their order"
+            raise reject_option("--clock-skew", problem)
+
+    def list_flags(self) -> Iterator[str]:
+        """Yield the options as they are written on the command line."""
+        repeated = {
+            "always": ("--always", list_assignments(self.always)),
+            "eventually": ("--eventually", list_assignments(self.eventually)),
+            "scheduler_profiles": ("--scheduler-profile", self.scheduler_profiles),
+            "custom_controllers": ("--custom-controller", self.custom_controllers),
+        }
+        for name, value in structs.asdict(self).items():
+            if name in repeated:
+                flag, texts = repeated[name]
+                yield from (f"{flag}={text}" for text in texts)
+            elif value is True:
+                yield f"--{name}"
+            elif name != "files" and value is not None and value is not False:
+                yield f"--{name.replace('_', '-')}={value}"

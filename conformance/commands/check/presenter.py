@@ -1,0 +1,144 @@
+"""Presents the result of `kubeproof check` and `report`. time_axis.py loads the readers of logs, so only incidents import it."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass, replace
+from typing import TYPE_CHECKING
+
+from kubeproof.conformance.commands.check import operations, writes
+from kubeproof.conformance.report.fields import get_evidence, get_line
+from kubeproof.conformance.report.lines import detail, indent
+from kubeproof.conformance.report.opening import point_to_help
+from kubeproof.conformance.report.presenter import Presenter
+from kubeproof.conformance.report.results import format_findings, format_rejection
+from kubeproof.conformance.run.details.check import CheckDetails
+from kubeproof.conformance.run.details.evidence import Evidence, PropertyViolation
+from kubeproof.conformance.run.details.manifests import ManifestViolation
+from kubeproof.conformance.run.gaps import GapKind
+
+if TYPE_CHECKING:
+    from kubeproof.conformance.report.pictures import Picture
+
+
+@dataclass
+class CheckPresenter(Presenter[CheckDetails]):
+    """One checked trace. With `has_timeline`, the text also tells the incident in the logs of a control plane."""
+
+    all_violations: bool = False
+    has_timeline: bool = False
+
+    template = "commands/check/section.html"
+    format_write_diff = staticmethod(writes.format_write_diff)
+
+    @property
+    def violations(self) -> Sequence[PropertyViolation]:
+        return self.details.violations or ()
+
+    @property
+    def replay(self) -> str | None:
+        return self.details.replay or None
+
+    def sort_evidence(self, evidence: Sequence[Evidence]) -> Sequence[Evidence]:
+        """Sort by time if the incident has that of each line. JSON starts with the line that completes the violation."""
+        incident = self.details.incident
+        if not incident:
+            return evidence
+        times: dict[tuple[str | None, int | None], float]
+        times = {(band.file, band.line): band.begin for lane in incident.lanes for band in lane.bands if band.kind == "leader"}
+        times |= {(mark.file, mark.line): mark.time for lane in incident.lanes for mark in lane.marks}
+        if all((item.file, item.line) in times for item in evidence):
+            return sorted(evidence, key=lambda item: times[item.file, item.line])
+        return evidence
+
+    def list_work(self, *, has_statistics: bool) -> Iterator[str]:
+        yield from super().list_work(has_statistics=has_statistics)
+        counts = (self.details.writes or {}).values()
+        decided = sum(own.explained + own.unexplained for own in counts)
+        if total := decided + sum(own.undecided for own in counts):
+            yield f"{decided:,} of {total:,} writes decided"
+
+    def advise_on_gaps(self) -> str:
+        if all(gap.kind is GapKind.UNCHECKED for gap in self.result.gaps):
+            return "next: for a verdict, check a recording that has what is missing"
+        return ""
+
+    def advise_on_violation(self) -> str:
+        advice = super().advise_on_violation()
+        if not advice:
+            return f"next: {self._choose_next_step()}"
+        if self.details.format != "kubernetes":  # The advice names only a harmless cause.
+            return f"next: {advice}; otherwise {self._choose_next_step()}"
+        return advice
+
+    def _choose_next_step(self) -> str:
+        match self.details:
+            case CheckDetails(spec=str(), format="specification"):
+                return "correct the implementation, its log or the specification; `hidden` names the actions that are not logged"
+            case CheckDetails(format="kubernetes"):  # Its built-in properties have advice.
+                return "find out what has made the cited change"
+            case CheckDetails(violations=[ManifestViolation(), *_]):
+                return "`kubeproof manifests` suggests a change of the workload"
+        return f"look for the bug in the system that was recorded, or in its recorder; {point_to_help(self.result)}"
+
+    def format_text(self) -> list[str]:
+        lines = [*super().format_text(), *indent(writes.format_log_notes(self.details))]
+        if not (self.has_timeline and self.details.incident):
+            return lines
+        from kubeproof.conformance.commands.check.time_axis import format_incident_report
+
+        return format_incident_report(self.result, lines)
+
+    def format_findings(self) -> list[str]:
+        return format_findings(self, all_violations=self.all_violations)
+
+    def format_evidence(self) -> Iterator[str]:
+        if self.details.spec:  # The message names the guard and the rejected event.
+            return format_rejection(self, get_evidence(self.result)[1:], has_guard=False)
+        return super().format_evidence()
+
+    def format_unchecked(self) -> list[str]:
+        lines = super().format_unchecked()
+        if skipped := self.details.skipped_files:
+            lines += detail([f"skipped, not recognised: {', '.join(skipped)}"], "unrecognised file", len(skipped))
+        return lines
+
+    def complete(self) -> CheckPresenter:
+        if not self.details.incident:
+            return self
+        from kubeproof.conformance.commands.check.time_axis import complete_incident
+
+        return replace(self, result=complete_incident(self.result))
+
+    def list_opening_sentences(self) -> list[str]:
+        summary = self.details.incident.summary if self.details.incident else ()
+        return [*summary, *super().list_opening_sentences()]
+
+    def draw(self, steps: Sequence[Evidence]) -> Picture:
+        from kubeproof.conformance.report.history import FACTS
+        from kubeproof.conformance.report.pictures import draw_facts, draw_run, is_drawable
+
+        path = self.result.subject
+        if self.details.format == "run" and is_drawable(path):
+            return draw_run(path, steps, get_line(self.result), rules=self.details.rules or None)
+        if self.details.format == FACTS and is_drawable(path):
+            return draw_facts(path, steps, get_line(self.result))
+        return super().draw(steps)
+
+    def lay_out_operations(self) -> tuple[list[str], list[operations.Bar], int]:
+        """Return the bars of a client history."""
+        return operations.lay_out_operations(self.details)
+
+    def build_time_axis(self) -> Mapping[str, object] | None:
+        """Return the data of the incident's picture, if there is one."""
+        if not self.details.incident:
+            return None
+        from kubeproof.conformance.commands.check.time_axis import build_time_axis
+
+        return build_time_axis(self.result)
+
+    def format_legend(self) -> str:
+        """Explain that picture."""
+        from kubeproof.conformance.commands.check.time_axis import format_legend
+
+        return format_legend(self.result)

@@ -1,0 +1,76 @@
+"""Formats what became of the writes of controllers in an audit log, and how to decide more of them."""
+
+from __future__ import annotations
+
+from collections import Counter
+
+from msgspec.structs import asdict
+
+from kubeproof.conformance.report.lines import abridge, detail, indent, keep_first, keep_whole
+from kubeproof.conformance.run.details.check import CheckDetails, UnexplainedWrite
+from kubeproof.conformance.run.details.evidence import PropertyViolation
+
+SHOWN_MAX = 5
+"""By default at most this many writes of one sort are printed, and this many fields of each."""
+
+
+def format_log_notes(details: CheckDetails) -> list[str]:
+    """Return what was assumed and what is in doubt, and how to check more."""
+    body = []
+    if isinstance(lag_s := details.cache_lag_s, int | float):
+        body += detail([f"assumed: caches lag by at most {lag_s:g} s, or longer after a disturbance (--cache-lag)"], "assumption")
+    body += _format_writes(details)
+    body += keep_first([f"hazard: {_cite_write(hazard)}" for hazard in details.former_leaders or ()], 1, "more hazard")
+    doubted = set()
+    for suspect in details.unconfirmed or ():
+        doubt = [f"unconfirmed: {_cite_write(suspect)}", *[f"  {write.what}" for write in suspect.evidence]]
+        body += detail(doubt, "more unconfirmed write", 1) if suspect.property in doubted else doubt
+        doubted.add(suspect.property)
+    if details.snapshot_command:
+        body.append(f"to decide more writes, take a snapshot, copy the log again, and check both: `{details.snapshot_command}`")
+    body += _advise_on_policy(details)
+    return body
+
+
+def _cite_write(violation: PropertyViolation) -> str:
+    write = violation.evidence[0]
+    return f"{write.file}:{write.line}: {violation.property}: {violation.message}"
+
+
+def _advise_on_policy(details: CheckDetails) -> list[str]:
+    if details.provider and details.not_judged:
+        advice = "to check more, run `kubeproof record kubernetes --all-fields`, and add the audit log of that time"
+        return [f"the audit policy of {details.provider} is fixed: {advice}"]
+    if not details.audit_rules:
+        return []
+    from kubeproof.conformance.systems.kubernetes.logs.policy import lacks_writes
+
+    lines = detail([keep_whole(f"audit rule for {', '.join(names)}: {rule}") for rule, names in details.audit_rules.items()])
+    if lacks_writes(details.audit_rules):
+        lines.append("to check more, log with the policy of `kubeproof check --audit-policy`")
+    return lines
+
+
+def _format_writes(details: CheckDetails) -> list[str]:
+    """Return how many writes of controllers the reference explains, and the first unexplained ones with their diffs."""
+    totals: Counter[str] = Counter()
+    for counts in (details.writes or {}).values():
+        totals += Counter(asdict(counts))
+    if not totals:
+        return []
+    lines = detail(["writes of controllers: " + ", ".join(f"{count:,} {status}" for status, count in totals.most_common())])
+    for number, write in enumerate(write for write in details.unexplained_writes or () if write.status != "undecided"):
+        diff = abridge(format_write_diff(write), format_write_diff(write, SHOWN_MAX))
+        if write.doubt:
+            diff.append(f"not proven: {write.doubt}")
+        entry = [f"{write.status}: {write.file}:{write.line}: {write.controller}", *indent(diff, "  ")]
+        lines += entry if number < SHOWN_MAX else detail(entry, f"more {write.status} write", 1)
+    return lines
+
+
+def format_write_diff(write: UnexplainedWrite, max_fields: int | None = None) -> list[str]:
+    """Return the lines of a diff from the reference's write to the logged one."""
+    lines = [f"- reference: {write.reference or 'no write'}", f"+ logged:    {write.request or 'no write'}"]
+    for difference in write.differences[:max_fields]:
+        lines += [f"- {difference.field}: {difference.reference}", f"+ {difference.field}: {difference.logged}"]
+    return lines

@@ -1,0 +1,38 @@
+"""The options of `kubeproof compare`."""
+
+from __future__ import annotations
+
+import msgspec
+
+from kubeproof.conformance.commands.options import (
+    Assignments,
+    Count,
+    Options,
+    Positive,
+    list_assignments,
+    require_distinct_settings,
+)
+from kubeproof.conformance.run.verdict import InvalidInput
+
+
+class CompareOptions(Options):
+    """A Raft library, and the scenarios in which it is compared with the reference."""
+
+    scenarios: list[str]
+    node: str
+    observable: bool = False
+    settings: Assignments = msgspec.field(default=[], name="set")
+    steps: Positive | None = None
+    seed: Count = 1
+
+    kind = "comparison"
+    patterns = ("scenarios",)
+
+    def require_valid(self) -> None:
+        """Raise InvalidInput for options that exclude each other."""
+        require_distinct_settings(list_assignments(self.settings))
+        if self.observable and self.steps:
+            raise InvalidInput("--steps", None, "expected no --steps with --observable: random walks compare the whole state")
+
+
+DEFAULTS = CompareOptions(scenarios=[], node="")

@@ -1,0 +1,114 @@
+"""Reads the configuration of a user's repository: kubeproof.toml, or `[tool.kubeproof]` in its pyproject.toml.
+
+It lists what `kubeproof verify` checks, and has invariants and defaults for other commands. verify/project.py declares its keys.
+This module finds and validates it, with the line of each error, and expands its patterns of files.
+"""
+
+from __future__ import annotations
+
+import tomllib
+from collections.abc import Iterable, Iterator
+from contextlib import suppress
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+from kubeproof.conformance.commands.toml_lines import find_line
+from kubeproof.conformance.run.configuration import InvalidKey, convert
+from kubeproof.conformance.run.files import read_small
+from kubeproof.conformance.run.verdict import InvalidInput
+
+if TYPE_CHECKING:
+    from kubeproof.conformance.commands.verify.project import Project
+
+HERE = Path()
+"""The paths and commands of a configuration are relative to its folder, so that must be the current one."""
+FILE = "pyproject.toml"
+OWN_FILE = "kubeproof.toml"
+"""For repositories without a pyproject.toml. It has the keys of the table, without its heading."""
+TABLE = "[tool.kubeproof]"
+BYTES_MAX = 1 << 20
+
+
+def read_table(folder: Path) -> Any:
+    """Return the configuration in a folder as TOML has it, or None if there is none. Raises InvalidInput."""
+    own = _read_toml(folder / OWN_FILE)
+    tools = _get_tool_table(_read_toml(folder / FILE))
+    if own is not None and tools is not None:
+        raise InvalidInput(str(folder / OWN_FILE), None, f"expected either this file or {TABLE} in {FILE}, got both")
+    return tools if own is None else _get_tool_table(own) or own
+
+
+def read_project(folder: Path) -> Project | None:
+    """Return the configuration in a folder, or None if there is none. Raises InvalidInput."""
+    table = read_table(folder)
+    if table is None:
+        return None
+    from kubeproof.conformance.commands.verify.project import Project, check_releases  # It has all commands' options.
+
+    try:
+        project = convert(table, Project)
+        check_releases(project)
+    except InvalidKey as error:
+        raise locate_error(folder, error) from None
+    return project
+
+
+def locate_error(folder: Path, error: InvalidKey) -> InvalidInput:
+    """Add the file and the line of the configuration to the error about one of its keys."""
+    path = find_configuration(folder) or folder / FILE
+    heading = ("tool", "kubeproof") if _get_tool_table(_read_toml(path)) else ()
+    return InvalidInput(str(path), find_line(read_source(path), (*heading, *error.keys)), error.describe())
+
+
+def find_configuration(folder: Path) -> Path | None:
+    """Return the file with the configuration in a folder, if there is one."""
+    if (folder / OWN_FILE).is_file():
+        return folder / OWN_FILE
+    with suppress(InvalidInput):
+        if _get_tool_table(_read_toml(folder / FILE)) is not None:
+            return folder / FILE
+    return None
+
+
+def name_configuration(folder: Path) -> str:
+    """Return what messages call the configuration in a folder."""
+    return str(folder / OWN_FILE) if (folder / OWN_FILE).is_file() else f"{folder / FILE}: {TABLE}"
+
+
+def _read_toml(path: Path) -> dict[str, Any] | None:
+    try:
+        return tomllib.loads(read_source(path)) if path.is_file() else None
+    except (tomllib.TOMLDecodeError, UnicodeDecodeError) as error:
+        raise InvalidInput(str(path), None, f"not valid TOML: {error}") from None
+    except RecursionError:
+        raise InvalidInput(str(path), None, "not valid TOML: its values are nested too deeply") from None
+
+
+def read_source(path: Path) -> str:
+    """Return the text of a configuration. Raises InvalidInput."""
+    return read_small(path, BYTES_MAX).decode("utf-8-sig")
+
+
+def _get_tool_table(value: dict[str, Any] | None) -> Any:
+    tools = (value or {}).get("tool")
+    return tools.get("kubeproof") if isinstance(tools, dict) else None
+
+
+def expand_patterns(patterns: Iterable[str], folder: Path) -> Iterator[str]:
+    """Yield the files of each pattern. One that matches nothing is kept, so that its check reports it."""
+    for pattern in patterns:
+        has_wildcard = any(character in pattern for character in "*?[")
+        if has_wildcard and (matches := _glob(pattern, folder)):
+            yield from matches
+        else:
+            yield pattern
+
+
+def _glob(pattern: str, folder: Path) -> list[str]:
+    root = Path(pattern).anchor
+    try:
+        if root:
+            return sorted(map(str, Path(root).glob(pattern.lstrip(root))))
+        return sorted(str(path.relative_to(folder)) for path in folder.glob(pattern))
+    except ValueError as error:
+        raise InvalidInput(name_configuration(folder), None, f"{pattern}: {error}") from None

@@ -1,0 +1,56 @@
+"""Reads the invariants and the accepted violations of a configuration, for `manifests`, `explore failover` and `verify`."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Sequence
+from contextlib import suppress
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from kubeproof.conformance.commands.configuration import FILE, OWN_FILE, locate_error, read_project, read_source
+from kubeproof.conformance.run.configuration import reject_key
+from kubeproof.conformance.run.verdict import InvalidInput
+
+if TYPE_CHECKING:
+    from kubeproof.conformance.systems.kubernetes.invariants import Invariant
+    from kubeproof.conformance.systems.kubernetes.manifests.accepted import Acceptance
+
+
+def read_expectations(folder: Path) -> tuple[tuple[Invariant, ...], list[Acceptance]]:
+    """Return the invariants for manifests and the accepted violations from the configuration in a folder."""
+    from kubeproof.conformance.systems.kubernetes.invariants import read_invariants
+    from kubeproof.conformance.systems.kubernetes.manifests.accepted import parse_configured
+
+    if (project := read_project(folder)) is None:
+        return (), []
+    path = folder / (OWN_FILE if (folder / OWN_FILE).is_file() else FILE)
+    lines = read_source(path).split("\n")
+
+    def find_pattern(pattern: str) -> int | None:  # tomllib tells no positions
+        return next((number for number, line in enumerate(lines, 1) if re.match(rf"[^#]*{pattern}", line)), None)
+
+    def find_key(*keys: str | int) -> int | None:
+        line: int | None = locate_error(folder, reject_key(("invariants", *keys), "")).args[1]
+        return line
+
+    accepted = [parse_configured(entry, str(path), find_pattern(re.escape(entry.reason[:40]))) for entry in project.accept]
+    invariants = read_invariants(project.invariants, str(path), find_key, has_tables=True)
+    return tuple(invariant.resolve() for invariant in invariants), accepted
+
+
+def read_former_invariants(folder: Path, current: Sequence[Invariant]) -> Sequence[Invariant]:
+    """Return the valid invariants of a base. Without a usable configuration, it gets the current ones."""
+    from kubeproof.conformance.systems.kubernetes.invariants import read_invariants
+
+    project = None
+    with suppress(InvalidInput):
+        project = read_project(folder)
+    if project is None:
+        return current
+    valid = []
+    for name, given in project.invariants.items():
+        with suppress(InvalidInput):
+            [invariant] = read_invariants({name: given}, "the base", has_tables=True)
+            valid.append(invariant.resolve())
+    return valid

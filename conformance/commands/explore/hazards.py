@@ -1,0 +1,34 @@
+"""Selects and counts the hazards in the result of an exploration."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from kubeproof.conformance.run.details.exploration import ExplorationDetails, ExploredHazard
+from kubeproof.conformance.run.verdict import Result
+
+OUTAGE = "outage"
+"""The hazard in which a control plane accepts no more writes. It is too grave to be only a name in a list."""
+
+
+def list_reachable_hazards(result: Result) -> list[ExploredHazard]:
+    """Return the hazards that are reachable."""
+    return [hazard for hazard in _get_all_hazards(result) if hazard.steps is not None]
+
+
+def summarize_hazards(result: Result) -> str:
+    """Return how many hazards are reachable, and which. It is empty if the result looks for none."""
+    total = len(_get_all_hazards(result))
+    if not total:
+        return ""
+    names = [hazard.id for hazard in list_reachable_hazards(result)]
+    summary = f"{len(names)} of {total} hazard{'' if total == 1 else 's'} reachable"
+    if OUTAGE in names:
+        summary = f"the fault stops the cluster; {summary}"
+    return f"{summary}: {', '.join(names)}" if names else summary
+
+
+def _get_all_hazards(result: Result) -> Sequence[ExploredHazard]:
+    if isinstance(result.details, ExplorationDetails):
+        return result.details.observable or ()
+    return ()

@@ -1,0 +1,143 @@
+"""The jobs of `kubeproof explore`.
+
+They have three modes: the exhaustive search (scenarios/explore.py), random walks (scenarios/walk.py), and the table of all
+failovers (scenarios/failover_table.py).
+"""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Callable, Iterator
+from contextlib import ExitStack
+from dataclasses import replace
+from functools import partial
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from msgspec import structs
+
+from kubeproof.conformance.commands.execution import Execution
+from kubeproof.conformance.commands.explore.inputs import UserInputs, explore_input, has_files, load_input
+from kubeproof.conformance.commands.explore.options import ExploreOptions
+from kubeproof.conformance.commands.job import Job, hash_inputs
+from kubeproof.conformance.commands.options import list_assignments, require_distinct_settings
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.verdict import Result
+
+if TYPE_CHECKING:
+    from kubeproof.conformance.scenarios.explore import How
+    from kubeproof.conformance.scenarios.failover_table import Table
+
+
+def make_jobs(options: ExploreOptions, execution: Execution) -> list[Job]:
+    """Return a job for each scenario and model, or for each cell of the table. Raises InvalidInput."""
+    from kubeproof.conformance.scenarios.explore import How
+
+    options = resolve_options(options, execution)
+    execution.keep_runs()
+    if options.all:
+        return _make_cell_jobs(make_table(options), execution)
+    names = [*options.scenarios, *options.models]
+    # All workers share a single search. Of several, each is done by one worker.
+    is_single_search = len(names) == 1 and not options.walks
+    executor = None if is_single_search else execution.cluster
+    how = How(
+        threads=(execution.jobs or 1) if executor else execution.processors,
+        exact=options.exact,
+        checkpoint=Path(options.checkpoint) if options.checkpoint else None,
+        keeps_steps=True,
+        refines=tuple(options.refines),
+        node=options.node,
+        cluster=execution.cluster if is_single_search else None,
+        keeps_own_steps=options.keep_steps,
+        forbids=tuple(options.forbid),
+    )
+    check = partial(_take_walks, options, execution.tell) if options.walks else partial(_search, options, how)
+    jobs = [
+        Job(options.kind, name, check, is_local=bool(options.checkpoint), fingerprint=partial(_hash_scenario, options, name))
+        for name in names
+    ]
+    return execution.distribute(jobs, executor)
+
+
+def resolve_options(options: ExploreOptions, execution: Execution) -> ExploreOptions:
+    """Return valid options in which the group has become scenarios, and the release a setting. Raises InvalidInput."""
+    from kubeproof.conformance.scenarios.scenario import select_release
+
+    settings = [*list_assignments(options.settings), *select_release(options.release)]
+    require_distinct_settings(settings)
+    scenarios = [*options.scenarios, *_list_group(options, execution.tell)]
+    options = structs.replace(options, scenarios=scenarios, group=None, settings=settings, release=None)
+    options.require_valid(has_cluster=execution.cluster is not None)
+    return options
+
+
+def _list_group(options: ExploreOptions, tell: Callable[[str], object]) -> Iterator[str]:
+    if options.group is None:
+        return
+    from kubeproof.conformance.scenarios.scenario import list_shipped, load
+    from kubeproof.conformance.scenarios.track_record import find_skip_reason
+
+    for path in list_shipped(options.group):
+        if options.release and load(path.stem).find_release() is None:
+            tell(f"skipped: {path.stem}: it has no release of Kubernetes")
+        elif options.node is None and (why := find_skip_reason(load(path.stem))):
+            tell(f"skipped: {path.stem}: {why}")
+        else:
+            yield path.stem
+
+
+def collect_inputs(options: ExploreOptions) -> UserInputs:
+    """Return what the user adds to the scenario `failover`."""
+    return UserInputs(options.files, list_assignments(options.always), list_assignments(options.eventually))
+
+
+def _search(options: ExploreOptions, how: How, name: str, limits: Limits) -> Result:
+    from kubeproof.conformance.explore.progress import progress_line
+    from kubeproof.conformance.scenarios.explore import explore_scenario
+    from kubeproof.conformance.scenarios.own_model import import_model
+
+    settings = list_assignments(options.settings)
+    with progress_line() as show:
+        how = replace(how, progress=show)
+        if name not in options.models:
+            return explore_input(name, settings, collect_inputs(options), limits, how)
+        with import_model(name) as own:
+            return explore_scenario(name, own.make_scenario(settings=settings), limits, how)
+
+
+def _take_walks(options: ExploreOptions, tell: Callable[[str], object], name: str, limits: Limits) -> Result:
+    from kubeproof.conformance.scenarios.own_model import import_model
+    from kubeproof.conformance.scenarios.walk import walk
+
+    settings = list_assignments(options.settings)
+    with ExitStack() as stack:
+        if name in options.models:
+            scenario = stack.enter_context(import_model(name)).make_scenario(settings=settings)
+        else:
+            scenario = load_input(name, settings, collect_inputs(options), options.node, tell)
+        return walk(name, scenario, options.walks or 0, options.seed, limits, tuple(options.forbid))
+
+
+def _hash_scenario(options: ExploreOptions, name: str) -> str | None:
+    """Return None for custom code and for the folders of a user, which may depend on any file."""
+    if name in options.models or options.node or options.refines or options.files or has_files(name):
+        return None
+    return hash_inputs(structs.replace(options, scenarios=[name]), [name] if os.path.exists(name) else [])
+
+
+def make_table(options: ExploreOptions) -> Table:
+    """Return the table of `--all` for resolved options. Raises InvalidInput."""
+    from kubeproof.conformance.scenarios.explore import How
+    from kubeproof.conformance.scenarios.failover_table import Table
+
+    how = How(exact=options.exact, forbids=tuple(options.forbid))
+    return Table(options.scenarios[0], list_assignments(options.settings), how, has_pairs=options.pairs)
+
+
+def _make_cell_jobs(table: Table, execution: Execution) -> list[Job]:
+    from kubeproof.conformance.scenarios.ahead import Ahead
+
+    kind = ExploreOptions.kind
+    ahead = Ahead(kind, table.explore_cell, [*table.cells], execution.limits, execution.make_executor(), table.get_batch)
+    return [Job(kind, subject, lambda subject, _: ahead(subject), is_local=True) for subject in table.cells]

@@ -1,0 +1,63 @@
+"""The options of `kubeproof explore`."""
+
+from __future__ import annotations
+
+from typing import Literal
+
+import msgspec
+
+from kubeproof.conformance.commands.options import Assignments, Count, Invariants, Options, Positive, reject_option
+from kubeproof.conformance.run.releases import GivenRelease
+
+
+class ExploreOptions(Options):
+    """Scenarios and custom models, and how they are searched. `files` and invariants are for the scenario `failover`."""
+
+    scenarios: list[str] = []
+    models: list[str] = []
+    group: Literal["quick", "full", "bugs"] | None = None
+    files: list[str] = []
+    all: bool = False
+    pairs: bool = False
+    settings: Assignments = msgspec.field(default=[], name="set")
+    release: GivenRelease = None
+    exact: bool = False
+    checkpoint: str | None = None
+    refines: list[str] = []
+    forbid: list[str] = []
+    always: Invariants = []
+    eventually: Invariants = []
+    node: str | None = None
+    keep_steps: bool = False
+    walks: Positive | None = None
+    seed: Count = 1
+
+    kind = "exploration"
+    patterns = ("scenarios", "files")
+
+    def require_valid(self, *, has_cluster: bool) -> None:
+        """Raise InvalidInput for options that exclude each other. The scenarios must include those of the group."""
+        count = len(self.scenarios) + len(self.models)
+        has_inputs = self.files or self.always or self.eventually
+        if not count:
+            raise reject_option("scenarios", "expected a SCENARIO, --model, --group or --list")
+        if has_inputs and (count != 1 or self.models or self.all or self.node):
+            problem = "expected one SCENARIO, and no --all, --model or --node, with files, --always or --eventually"
+            raise reject_option("scenarios", problem)
+        if self.node is not None and self.models:
+            raise reject_option("--node", "expected no --node with --model: a model has no nodes")
+        if self.walks and (self.exact or self.checkpoint or self.refines):
+            raise reject_option("--walks", "expected no --exact, --checkpoint or --refines with --walks, which visit few states")
+        if self.checkpoint is not None and count > 1:
+            raise reject_option("--checkpoint", "expected one SCENARIO or --model with --checkpoint")
+        if has_cluster and (self.exact or self.checkpoint):
+            raise reject_option("--ray", "expected no --exact or --checkpoint with --ray")
+        if self.pairs and not self.all:
+            raise reject_option("--pairs", "expected --all with --pairs; a single pair is --set fault=FIRST,SECOND faults=2")
+        if self.all and len(self.scenarios) != 1:
+            raise reject_option("--all", "expected one SCENARIO with --all: kubeproof explore failover --all")
+        if self.all and (self.models or self.node or self.walks or self.checkpoint or self.refines):
+            raise reject_option("--all", "expected no --model, --node, --walks, --checkpoint or --refines with --all")
+
+
+DEFAULTS = ExploreOptions()

@@ -1,0 +1,27 @@
+"""Presents one failure of a control plane. outages.py has the table of all its failures."""
+
+from __future__ import annotations
+
+from kubeproof.conformance.commands.failover import outage_charts, outages, plane_drawing
+from kubeproof.conformance.report.presenter import Presenter
+from kubeproof.conformance.run.details.failover import FailoverDetails
+
+
+class FailoverPresenter(Presenter[FailoverDetails]):
+    """What one failure does to a control plane."""
+
+    template = "commands/failover/section.html"
+    overview_template = "commands/failover/clusters.html"
+    hidden_figures = ("failure",)
+
+    # The templates call these.
+    outages = outages
+    outage_charts = outage_charts
+    draw_plane = staticmethod(plane_drawing.draw_plane)
+
+    @property
+    def title(self) -> str:
+        return f"{self.result.subject}: {self.details.failure}"
+
+    def format_text(self) -> list[str]:
+        return outages.format_cluster([self.result])

@@ -1,0 +1,15 @@
+"""The options of `kubeproof interaction`."""
+
+from __future__ import annotations
+
+from kubeproof.conformance.commands.options import Options
+
+
+class InteractionOptions(Options):
+    """Test files of etcd-io/raft."""
+
+    files: list[str]
+    rewrite: bool = False
+
+    kind = "interaction"
+    patterns = ("files",)

@@ -1,0 +1,24 @@
+"""Presents the result of `kubeproof interaction`, with the diff of the directive that has failed."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+
+from kubeproof.conformance.report.presenter import Presenter
+from kubeproof.conformance.run.details.raft import InteractionDetails
+
+
+class InteractionPresenter(Presenter[InteractionDetails]):
+    """One test file of etcd-io/raft."""
+
+    hidden_figures = ("diff",)
+
+    def format_evidence(self) -> Iterator[str]:
+        yield from super().format_evidence()
+        yield from self.format_block()
+
+    def format_block(self) -> Iterable[str]:
+        return (self.details.diff or "").splitlines()
+
+    def advise_on_violation(self) -> str:
+        return "next: correct the expected output in the file, or let --rewrite replace it by the reference's"

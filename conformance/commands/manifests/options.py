@@ -1,0 +1,14 @@
+"""The options of `kubeproof manifests`."""
+
+from __future__ import annotations
+
+from kubeproof.conformance.commands.options import Invariants
+from kubeproof.conformance.systems.kubernetes.manifests.settings import Settings
+
+
+class ManifestsOptions(Settings, kw_only=True):
+    """The engine's settings, and what the job adds to them."""
+
+    always: Invariants = []
+    eventually: Invariants = []
+    no_suggestions: bool = False

@@ -1,0 +1,53 @@
+"""The jobs of `kubeproof prove`. proofs/ runs the solver."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from functools import partial
+
+from kubeproof.conformance.commands.execution import Execution
+from kubeproof.conformance.commands.job import Job, split_job
+from kubeproof.conformance.commands.prove.options import ProveOptions
+from kubeproof.conformance.commands.prove.presenter import ProofPresenter
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.progress import show_progress
+from kubeproof.conformance.run.verdict import Result
+
+
+def make_jobs(options: ProveOptions, execution: Execution) -> Iterator[Job]:
+    """Yield a job for each property or mutant."""
+
+    def prove(limits: Limits) -> list[Result]:
+        return [*prove_specifications(options, execution, limits)]
+
+    return split_job(options.kind, " ".join(options.specs), prove, partial(ProofPresenter, explain=options.explain))
+
+
+def prove_specifications(
+    options: ProveOptions, execution: Execution, limits: Limits, *, resumes: bool = False
+) -> Iterable[Result]:
+    """Yield each result when it is ready. If it `resumes`, the obligations of an interrupted run count. Raises InvalidInput."""
+    from kubeproof.conformance.proofs.custom import check_all_mutants, prove_all
+    from kubeproof.conformance.proofs.prove import load_hints
+    from kubeproof.conformance.proofs.second_opinion import check_satisfiability, require_cvc5
+    from kubeproof.conformance.proofs.work import ProofOptions
+    from kubeproof.conformance.systems.kubernetes.rules.guarantees import find_ids
+    from kubeproof.models.catalogue import LINKS, NAMES
+
+    options.require_valid(has_cluster=execution.cluster is not None)
+    opinion = None
+    if options.second_opinion:
+        require_cvc5()
+        opinion = check_satisfiability
+    names = tuple(options.specs) or NAMES
+    is_unhinted = options.update_hints and not options.mutants
+    hints = {} if is_unhinted else load_hints(set(names) & {*NAMES, *LINKS})
+    noun = "mutants" if options.mutants else "obligations"
+
+    def count(done: int, total: int) -> None:
+        show_progress(f"{done:,} of {total:,} {noun}")
+
+    how = ProofOptions(execution.make_executor(), hints, options.update_hints, opinion, count, resumes=resumes)
+    if options.mutants:
+        return check_all_mutants(names, how, limits)
+    return prove_all(names, options.property, how, limits, find_ids(options.property or ""))

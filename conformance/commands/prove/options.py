@@ -1,0 +1,28 @@
+"""The options of `kubeproof prove`."""
+
+from __future__ import annotations
+
+from kubeproof.conformance.commands.options import Options, reject_option
+
+
+class ProveOptions(Options):
+    """Specifications that ship, or FILE.py[:NAME]. Without any, these are all that ship."""
+
+    specs: list[str] = []
+    property: str | None = None
+    mutants: bool = False
+    explain: bool = False
+    second_opinion: bool = False
+    update_hints: bool = False
+
+    kind = "proof"
+    patterns = ("specs",)
+
+    def require_valid(self, *, has_cluster: bool) -> None:
+        """Raise InvalidInput for options that exclude each other."""
+        from kubeproof.conformance.proofs.custom_file import is_file_name
+
+        if self.mutants and (self.property or self.second_opinion):
+            raise reject_option("--mutants", "expected no --property or --second-opinion with --mutants")
+        if (has_cluster or self.update_hints) and any(map(is_file_name, self.specs)):
+            raise reject_option("--update-hints", "expected no --ray or --update-hints with a file")

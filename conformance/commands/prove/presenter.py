@@ -1,0 +1,131 @@
+"""Presents proofs and mutants. They are numerous and short, so the page lists them by specification."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, NamedTuple
+
+from msgspec import UNSET
+
+from kubeproof.conformance.commands.prove.text import (
+    format_mutant,
+    format_proof,
+    format_strengthenings,
+    is_exception,
+    summarize_proofs,
+)
+from kubeproof.conformance.commands.requirements import decide_expectation
+from kubeproof.conformance.report.lines import list_brief
+from kubeproof.conformance.report.presenter import AnyPresenter, Presenter
+from kubeproof.conformance.run.details.evidence import Evidence
+from kubeproof.conformance.run.details.proof import MutantDetails, ProofDetails, SolverDetails
+from kubeproof.conformance.run.verdict import Details, Result, Verdict, format_step_count
+
+if TYPE_CHECKING:
+    from kubeproof.conformance.report.pictures import Picture
+
+
+class Proofs(NamedTuple):
+    """The listed proofs and mutants, by specification and name."""
+
+    specs: Mapping[str, list[tuple[str, AnyPresenter]]]
+    exceptions: Mapping[str, Result]
+    graphs: Mapping[str, list[str]]
+    summary: list[str]
+    """What all proofs amount to, such as the theorem."""
+    colour: str
+
+
+@dataclass
+class ProofPresenter(Presenter[Details]):
+    """One property or mutant, or a specification that cannot be read. With `explain`, its meaning is printed by default."""
+
+    explain: bool = False
+
+    index_template = "commands/prove/index.html"
+
+    @property
+    def _proof(self) -> ProofDetails | None:
+        return self.details if isinstance(self.details, ProofDetails) else None
+
+    @property
+    def _expected(self) -> Verdict | None:
+        return self.details.expected if isinstance(self.details, MutantDetails) else None
+
+    @property
+    def ci_verdict(self) -> Verdict:
+        verdict = self.result.verdict
+        if verdict is self._expected:
+            return decide_expectation(self.result, is_met=True)
+        if verdict is Verdict.HOLDS and self._expected is Verdict.VIOLATED:
+            return decide_expectation(self.result, is_met=False)
+        return verdict
+
+    @property
+    def counterexample(self) -> str | None:
+        if self._proof is None:
+            return None
+        return self._proof.counterexample or None
+
+    def describe_work(self, *, has_statistics: bool = False) -> str:
+        if self._proof is not None and self._proof.steps is not UNSET:
+            return f"refuted in {format_step_count(self._proof.steps)}"
+        return super().describe_work(has_statistics=has_statistics)
+
+    def format_text(self) -> list[str]:
+        if self._expected is None:
+            return format_proof(self.result, self.explain)
+        return format_mutant(self.result, self.explain)
+
+    def format_alone(self) -> list[str]:
+        return [*self.format_text(), *summarize_proofs([self.result], self.explain), *format_strengthenings([self.result])]
+
+    @property
+    def has_section(self) -> bool:
+        return isinstance(self.details, SolverDetails) and self.details.evidence is not UNSET
+
+    def label_verdict(self) -> tuple[str, str]:
+        if is_exception(self.result):
+            return "exception", "unknown"
+        if self.result.verdict is self._expected:
+            return f"{self.result.verdict.value} as expected", "holds"
+        return super().label_verdict()
+
+    def list_opening_sentences(self) -> list[str]:
+        sentences = super().list_opening_sentences()
+        if self._proof is not None:
+            sentences += list_brief(summarize_proofs([self.result], explain=False))
+        return sentences
+
+    def draw(self, steps: Sequence[Evidence]) -> Picture:
+        from kubeproof.conformance.report.pictures import Picture
+
+        if self._proof is None:
+            return super().draw(steps)
+        return Picture(states=self._proof.states or ())
+
+    @staticmethod
+    def index_proofs(presenters: Sequence[ProofPresenter]) -> Proofs:
+        """Index the proofs and mutants without a section. Their subjects have the form "SPEC NAME"."""
+        specs: dict[str, list[tuple[str, AnyPresenter]]] = {}
+        exceptions = {}
+        graphs = {}
+        for presenter in presenters:
+            if presenter.has_section:
+                continue
+            result = presenter.result
+            spec = result.details.spec if isinstance(result.details, SolverDetails) else None
+            name = result.subject.partition(" ")[2] or result.subject
+            if is_exception(result):
+                exceptions[name] = result
+            else:
+                specs.setdefault(spec or "", []).append((name, presenter))
+            if presenter._proof is not None and presenter._proof.graph:
+                graphs[spec or ""] = presenter._proof.graph
+        summary = []
+        for kind in ("proof", "mutant"):
+            results = [presenter.result for presenter in presenters if presenter.result.kind == kind]
+            summary += list_brief(summarize_proofs(results, explain=False))
+        has_passed = all(presenter.has_passed for presenter in presenters)
+        return Proofs(specs, exceptions, graphs, summary, "holds" if has_passed else "unknown")

@@ -1,0 +1,40 @@
+"""The jobs of `kubeproof replay`: on the code that has made a Run, or on real etcd and Kubernetes."""
+
+from __future__ import annotations
+
+from contextlib import closing
+from functools import partial
+
+from kubeproof.conformance.commands.execution import Execution
+from kubeproof.conformance.commands.job import Job, hash_inputs
+from kubeproof.conformance.commands.replay.options import ReplayOptions
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.verdict import Result
+
+
+def make_jobs(options: ReplayOptions, execution: Execution) -> list[Job]:
+    """Return a job for each Run. Raises InvalidInput."""
+    options.require_valid()
+    if options.real:
+        return _make_real_jobs(options, execution)
+    from kubeproof.conformance.scenarios.replay import replay
+
+    def replay_run(path: str, limits: Limits) -> Result:
+        return replay(path, limits, options.node, options.model)
+
+    return [Job(options.kind, path, replay_run, fingerprint=partial(_hash_run, options, path)) for path in options.files]
+
+
+def _hash_run(options: ReplayOptions, path: str) -> str | None:
+    if options.node or options.model:  # They may depend on any file.
+        return None
+    return hash_inputs(ReplayOptions([path]), [path])
+
+
+def _make_real_jobs(options: ReplayOptions, execution: Execution) -> list[Job]:
+    from kubeproof.conformance.conform.real.replay import RealCluster
+    from kubeproof.conformance.record.interruption import interrupt_on_signals
+
+    execution.resources.enter_context(interrupt_on_signals())
+    cluster = execution.resources.enter_context(closing(RealCluster()))
+    return [Job(options.kind, path, cluster.replay, is_local=True) for path in options.files]

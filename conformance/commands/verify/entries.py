@@ -1,0 +1,139 @@
+"""Turns the entries of kubeproof.toml into the options that their commands would get, and these into jobs."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from contextlib import suppress
+from importlib import import_module
+from itertools import chain
+from pathlib import Path
+from typing import NamedTuple
+
+from msgspec import structs
+
+from kubeproof.conformance.commands.bugs.options import BugOptions
+from kubeproof.conformance.commands.check.options import CheckOptions
+from kubeproof.conformance.commands.configuration import HERE, expand_patterns
+from kubeproof.conformance.commands.conform.component.options import ComponentOptions
+from kubeproof.conformance.commands.execution import Execution
+from kubeproof.conformance.commands.explore.options import ExploreOptions
+from kubeproof.conformance.commands.failover.options import FailoverOptions
+from kubeproof.conformance.commands.interaction.options import InteractionOptions
+from kubeproof.conformance.commands.job import Job, choose_subfolder
+from kubeproof.conformance.commands.operator.options import CampaignOptions, OperatorOptions
+from kubeproof.conformance.commands.options import Options, list_assignments
+from kubeproof.conformance.commands.prove.options import ProveOptions
+from kubeproof.conformance.commands.replay.options import ReplayOptions
+from kubeproof.conformance.commands.schedule.options import ScheduleOptions
+from kubeproof.conformance.commands.verify.options import VerifyOptions
+from kubeproof.conformance.commands.verify.project import ConformTable, Node, Project, Refining
+from kubeproof.conformance.run.configuration import Keys
+from kubeproof.conformance.run.releases import GivenRelease
+from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.impl.release import Release
+
+FIRST_KEYS = ("failover", "operators", "conform", "prove", "check", "replay", "explore", "models", "nodes")
+"""The order of the results. Any other key whose entries are options follows these."""
+FROM_TEXTS: Mapping[str, Callable[[list[str]], Options]] = {
+    "failover": FailoverOptions,
+    "prove": ProveOptions,
+    "replay": ReplayOptions,
+    "explore": ExploreOptions,
+    "models": lambda names: ExploreOptions(models=names),
+    "interaction": InteractionOptions,
+    "bugs": BugOptions,
+}
+"""The options for which a text stands."""
+
+
+class Entry(NamedTuple):
+    """The options of a command, and where the configuration has them."""
+
+    keys: Keys
+    options: Options
+
+
+def list_entries(project: Project) -> Iterator[Entry]:
+    """Yield all entries but those of `manifests`, with the files of their patterns. Raises InvalidInput."""
+    for key in dict.fromkeys([*FIRST_KEYS, *Project.__struct_fields__]):
+        for keys, options in _read_entries((key,), getattr(project, key)):
+            files = {name: [*expand_patterns(getattr(options, name), HERE)] for name in options.patterns}
+            yield Entry(keys, structs.replace(options, **files))
+
+
+def _read_entries(keys: tuple[str, ...], value: object) -> Iterator[Entry]:
+    if isinstance(value, ConformTable):
+        for field in structs.fields(value):
+            yield from _read_entries((*keys, field.encode_name), getattr(value, field.name))
+    if not isinstance(value, list):
+        return
+    key = keys[0]
+    if key == "check" and (texts := [item for item in value if isinstance(item, str)]):
+        yield Entry(keys, CheckOptions(texts))  # As on one command line, a log and its snapshot are one cluster.
+    for position, item in enumerate(value):
+        match item:
+            case Options():
+                yield Entry((*keys, position), item)
+            case Refining():
+                yield Entry((*keys, position), ExploreOptions(models=[item.model], refines=item.refines))
+            case Node() if item.scenarios:
+                yield Entry((*keys, position), ExploreOptions(item.scenarios, node=item.command))
+            case str() if key in FROM_TEXTS:
+                yield Entry((*keys, position), FROM_TEXTS[key]([item]))
+
+
+def make_entry_jobs(entry: Entry, project: Project, given: VerifyOptions, execution: Execution) -> Iterable[Job]:
+    """Return the jobs of an entry's command, with what the configuration and `verify` add to it. Raises InvalidInput."""
+    options = entry.options
+    package = type(options).__module__.rpartition(".")[0]
+    make_jobs: Callable[..., Iterable[Job]] = import_module(f"{package}.job").make_jobs
+    if given.release and isinstance(options, FailoverOptions | CampaignOptions | ScheduleOptions):
+        options = structs.replace(options, release=given.release)
+    match options:
+        case CheckOptions():
+            if options.spec is None:
+                options = structs.replace(options, custom_controllers=[*project.custom_controllers, *options.custom_controllers])
+            return make_jobs(options, execution, has_replay=True)
+        case OperatorOptions():
+            folder = choose_subfolder(execution.out, options.plan)
+            return make_jobs(options, execution._replace(out=Path(folder) if folder else None), project.release)
+        case ComponentOptions():
+            return make_jobs(options, execution, entry.keys[1])
+        case ProveOptions() if options.specs:  # A file that cannot be read hides no other.
+            local = execution._replace(cluster=None)
+            return chain(*[make_jobs(structs.replace(options, specs=[name]), local) for name in options.specs])
+        case ExploreOptions():
+            return [job for search in _split_searches(options, project, given, execution) for job in make_jobs(search, execution)]
+    return make_jobs(options, execution)
+
+
+def _split_searches(
+    options: ExploreOptions, project: Project, given: VerifyOptions, execution: Execution
+) -> Iterator[ExploreOptions]:
+    """Yield the options for each scenario, since only those of Kubernetes have a release, and then those for the models."""
+    from kubeproof.conformance.commands.explore.job import resolve_options
+
+    options = resolve_options(options, execution)
+    options.keep_steps |= given.keep_steps or project.keep_steps
+    settings = list_assignments(options.settings)
+    for name in options.scenarios:
+        search = structs.replace(options, scenarios=[name], models=[])
+        if release := _choose_release(name, settings, given.release, project.release):
+            search.settings = [setting for setting in settings if not setting.startswith("release=")]
+            search.release = release
+        yield search
+    if options.models:
+        yield structs.replace(options, scenarios=[])
+
+
+def _choose_release(name: str, settings: Sequence[str], selected: Release | None, default: GivenRelease) -> GivenRelease:
+    """Return the release of the command line for a scenario of Kubernetes, or the repository's unless it has its own."""
+    if not (selected or default):
+        return None
+    from kubeproof.conformance.scenarios.scenario import load
+
+    with suppress(InvalidInput):  # Its exploration reports that.
+        scenario = load(name, settings)
+        if scenario.find_release() and (selected or scenario.release is None):
+            return selected or default
+    return None

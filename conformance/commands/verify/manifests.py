@@ -1,0 +1,97 @@
+"""Checks the entries of `manifests`. They share the configuration's invariants, and one comparison with the base."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from contextlib import ExitStack, suppress
+from functools import partial
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+import msgspec
+
+from kubeproof.conformance.commands.configuration import HERE, expand_patterns, read_project
+from kubeproof.conformance.commands.execution import Execution
+from kubeproof.conformance.commands.expectations import read_expectations, read_former_invariants
+from kubeproof.conformance.commands.manifests.job import check_manifests, collect_results, parse_invariants
+from kubeproof.conformance.commands.manifests.options import ManifestsOptions
+from kubeproof.conformance.commands.verify.options import VerifyOptions
+from kubeproof.conformance.commands.verify.project import Project
+from kubeproof.conformance.commands.verify.project_errors import attribute_result
+from kubeproof.conformance.run.properties import list_checked, list_unchecked
+from kubeproof.conformance.run.verdict import InvalidInput, Result
+from kubeproof.impl.release import Release
+
+if TYPE_CHECKING:
+    from kubeproof.conformance.systems.kubernetes.manifests.base import Base
+
+BASE_SUBJECT = "--base"
+"""The subject of the result that says which applications differ from the base."""
+
+
+def check_entries(project: Project, given: VerifyOptions, execution: Execution) -> Iterator[Result]:
+    """Yield a result for each event of each entry, and one for the comparison with the base."""
+    from kubeproof.conformance.systems.kubernetes.invariants.static import list_changed
+
+    entries = [*list_manifests(project, HERE, given.release)]
+    invariants, accepted = read_expectations(HERE)
+    base = None
+    if given.base:
+        base = _open_base(given.base, project, given.release, execution.resources)
+        if invariants:
+            base.invariants = (*base.invariants, *read_former_invariants(base.folder, invariants))
+    applied: set[str] = set()
+    for position, options in enumerate(entries):
+        is_last = position == len(entries) - 1
+        check = partial(check_manifests, options, execution, invariants, accepted, base=base, is_last=is_last)
+        for result in collect_results(options.subject, check, execution.limits()):
+            applied.update(list_checked(result), list_unchecked(result))
+            yield attribute_result(result, ("manifests", position))
+    if base:
+        idle = [invariant for invariant in list_changed(invariants, base.invariants) if invariant.name not in applied]
+        base.unchecked += [f"the invariant {invariant.name}: it applies to no object and event" for invariant in idle]
+        yield from base.report(BASE_SUBJECT, accepted, invariants)
+
+
+def _open_base(ref: str, project: Project, release: Release | None, resources: ExitStack) -> Base:
+    """Return the base, with the invariants of its entries. Without a usable configuration it gets today's."""
+    from kubeproof.conformance.systems.kubernetes.inputs.checkouts import copy_base
+    from kubeproof.conformance.systems.kubernetes.manifests.base import Base
+
+    copy, gaps = resources.enter_context(copy_base(ref))
+    former = [*list_manifests(project, copy, release)]
+    with suppress(InvalidInput):
+        former = [*list_manifests(read_project(copy) or project, copy, release)]
+    base = Base(ref, copy, former, [*list_manifests(project, HERE, release)])
+    base.gaps += gaps
+    for options in former:
+        with suppress(InvalidInput):
+            base.invariants = (*base.invariants, *parse_invariants(options))
+    return base
+
+
+def list_skippable_properties(project: Project) -> tuple[str, ...]:
+    """Return the properties that no result has if no manifest differs from the base."""
+    from kubeproof.conformance.systems.kubernetes.manifests.properties import PROPERTIES
+    from kubeproof.conformance.systems.kubernetes.manifests.risks import FACTS
+    from kubeproof.conformance.systems.kubernetes.manifests.traffic import HAZARDS
+    from kubeproof.conformance.systems.kubernetes.manifests.wiring import WIRING
+
+    names = [*PROPERTIES, *WIRING, *HAZARDS, *FACTS, *project.invariants]
+    for options in list_manifests(project, HERE):
+        with suppress(InvalidInput):  # Its entry reports that.
+            names += [invariant.name for invariant in parse_invariants(options)]
+    return tuple(names)
+
+
+def list_manifests(project: Project, folder: Path, release: Release | None = None) -> Iterator[ManifestsOptions]:
+    """Yield the settings of each configured set of manifests. The files of one pattern belong together."""
+    for entry in project.manifests:
+        settings = ManifestsOptions(files=[entry]) if isinstance(entry, str) else entry
+        yield msgspec.structs.replace(
+            settings,
+            files=[*expand_patterns(settings.files, folder)],
+            deployed=[*expand_patterns(settings.deployed, folder)],
+            kinds=[*settings.kinds, *project.kinds],
+            release=release or settings.release or project.release,
+        )

@@ -1,0 +1,27 @@
+"""The options of `kubeproof verify`."""
+
+from __future__ import annotations
+
+from kubeproof.conformance.commands.options import Options, Seconds, reject_option
+from kubeproof.impl.release import Release
+
+
+class VerifyOptions(Options):
+    """Which configuration is checked, and what replaces its defaults."""
+
+    quick: bool = False
+    shipped: bool = False
+    no_shipped: bool = False
+    base: str | None = None
+    release: Release | None = None
+    keep_steps: bool = False
+    time_limit: Seconds | None = None
+    """The limit is for all jobs together."""
+    memory_limit: float | None = None
+
+    def require_valid(self) -> None:
+        """Raise InvalidInput for options that exclude each other."""
+        if self.shipped and self.no_shipped:
+            raise reject_option("--shipped", "--shipped and --no-shipped exclude each other")
+        if self.shipped and self.base:
+            raise reject_option("--shipped", "--shipped and --base exclude each other")

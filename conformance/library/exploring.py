@@ -1,0 +1,137 @@
+"""`kubeproof.explore` and `explore_all`: the command `kubeproof explore` as Python functions."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Callable, Mapping
+from inspect import signature
+from typing import TYPE_CHECKING, Literal, TypeVar
+
+from kubeproof.conformance.commands.explore.job import make_jobs
+from kubeproof.conformance.commands.explore.options import DEFAULTS, ExploreOptions
+from kubeproof.conformance.library.arguments import (
+    Names,
+    Path,
+    Paths,
+    Setting,
+    format_path,
+    list_names,
+    locate_function,
+    make_entry,
+    open_execution,
+)
+from kubeproof.conformance.library.outcomes import Explored, Outcomes, run_as_one, run_jobs
+from kubeproof.conformance.run.releases import GivenRelease
+
+if TYPE_CHECKING:
+    from kubeproof.conformance.explore.system import Model
+
+Value = TypeVar("Value")
+
+
+def explore(
+    scenario: Path | Callable[..., Model],
+    *files: Path,
+    always: Mapping[str, str] | None = None,
+    eventually: Mapping[str, str] | None = None,
+    node: str | None = None,
+    refines: Paths = (),
+    forbid: Names = (),
+    keep_steps: bool = False,
+    release: GivenRelease = None,
+    exact: bool | None = None,
+    checkpoint: Path | None = None,
+    walks: int | None = None,
+    seed: int | None = None,
+    jobs: int | None = None,
+    ray: str | None = None,
+    out: Path | None = None,
+    time_limit_s: float | None = None,
+    memory_limit_mb: float | None = None,
+    **settings: Setting,
+) -> Explored:
+    """Visit every state of a small system.
+
+    `scenario` is the name of one that ships, a YAML file, FILE.py[:NAME], or the function that makes the model. `settings` change
+    sizes, bounds and options. `node` is another implementation of Raft, `refines` names specifications that every step must
+    follow, or files with mappings. With `keep_steps`, the steps of a custom model are cached until a Python file in its folder
+    changes. Raises InvalidInput for a scenario that cannot be explored. The hazards in `forbid` count as violations.
+
+    The scenario `failover` also takes the `files` of a control plane and of workloads, and invariants in CEL by their names:
+    those of every state (`always`), and of every converged one (`eventually`).
+    The arguments from `exact` to `out` are options of the command, unless a custom model has a parameter of the same name.
+    """
+    name = locate_function(scenario) if callable(scenario) else os.fspath(scenario)
+    is_model = name.endswith(".py") or ".py:" in name
+    shared = {"exact": exact, "checkpoint": checkpoint, "walks": walks, "seed": seed, "jobs": jobs, "ray": ray, "out": out}
+    of_model = _select_parameters(name, shared) if is_model else {}
+
+    def keep(key: str, value: Value) -> Value | None:
+        return None if key in of_model else value
+
+    seed = keep("seed", seed)
+    options = ExploreOptions(
+        scenarios=[] if is_model else [name],
+        models=[name] if is_model else [],
+        files=list_names(files),
+        settings=settings | of_model,
+        release=release,
+        exact=bool(keep("exact", exact)),
+        checkpoint=format_path(keep("checkpoint", checkpoint)),
+        refines=list_names(refines),
+        forbid=list_names(forbid),
+        always=dict(always or {}),
+        eventually=dict(eventually or {}),
+        node=node,
+        keep_steps=keep_steps,
+        walks=keep("walks", walks),
+        seed=DEFAULTS.seed if seed is None else seed,
+    )
+    with open_execution(time_limit_s, memory_limit_mb, keep("jobs", jobs), keep("ray", ray), keep("out", out)) as execution:
+        return run_as_one(Explored, make_jobs(options, execution), execution)
+
+
+def explore_all(
+    scenario: Path | None = None,
+    *,
+    group: Literal["quick", "full", "bugs"] | None = None,
+    pairs: bool = False,
+    forbid: Names = (),
+    exact: bool = False,
+    release: GivenRelease = None,
+    jobs: int | None = None,
+    ray: str | None = None,
+    out: Path | None = None,
+    time_limit_s: float | None = None,
+    memory_limit_mb: float | None = None,
+    **settings: Setting,
+) -> Outcomes[Explored]:
+    """Explore a failover with each workload and fault, as `--all` does, or else each scenario of a `group`.
+
+    The limits are for each exploration. Raises InvalidInput.
+    """
+    options = make_entry(
+        ExploreOptions,
+        "explore_all",
+        scenarios=list_names(scenario or ()),
+        group=group,
+        all=group is None,
+        pairs=pairs,
+        forbid=list_names(forbid),
+        exact=exact,
+        release=release,
+        set=settings,
+    )
+    with open_execution(time_limit_s, memory_limit_mb, jobs, ray, out) as execution:
+        return run_jobs(Explored, make_jobs(options, execution), execution)
+
+
+def _select_parameters(model: str, arguments: Mapping[str, object]) -> dict[str, object]:
+    """Return those of the given arguments that the function of a custom model takes itself."""
+    from kubeproof.conformance.scenarios.own_model import import_model
+
+    given = {name: value for name, value in arguments.items() if value is not None}
+    if not given:
+        return {}
+    with import_model(model) as own:
+        return {name: value for name, value in given.items() if name in signature(own.build).parameters}

@@ -1,0 +1,234 @@
+"""The Presenter, from which the terminal, JUnit, SARIF and the page learn all that they say about a result.
+
+It knows the fields that results have in common. Each command has a subclass for its own details, in commands/NAME/presenter.py,
+so no writer has to ask which command has made a result.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, ClassVar, Generic, TypeVar, cast
+
+from msgspec import UNSET, structs
+
+from kubeproof.conformance.report import opening, results
+from kubeproof.conformance.report.annotations import Annotation, locate_evidence
+from kubeproof.conformance.report.fields import get_evidence, get_line, get_rejection
+from kubeproof.conformance.report.lines import indent
+from kubeproof.conformance.run.details.evidence import Evidence, PropertyViolation
+from kubeproof.conformance.run.details.manifests import Place
+from kubeproof.conformance.run.properties import format_property_counts
+from kubeproof.conformance.run.verdict import Details, Result, Verdict
+
+if TYPE_CHECKING:
+    from kubeproof.conformance.report.pictures import Picture
+    from kubeproof.conformance.run.details.exploration import ExploredHazard
+
+DetailsT_co = TypeVar("DetailsT_co", bound=Details, covariant=True)
+
+SHOWN_ELSEWHERE = frozenset({"counterexample", "replay", "run", "line"})
+"""These fields have their own position on the page."""
+IN_MESSAGE = frozenset({"event", "accepted", "node", "reason", "field", "expected", "seen"})
+"""The message about a rejected event repeats these fields."""
+
+
+@dataclass
+class Presenter(Generic[DetailsT_co]):
+    """One result, as people read it."""
+
+    result: Result
+
+    template: ClassVar[str] = "section.html"
+    """It draws the section of the page. That of a command extends this one, and is named from conformance/."""
+    overview_template: ClassVar[str | None] = None
+    """It draws all results of this class together, above the sections, and links to them."""
+    index_template: ClassVar[str | None] = None
+    """It lists all results of this class below the sections."""
+    hidden_figures: ClassVar[tuple[str, ...]] = ()
+    shares_causes: ClassVar[bool] = False
+    """If so, annotations wait for the last result, since one may stand for several."""
+
+    # ---- what the details contain
+
+    @property
+    def details(self) -> DetailsT_co:
+        """The details, by whose type commands/table.py has chosen this class."""
+        return cast("DetailsT_co", self.result.details)
+
+    @property
+    def ci_verdict(self) -> Verdict:
+        """The verdict for the exit code and for CI. It differs where a violation is expected."""
+        return self.result.verdict
+
+    @property
+    def has_passed(self) -> bool:
+        """Whether CI accepts the result."""
+        return self.ci_verdict is Verdict.HOLDS
+
+    @property
+    def violations(self) -> Sequence[PropertyViolation]:
+        """The violations that have evidence of their own, the main one first."""
+        return ()
+
+    @property
+    def hazards(self) -> Sequence[ExploredHazard]:
+        """The hazards that a search has reached."""
+        return ()
+
+    @property
+    def counterexample(self) -> str | None:
+        """The path of the Run that a search has written for a violation."""
+        return None
+
+    @property
+    def run(self) -> str | None:
+        """The path of the Run that the command has written."""
+        return self.counterexample
+
+    @property
+    def replay(self) -> str | None:
+        """The command that reproduces the result."""
+        return None
+
+    def sort_evidence(self, evidence: Sequence[Evidence]) -> Sequence[Evidence]:
+        """Return evidence in the order in which it is told."""
+        return evidence
+
+    # ---- the opening sentences
+
+    @property
+    def title(self) -> str:
+        """It distinguishes the result from the others of its command."""
+        return self.result.subject
+
+    def describe_work(self, *, has_statistics: bool = False) -> str:
+        """Return what was checked, in one line."""
+        if self.result.verdict is Verdict.INVALID and not has_statistics:
+            return ""
+        properties = format_property_counts(self.result, has_zero=has_statistics)
+        parts = *self.list_work(has_statistics=has_statistics), properties, opening.format_release(self.result)
+        return ", ".join(filter(None, parts))
+
+    def list_work(self, *, has_statistics: bool) -> Iterator[str]:
+        """Yield the conditions and the amounts of the work, such as "10 events"."""
+        return opening.list_amounts(self.result, has_statistics=has_statistics)
+
+    def state_outcome(self) -> str:
+        """Return the main finding, the reason why there is no verdict, or how far `holds` reaches."""
+        outcome = ": ".join(filter(None, (self.result.property, self.result.message)))
+        if not outcome and self.result.verdict is Verdict.HOLDS:
+            return self.state_claim()
+        return outcome
+
+    def state_claim(self) -> str:
+        """Return what `holds` means for a result without a message."""
+        return ""
+
+    def advise(self) -> str:
+        """Return what to do about the main finding or gap. It is empty where each has a fix of its own."""
+        if self.result.verdict is Verdict.UNKNOWN:
+            return self.advise_on_gaps()
+        if self.result.verdict is Verdict.VIOLATED:
+            return self.advise_on_violation()
+        return ""
+
+    def advise_on_gaps(self) -> str:
+        """Return what to do about `unknown`."""
+        return ""
+
+    def advise_on_violation(self) -> str:
+        """Return what to do about `violated`."""
+        if self.violations:
+            return self.violations[0].advice or ""
+        return ""
+
+    # ---- text
+
+    def format_text(self) -> list[str]:
+        """Return the lines for the terminal, with the marks of lines.py."""
+        return [*results.format_heading(self), *indent([*self.format_findings(), *self.format_unchecked()])]
+
+    def format_alone(self) -> list[str]:
+        """Return what the terminal would print if this were the command's only result."""
+        return self.format_text()
+
+    def format_findings(self) -> list[str]:
+        """Return each finding with its cause and what to do."""
+        return results.format_findings(self)
+
+    def format_evidence(self) -> Iterator[str]:
+        """Yield what has led to the main violation."""
+        yield from results.format_rejection(self, get_evidence(self.result))
+
+    def format_unchecked(self) -> list[str]:
+        """Return what was not checked, with the reasons."""
+        return results.format_unchecked(self.result)
+
+    # ---- annotations
+
+    def list_annotations(self) -> list[Annotation]:
+        """Return an annotation for each violation that has a line of its own, or else one for the result."""
+        return [Annotation(self)]
+
+    @classmethod
+    def merge_annotations(cls, failed: Sequence[AnyPresenter]) -> list[Annotation]:
+        """Return the annotations of several results of this class."""
+        return [annotation for presenter in failed for annotation in presenter.list_annotations()]
+
+    def list_warnings(self) -> Sequence[Place]:
+        """Return what deserves a second look, but fails no check."""
+        return ()
+
+    def locate(self, place: Place | None = None) -> tuple[str, int]:
+        """Return the file and line of the result, or of its finding at `place`. Line 1 stands for the whole file."""
+        if place:
+            return place.file, place.line or 1
+        return locate_evidence(self.result, self.run)
+
+    # ---- the page
+
+    @property
+    def has_section(self) -> bool:
+        """Whether the page has more than an item of the index for it."""
+        return True
+
+    def complete(self) -> AnyPresenter:
+        """Return the presenter with what only the page needs, and what takes time to compute."""
+        return self
+
+    def label_verdict(self) -> tuple[str, str]:
+        """Return the verdict in words, and the verdict whose colour it gets."""
+        return self.result.verdict.value, self.result.verdict.value
+
+    def list_opening_sentences(self) -> list[str]:
+        """Return the sentences that follow the title."""
+        return [*filter(None, (self.state_outcome(), self.advise()))]
+
+    def format_block(self) -> Iterable[str]:
+        """Return the lines that the page copies from the terminal, such as a table."""
+        return ()
+
+    def select_figures(self) -> dict[str, object]:
+        """Return the numbers and words of the details that the page does not show elsewhere."""
+        hidden = SHOWN_ELSEWHERE.union(self.hidden_figures)
+        if get_rejection(self.result).reason is not UNSET:
+            hidden |= IN_MESSAGE
+        fields = structs.asdict(self.details)
+        return {name: value for name, value in fields.items() if name not in hidden and isinstance(value, int | float | str)}
+
+    def list_steps(self) -> Sequence[Evidence]:
+        """Return what the page lists with the picture."""
+        return self.sort_evidence(get_evidence(self.result))
+
+    def draw(self, steps: Sequence[Evidence]) -> Picture:
+        """Return the picture of the Run that the command has written."""
+        from kubeproof.conformance.report.pictures import Picture, draw_run
+
+        if self.run:
+            return draw_run(self.run, steps, get_line(self.result), is_fresh=True)
+        return Picture()
+
+
+AnyPresenter = Presenter[Details]
+Present = Callable[[Result], AnyPresenter]

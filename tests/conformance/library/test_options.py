@@ -1,0 +1,191 @@
+"""Each option of a command can be given in Python and in kubeproof.toml, and all front ends and writers agree."""
+
+import inspect
+import json
+import shlex
+import shutil
+from pathlib import Path
+from xml.etree import ElementTree
+
+import click
+import msgspec
+import pytest
+
+import kubeproof
+from kubeproof.conformance.cli.main import cli
+from kubeproof.conformance.commands.table import BY_DETAILS, BY_KIND
+from kubeproof.conformance.commands.verify.project import Project
+from kubeproof.conformance.run.details.kinds import KINDS
+from tests.commands import run
+from tests.recorded import TESTDATA, needs_recordings
+from tools.manual.entries import list_entry_keys
+
+ROOT = Path(__file__).parents[3]
+ONLY_IN_A_TERMINAL = {
+    **dict.fromkeys(("--json", "--verbose"), "It chooses what is printed. An outcome has the fields, and the whole text."),
+    **dict.fromkeys(("--junit", "--sarif", "--report", "--summary"), "It saves what a process prints. `verify` takes it."),
+    **dict.fromkeys(("--list", "--describe", "--audit-policy"), "It prints a text instead of checking anything."),
+    "--interactive": "It waits for a person.",
+    "--accept": "It edits the plan, which has the key `accept`.",
+}
+NOT_IN_PYTHON = {
+    "--require": "Each outcome has the method `require`.",
+    "--no-shipped": "It is the default of the function.",
+}
+NOT_IN_THE_CONFIGURATION = {
+    "--user": "A password does not belong in a repository.",
+    "--base": "It differs for each pull request.",
+    **dict.fromkeys(("--shipped", "--no-shipped", "--quick"), "It is about runs without a configuration."),
+}
+FOR_ALL_ENTRIES = {"time_limit", "memory_limit", "jobs", "ray", "out", "require"}
+PARAMETERS = {
+    ("explore", "--model"): "scenario",
+    ("explore", "--all"): "scenario",  # That of `explore_all`.
+    ("manifests", "--from"): "deployed",
+    ("prove", "--property"): "only",
+    ("schedule", "--scheduler-config"): "config",
+    ("schedule", "--scheduler-plugins"): "plugins",
+}
+ENTRIES = dict(list_entry_keys(msgspec.inspect.type_info(Project)))
+COMMANDS = {**cli.commands, **{f"conform.{name}": command for name, command in cli.commands["conform"].commands.items()}}
+
+
+def list_flags(name):
+    return {option.opts[0] for option in COMMANDS[name].params if isinstance(option, click.Option) and not option.hidden}
+
+
+WITH_VERDICT = [name for name in COMMANDS if "--junit" in list_flags(name) and name != "report"]
+
+
+def spell(flag):
+    """Return the names that a flag may have: also in the plural, or with a unit."""
+    word = flag.removeprefix("--").replace("-", "_")
+    return {word, word.removesuffix("y") + "ies", *(word + ending for ending in ("s", "_", "_s", "_mb", "tings"))}
+
+
+@pytest.fixture(autouse=True)
+def in_empty_folder(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.delenv("GITHUB_ACTIONS", raising=False)
+
+
+@pytest.mark.parametrize("name", WITH_VERDICT)
+def test_each_option_is_a_key(name):
+    keys = {*Project.__struct_fields__}
+    if name != "verify":
+        entry = {"operator": "operators", "failover-time": "failover_time"}.get(name, name)
+        keys = (keys & FOR_ALL_ENTRIES) | {*ENTRIES[entry]}
+    flags = list_flags(name).difference(ONLY_IN_A_TERMINAL, NOT_IN_THE_CONFIGURATION)
+    assert not [flag for flag in flags if not spell(flag) & keys]
+
+
+@pytest.mark.parametrize("name", WITH_VERDICT)
+def test_each_option_is_a_parameter(name):
+    function = getattr(kubeproof, name.replace(".", "_").replace("-", "_"), kubeproof.conform)
+    parameters = {*inspect.signature(function).parameters}
+    if name == "explore":
+        parameters.update(inspect.signature(kubeproof.explore_all).parameters)
+    if name == "manifests":  # It takes the keys of its entry.
+        parameters.update(ENTRIES[name])
+    flags = list_flags(name).difference(ONLY_IN_A_TERMINAL, NOT_IN_PYTHON)
+    assert not [flag for flag in flags if not spell(PARAMETERS.get((name, flag), flag)) & parameters]
+
+
+def test_each_exception_is_an_option():
+    assert {*ONLY_IN_A_TERMINAL, *NOT_IN_PYTHON, *NOT_IN_THE_CONFIGURATION} <= set().union(*map(list_flags, WITH_VERDICT))
+
+
+def test_each_type_of_details_has_a_presenter():
+    assert {*BY_DETAILS} == {type_.__name__ for kind, types in KINDS.items() if kind not in BY_KIND for type_ in types}
+
+
+NONE = 'objects("pods").size() == 0'
+SAME = {
+    "check": (
+        f"misplaced-pod.ndjson --always 'none={NONE}'",
+        f"files = 'misplaced-pod.ndjson', always = {{none = '{NONE}'}}",
+        lambda: kubeproof.check("misplaced-pod.ndjson", always={"none": NONE}),
+    ),
+    "explore": (
+        "--model lock.py --set expires=true --walks 50 --seed 3",
+        "models = 'lock.py', set = {expires = true}, walks = 50, seed = 3",
+        lambda: kubeproof.explore("lock.py", expires=True, walks=50, seed=3),
+    ),
+    "failover-time": ("--lease 11s", "lease = 11", lambda: kubeproof.failover_time(11)),
+    "manifests": (
+        f"api.yaml --nodes 3 --event install --no-suggestions --always 'none={NONE}'",
+        f"files = 'api.yaml', nodes = 3, events = 'install', no_suggestions = true, always = {{none = '{NONE}'}}",
+        lambda: kubeproof.manifests("api.yaml", nodes=3, events="install", suggestions=False, always={"none": NONE})[0],
+    ),
+    "schedule": (
+        "--cluster cluster.yaml --pod database.yaml",
+        "cluster = 'cluster.yaml', pod = 'database.yaml'",
+        lambda: kubeproof.schedule("cluster.yaml", "database.yaml"),
+    ),
+    "simulate": (
+        "--spec failover.py --events 500",
+        "spec = 'failover.py', events = 500",
+        lambda: kubeproof.simulate(spec="failover.py", events=500),
+    ),
+}
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("name", SAME)
+def test_front_ends_and_writers_agree(name):
+    words, keys, call = SAME[name]
+    shutil.copytree(ROOT / "docs/tutorial", ".", dirs_exist_ok=True)
+    printed = run([name, *shlex.split(words), "-v", "--junit", "junit.xml"]).stdout
+    assert ElementTree.parse("junit.xml").find("*/failure").text == printed.rstrip("\n")
+    expected = json.loads(run([name, *shlex.split(words), "--json"]).stdout)
+    called = call()
+    Path("kubeproof.toml").write_text(f"{name.replace('-', '_')} = {{{keys}}}")
+    [configured] = kubeproof.verify(jobs=1)
+    for outcome in (called, configured):
+        assert (outcome.verdict, outcome.message) == ("violated", expected["message"])
+        assert outcome.properties == expected.get("properties", {})
+
+
+@pytest.mark.long
+@needs_recordings
+def test_a_log_and_its_snapshot_are_one_cluster_among_other_traces():
+    shutil.copytree(TESTDATA / "trials/house/inputs", ".", dirs_exist_ok=True)
+    shutil.copy(ROOT / "traces/good-plain.ndjson", "raft.ndjson")
+    Path("kubeproof.toml").write_text('check = ["right.log.gz", "raft.ndjson", "snapshot.yaml"]')
+    assert [outcome.subject for outcome in kubeproof.verify(jobs=1).require()] == ["right.log.gz snapshot.yaml", "raft.ndjson"]
+
+
+@pytest.mark.parametrize(
+    ("text", "message"),
+    [
+        ("[[check]]\nfiles = 'a'\nclock_skew = 1", "kubeproof.toml:3: `clock_skew` in entry 1 of `check`: expected --merge"),
+        ("[[check]]\nfiles = 'a'\nspec = 'raft'\ncache_lag = 0", "kubeproof.toml:4: `cache_lag` in entry 1 of `check`: "),
+        ("[[check]]\nfiles = []", "kubeproof.toml:2: `files` in entry 1 of `check`: expected a trace"),
+        ("[[replay]]\nfiles = []", "kubeproof.toml:1: entry 1 of `replay`: names nothing"),
+    ],
+)
+def test_a_wrong_entry_names_its_line(text, message):
+    Path("kubeproof.toml").write_text(text)
+    [outcome] = kubeproof.verify()
+    assert outcome.verdict == "invalid"
+    assert outcome.message.startswith(message)
+
+
+def test_the_configuration_has_defaults_for_verify():
+    Path("kubeproof.toml").write_text("time_limit = 0\nfailover_time = {}")
+    assert kubeproof.verify()[0].verdict == "unknown"
+    assert kubeproof.verify(time_limit_s=3600)[0].verdict == "violated"
+
+
+@pytest.mark.long
+def test_a_parameter_of_a_custom_model_is_no_option():
+    Path("own.py").write_text((ROOT / "docs/tutorial/lock.py").read_text().replace("expires", "exact"))
+    assert kubeproof.explore("own.py")
+    assert kubeproof.explore("own.py", exact=True).verdict == "violated"
+
+
+@pytest.mark.long
+def test_explore_all_has_an_outcome_for_each_cell():
+    outcomes = kubeproof.explore_all("failover", workload="job", time_limit_s=0, jobs=1)
+    assert len({outcome.subject for outcome in outcomes}) > 1
+    assert {outcome.verdict for outcome in outcomes} == {"unknown"}
