@@ -102,6 +102,11 @@ class AppVersion:
                     access[ref.kind] += decoder.decode_all([manifest], ref.namespace)
         return {kind: [*filter(_is_valid, objects)] for kind, objects in access.items()}
 
+    def may_be_in(self, ref: Ref, namespace: str) -> bool:
+        """Whether an object may be in a namespace. If neither it nor its deployer names one, it may be applied to any."""
+        is_named = ref.namespace != "default" or any(each.metadata.get("namespace") for each in self.providers.get(ref, ()))
+        return ref.namespace == namespace or not is_named
+
     def get_pod(self, workload: Ref) -> Json:
         """Return the specification of a workload's pods."""
         return get_mapping(find_pod_template(self.by_ref[workload].value), "spec")

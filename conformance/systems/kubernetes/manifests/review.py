@@ -63,7 +63,7 @@ def review(
         assumptions.append(f"the cluster has {join_with_and(map(str, resolution.assumed))}, which the input lacks")
     pruned = find_pruned(old, new) if old else set()
     removed = {*pruned, *find_prunable(old or new, new)}
-    contradictions = [*find_risks(new, deployer), *find_unserved_routes(new), *find_lacking_metrics_ports(new)]
+    contradictions = [*find_risks(new, deployer), *find_unserved_routes(new, old), *find_lacking_metrics_ports(new)]
     risks = [_soften_if_new(risk, old) for risk in contradictions]
     risks += [*resolution.risks, *find_rejections(old, new, deployer, decoder), *find_dead_ends(old, new, removed, is_external)]
     if old and old is not new:

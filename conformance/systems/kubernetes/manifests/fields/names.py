@@ -6,9 +6,10 @@ from collections.abc import Callable, Collection, Iterator
 
 from kubeproof.conformance.systems.kubernetes.inputs.documents import Key
 from kubeproof.conformance.systems.kubernetes.inputs.fields import walk
-from kubeproof.conformance.systems.kubernetes.inputs.files import Manifest
+from kubeproof.conformance.systems.kubernetes.inputs.files import Manifest, get_mapping
 from kubeproof.conformance.systems.kubernetes.inputs.ownership import has_pods
 from kubeproof.conformance.systems.kubernetes.inputs.references import Reference
+from kubeproof.conformance.systems.kubernetes.inputs.selectors import Target, read_reference
 from kubeproof.conformance.systems.kubernetes.manifests.accepted import WITHDRAWN
 from kubeproof.conformance.systems.kubernetes.manifests.app_version import AppVersion
 from kubeproof.conformance.systems.kubernetes.manifests.risks import (
@@ -100,5 +101,7 @@ def _list_names(ref: Ref, manifest: Manifest) -> Iterator[tuple[tuple[Key, ...],
             continue
         if field in KINDS_BY_FIELD:
             namespace, _, name = value.rpartition("/")
-            kind = values.get((*keys[:-1], "kind"), KINDS_BY_FIELD[field])
-            yield keys, Ref(str(kind), str(namespace or values.get((*keys[:-1], "namespace"), ref.namespace)), name)
+            named = read_reference(
+                get_mapping(values[keys[:-1]]), Target("", Ref(KINDS_BY_FIELD[field], ref.namespace, name))
+            ).ref
+            yield keys, Ref(named.kind, namespace or named.namespace, name)

@@ -13,7 +13,15 @@ from typing import NamedTuple
 from kubeproof.conformance.systems.kubernetes.inputs.decoding import WEBHOOKS, Found
 from kubeproof.conformance.systems.kubernetes.inputs.documents import Key
 from kubeproof.conformance.systems.kubernetes.inputs.fields import walk
-from kubeproof.conformance.systems.kubernetes.inputs.files import Manifest, get_mapping
+from kubeproof.conformance.systems.kubernetes.inputs.files import Manifest, get_mapping, list_mappings, list_texts
+from kubeproof.conformance.systems.kubernetes.inputs.hooks import read_annotations
+from kubeproof.conformance.systems.kubernetes.inputs.selectors import (
+    Target,
+    read_host,
+    read_label_selector,
+    read_reference,
+)
+from kubeproof.conformance.systems.kubernetes.inputs.versions import get_api_group
 from kubeproof.conformance.systems.kubernetes.manifests.app_version import AppVersion
 from kubeproof.conformance.systems.kubernetes.manifests.risks import NAMES_RESOLVE, Effect, Risk, locate, make_fact
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
@@ -41,7 +49,7 @@ def find_dead_ends(
             continue
         for keys, wanted, port in list_backends(ref, manifest):
             if service := _find_service(new, wanted):
-                if not _has_port(service, port):
+                if not _has_port(service, port, _list_port_fields(new, manifest)):
                     text = f"it sends requests to the port {port}, which {wanted} lacks"
                     yield make_fact(NAMES_RESOLVE, ref, locate(manifest.origin, *keys), text, ("port", str(port)), wanted)
             elif not is_external(wanted, ref):
@@ -58,14 +66,17 @@ def list_backends(ref: Ref, manifest: Manifest) -> Iterator[Backend]:
     default_port = 443 if ref.kind in (*WEBHOOKS, "APIService", "CustomResourceDefinition") else None
     for keys, value in walk(manifest.value):
         field = keys[-2] if isinstance(keys[-1], int) else keys[-1]
-        if field not in BACKENDS or not isinstance(value, dict) or value.get("kind", "Service") != "Service":
+        if field not in BACKENDS or not isinstance(value, dict):
             continue
-        address = re.fullmatch(r"([a-z0-9-]+)(?:\.([a-z0-9-]+)\.svc\b.*)?", str(value.get("name") or value.get("host")))
+        group, named = read_reference(value, Target("", Ref("Service", ref.namespace, str(value.get("host")))))
+        if group not in ("", "core") or named.kind != "Service":
+            continue
+        service = read_host(named.name, named.namespace)
         port = value.get("port", default_port)
         if isinstance(port, dict):
             port = port.get("number") or port.get("name")
-        if address and port != "use-annotation":  # With that, AWS's controller reads no Service.
-            yield Backend(keys, Ref("Service", str(address[2] or value.get("namespace") or ref.namespace), address[1]), port)
+        if service and port != "use-annotation":  # With that, AWS's controller reads no Service.
+            yield Backend(keys, service, port)
 
 
 def _find_service(version: AppVersion, wanted: Ref) -> Found | None:
@@ -73,9 +84,28 @@ def _find_service(version: AppVersion, wanted: Ref) -> Found | None:
     return version.by_ref.get(wanted) or version.by_ref.get(wanted._replace(namespace="default"))
 
 
-def _has_port(service: Found, wanted: object) -> bool:
+def _list_port_fields(version: AppVersion, route: Manifest) -> tuple[str, ...]:
+    """Return the fields by which a route can name a port. ingress-nginx also tries the target (`serviceEndpoints`)."""
+    if route.value["kind"] == "Ingress" and "nginx" in _find_controller(version, route):
+        return "name", "port", "targetPort"
+    return "name", "port"
+
+
+def _find_controller(version: AppVersion, ingress: Manifest) -> str:
+    """Return the name of the controller of an Ingress, or that of its class if the input lacks the class."""
+    name = get_mapping(ingress.value, "spec").get("ingressClassName")
+    name = name or read_annotations(ingress.value).get("kubernetes.io/ingress.class")
+    for ref, class_ in version.unread.items():
+        if ref.kind == "IngressClass":
+            is_default = read_annotations(class_.value).get("ingressclass.kubernetes.io/is-default-class") == "true"
+            if ref.name == name or (is_default and not name):
+                return str(get_mapping(class_.value, "spec").get("controller")).rpartition("/")[2]
+    return str(name or "")
+
+
+def _has_port(service: Found, wanted: object, fields: Collection[str]) -> bool:
     spec = service.value["spec"]
-    known = [str(port.get(name)) for port in spec.get("ports", ()) for name in ("name", "port")]
+    known = [str(port.get(name)) for port in spec.get("ports", ()) for name in fields]
     return wanted is None or spec["type"] == "ExternalName" or str(wanted) in known
 
 
@@ -97,18 +127,22 @@ def _explain_break(old: AppVersion, new: AppVersion, pruned: Collection[Ref], ro
 def find_lacking_metrics_ports(version: AppVersion) -> Iterator[Risk]:
     """Yield a fact for each port that a ServiceMonitor names, and that the Services which it selects lack."""
     for ref, manifest in version.unread.items():
-        if ref.kind == "ServiceMonitor" and "uid" not in manifest.metadata:
+        if (get_api_group(manifest), ref.kind) == ("monitoring.coreos.com", "ServiceMonitor") and "uid" not in manifest.metadata:
             yield from _check_monitor(version, ref, manifest)
 
 
 def _check_monitor(version: AppVersion, ref: Ref, manifest: Manifest) -> Iterator[Risk]:
-    wanted = get_mapping(manifest.value, "spec", "selector", "matchLabels")
-    services = version.list_kind("Service")
-    selected = [found for found in services if wanted.items() <= found.value["metadata"].get("labels", {}).items()]
-    if not (wanted and selected):
+    spec = get_mapping(manifest.value, "spec")
+    selector = read_label_selector(spec.get("selector"))
+    namespaces = list_texts(spec, "namespaceSelector", "matchNames") or [ref.namespace]
+    selected = [found for found in version.list_kind("Service") if selector.matches(found.value["metadata"].get("labels", {}))]
+    if not get_mapping(spec, "namespaceSelector").get("any"):
+        selected = [found for found in selected if any(version.may_be_in(found.ref, name) for name in namespaces)]
+    if not (selector.requirements and selected):  # A monitor of all Services is meant for those that have its port.
         return
     known = [port.get("name") for found in selected for port in found.value["spec"].get("ports", ())]
-    for keys, port in walk(manifest.value):
-        if keys[-1] == "port" and port not in (None, *known):
+    for index, endpoint in enumerate(list_mappings(spec, "endpoints")):
+        if (port := endpoint.get("port")) and port not in known:
             text = f"it scrapes the port {port}, which {selected[0].ref} lacks"
-            yield make_fact(NAMES_RESOLVE, ref, locate(manifest.origin, *keys), text, ("port", str(port)))
+            location = locate(manifest.origin, "spec", "endpoints", index, "port")
+            yield make_fact(NAMES_RESOLVE, ref, location, text, ("port", str(port)))
