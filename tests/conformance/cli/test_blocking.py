@@ -260,3 +260,13 @@ def test_an_error_names_the_file_of_its_own_namespace():
     write({"b/web.yaml": yaml.safe_dump(rename(web(replicas=-1), "web"))})
     code, results = invoke("verify --base HEAD")
     assert (code, results[0]["message"].partition(":")[0]) == (3, "b/web.yaml")
+
+
+@needs_kustomize
+@pytest.mark.parametrize(("is_optional", "code"), [(False, 1), (True, 0)])
+def test_flux_fails_without_the_pruned_source_of_its_variables(is_optional, code):
+    source = {"kind": "ConfigMap", "name": "settings", "optional": is_optional}
+    owner = make_kustomization("a", postBuild={"substituteFrom": [source]})
+    commit({"flux/all.yaml": yaml.safe_dump(SETTINGS) + "---\n" + owner, "a/all.yaml": yaml.safe_dump(web())})
+    write({"flux/all.yaml": owner})
+    assert check()[0] == code

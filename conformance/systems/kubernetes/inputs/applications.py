@@ -89,6 +89,8 @@ class Application:
     """The files and folders from which its owner was rendered."""
     absent_dependencies: tuple[Ref, ...] = ()
     """The objects that its owner needs, and that the repository does not deploy."""
+    lacking: tuple[Ref, ...] = ()
+    """The ConfigMaps and Secrets that its owner requires, and that are taken to come from elsewhere."""
     assumptions: tuple[str, ...] = ()
     undeployed: tuple[str, ...] = ()
     """The charts, kustomizations and folders around it that neither Flux nor Argo CD deploys."""

@@ -30,3 +30,5 @@ class Refusal(NamedTuple):
     """Whether the repository shows all that decides it."""
     is_of_cluster: bool = False
     """Whether it depends on a setting or version of the deployer, so that one deployed application with this cause refutes it."""
+    field: str = ""
+    """The field or variable that is refused, which tells it from the other refusals with this cause."""

@@ -115,6 +115,7 @@ class Overlay:
             for folder, value in self._kustomizations.items():
                 if value.get("kind") == "Component" or self._problems.keys() & read_parts(folder, value).folders:
                     _make_patches_optional(folder, value)
+                    _make_replicas_optional(value)
 
     def _omit(self, folder: Path, field: str, entry: object, problem: str) -> None:
         self._remove(folder, field, entry)
@@ -188,6 +189,15 @@ def _make_patches_optional(folder: Path, value: Json) -> None:
         objects = [] if entry.get("target") else _read_entry(folder, str(entry.get("path") or entry.get("patch")))
         patches += [*map(_make_optional_patch, objects)] or [entry]
     value.update(patches=patches, patchesStrategicMerge=[])
+
+
+def _make_replicas_optional(value: Json) -> None:
+    """Turn `replicas` into patches, which may match nothing. Like it, they follow the others and also match former names."""
+    for entry in list_mappings(value, "replicas"):
+        target = {"kind": "Deployment|StatefulSet|ReplicaSet|ReplicationController", "name": re.escape(str(entry.get("name")))}
+        operation = {"op": "add", "path": "/spec/replicas", "value": entry.get("count", 0)}
+        value["patchesJson6902"] = [*get_list(value, "patchesJson6902"), {"target": target, "patch": format_json([operation])}]
+    value["replicas"] = []
 
 
 def _make_optional_patch(patch: Json) -> Json:

@@ -50,8 +50,8 @@ WITHHELD = {
 }
 """What kustomize says of a kustomization that Argo CD or Flux may build all the same, what that means, and the option for it."""
 NEEDS_PLUGIN = "external plugins disabled"
-NEEDS_OBJECT = re.compile("cannot merge or replace|does not match a config|nothing selected|no matches for|cannot be mapped")
-"""What kustomize says if a generator, `replicas`, a replacement, a patch or a variable names an absent object."""
+NEEDS_OBJECT = re.compile("cannot merge or replace|nothing selected|no matches for|cannot be mapped")
+"""What kustomize says if a generator, a replacement, a patch or a variable names an absent object."""
 SCHEMA = "values.schema.json"
 REMOTE_SCHEMA = re.compile(rb'"\$(?:ref|dynamicRef)"\s*:\s*"http|"\$(?:schema|id)"\s*:\s*"https?:(?!//json-schema\.org/)')
 ACTION = re.compile(rb"\{\{.{0,9999}?\}\}", re.DOTALL)

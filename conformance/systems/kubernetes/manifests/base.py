@@ -34,6 +34,7 @@ from kubeproof.conformance.systems.kubernetes.inputs.gitops.builds import refer_
 from kubeproof.conformance.systems.kubernetes.inputs.ownership import has_pods
 from kubeproof.conformance.systems.kubernetes.inputs.placeholders import fill_placeholders, needs_values, read_values
 from kubeproof.conformance.systems.kubernetes.inputs.rendering import run_command
+from kubeproof.conformance.systems.kubernetes.inputs.updates import has_annotation
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 from kubeproof.conformance.systems.kubernetes.invariants.static import (
     Assessment,
@@ -44,6 +45,7 @@ from kubeproof.conformance.systems.kubernetes.invariants.static import (
 )
 from kubeproof.conformance.systems.kubernetes.manifests.accepted import WITHDRAWN, Acceptance
 from kubeproof.conformance.systems.kubernetes.manifests.affected import find_unaffected
+from kubeproof.conformance.systems.kubernetes.manifests.changing import NOT_PRUNED
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.workloads import ROLLING
 from kubeproof.conformance.systems.kubernetes.manifests.discovery import Versions, discover, name_some
 from kubeproof.conformance.systems.kubernetes.manifests.explorer import Explorer
@@ -260,9 +262,15 @@ def _list_new_refusals(new: Application, old: Application | None, former: Sequen
     """Yield the refusals that the base lacks, and one for each absent object that none of its applications has needed."""
     for refusal in new.refusals:
         witnesses = former if refusal.is_of_cluster else filter(None, [old])
-        if all(refusal.cause != known.cause for witness in witnesses for known in witness.refusals):
+        if all(
+            (refusal.cause, refusal.field) != (known.cause, known.field) for witness in witnesses for known in witness.refusals
+        ):
             yield refusal
     owner = new.owner
+    for source in old.definition if old else ():
+        if owner and (ref := refer_to(source)) in new.lacking and not has_annotation(source.value, NOT_PRUNED):
+            problem = f"Flux fails without {ref}, which the change removes; keep that, or make the reference optional"
+            yield Refusal(ref, owner.origin.file, owner.origin.line, problem, is_certain=True)
     for ref in new.absent_dependencies:
         # The namespace of a new application may have been prepared by hand. It is among the assumptions.
         if any(ref in other.absent_dependencies for other in former) or (old is None and ref.kind == "Namespace"):

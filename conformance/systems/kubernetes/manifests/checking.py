@@ -295,7 +295,7 @@ def _add_refusals(inputs: Inputs, application: Application, accepted: Sequence[A
         if refusal.is_certain:
             ref = refer_to(application.owner) if application.owner else refusal.cause
             location = Location(refusal.file, refusal.line or 1)
-            fact = make_fact(OBJECTS_ACCEPTED, ref, location, refusal.problem, "refused", refusal.cause)
+            fact = make_fact(OBJECTS_ACCEPTED, ref, location, refusal.problem, ("refused", refusal.field), refusal.cause)
             risks.append(fact._replace(accepted_as=OBJECTS_ACCEPTED))
         else:
             gaps += report_application(application, InvalidInput(refusal.file, refusal.line, refusal.problem), ())

@@ -389,7 +389,7 @@ def _add_pairs(build: Build, kustomization: Json, field: str, pairs: Json, *, is
     """Do what `kustomize edit add label` or `annotation` does."""
     present = get_mapping(kustomization, field)
     if not is_forced and (repeated := present.keys() & pairs):
-        build.refuse(build.owner, f"the kustomization has {min(repeated)} in {field} already; remove one, or force it")
+        build.refuse(build.owner, field, f"the kustomization has {min(repeated)} in {field} already; remove one, or force it")
     if pairs:
         kustomization[field] = present | pairs
 

@@ -118,6 +118,8 @@ class Build:
     definition: list[Manifest] = field(default_factory=list)
     assumptions: list[str] = field(default_factory=list)
     refusals: list[Refusal] = field(default_factory=list)
+    lacking: list[Ref] = field(default_factory=list)
+    """The ConfigMaps and Secrets without which it fails, and which the repository does not provide."""
     omissions: list[Omission] = field(default_factory=list)
     chart: Chart | None = None
     """The chart whose output the manifests are."""
@@ -217,10 +219,12 @@ class Build:
             if kept != annotations:
                 self.manifests[position] = manifest.replace_annotations(kept)
 
-    def refuse(self, manifest: Manifest, problem: str) -> None:
-        """Record that the deployer certainly refuses an object."""
+    def refuse(self, manifest: Manifest, field: str, problem: str) -> None:
+        """Record that the deployer certainly refuses an object for a field or variable."""
         origin = manifest.origin
-        self.refusals.append(Refusal(refer_to(manifest), origin.file, origin.line, f"{manifest}: {problem}", is_certain=True))
+        self.refusals.append(
+            Refusal(refer_to(manifest), origin.file, origin.line, f"{manifest}: {problem}", is_certain=True, field=field)
+        )
 
     def _require_checked_out(self, paths: Sequence[Path]) -> None:
         for folder in self.repository.absent_submodules:

@@ -31,9 +31,10 @@ from kubeproof.conformance.systems.kubernetes.inputs.gitops.editing import (
     set_texts,
 )
 from kubeproof.conformance.systems.kubernetes.inputs.gitops.ignoring import is_ignored
-from kubeproof.conformance.systems.kubernetes.inputs.gitops.substitution import find_malformed, list_unset, substitute
+from kubeproof.conformance.systems.kubernetes.inputs.gitops.substitution import list_malformed, list_unset, substitute
 from kubeproof.conformance.systems.kubernetes.inputs.kustomizations import find_kustomization, read_parts
 from kubeproof.conformance.systems.kubernetes.inputs.overlays import Omission, Overlay, format_json
+from kubeproof.conformance.systems.kubernetes.inputs.references import find_made_secrets
 from kubeproof.conformance.systems.kubernetes.inputs.rendering import Chart, render_overlay
 from kubeproof.conformance.systems.kubernetes.inputs.versions import get_api_group
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref
@@ -233,7 +234,9 @@ def _add_folder(build: Build, spec: _Kustomization, folder: Path) -> None:
     except InvalidInput as error:
         raise _locate_error(build, files) or error from None
     if overlay.has_plugins or overlay.parts.charts:
-        build.refuse(build.owner, "Flux runs kustomize without plugins and helmCharts; use its decryption, or a HelmRelease")
+        build.refuse(
+            build.owner, "generators", "Flux runs kustomize without plugins and helmCharts; use its decryption, or a HelmRelease"
+        )
     _restore_lines(build, files)
 
 
@@ -266,7 +269,9 @@ def _require_namespaces(build: Build) -> None:
         group = get_api_group(manifest)
         is_namespaced = IS_NAMESPACED.get((group, manifest.value["kind"]), group.endswith(".toolkit.fluxcd.io"))
         if is_namespaced and not manifest.metadata.get("namespace"):
-            build.refuse(manifest, "Flux has no default namespace; set metadata.namespace, or targetNamespace")
+            build.refuse(
+                manifest, "metadata.namespace", "Flux has no default namespace; set metadata.namespace, or targetNamespace"
+            )
 
 
 def _copy_policy_labels(manifest: Manifest) -> Manifest:
@@ -322,7 +327,9 @@ def _has_kustomization(build: Build, folder: Path) -> bool:
 def _require_in_artifact(build: Build, files: Iterable[Path]) -> None:
     for file in files:
         if is_ignored(file, build.root, build.ignore):
-            raise build.owner.invalid(f"expected {file} in its source, but .sourceignore or spec.ignore omits it", "spec")
+            raise build.owner.invalid(
+                f"expected {file} in its source, but .sourceignore, spec.ignore or Flux's defaults omit it", "spec"
+            )
 
 
 def _require_whole_chart(build: Build, folder: Path) -> None:
@@ -382,8 +389,11 @@ def _find_omission(build: Build, folder: Path) -> Omission | None:
 
 def _read_data(build: Build, reference: _Reference) -> dict[str, str | None] | None:
     """Return the data of a ConfigMap or Secret, with None for what is encrypted."""
-    manifest = build.look_up(reference.resolve(build.owner))
+    ref = reference.resolve(build.owner)
+    manifest = build.look_up(ref)
     if manifest is None:
+        if not reference.optional and not any(ref in find_made_secrets(key, each.value) for key, each in build.known.items()):
+            build.lacking.append(ref)
         return None
     data: dict[str, str | None] = {}
     for field in "data", "stringData":
@@ -407,24 +417,39 @@ def _substitute_variables(build: Build, spec: _PostBuild) -> None:
         if data is None:
             is_complete = False
             build.assumptions.append(f"{reference.resolve(build.owner)}, which the repository lacks, overrides no variable")
+        else:
+            _require_identifiers(build, build.known[reference.resolve(build.owner)], data)
+    _require_identifiers(build, build.owner, spec.substitute)
     variables |= spec.substitute
     if is_complete and not variables and spec.substitute_strategy != "Always":
         return
     for position, manifest in enumerate(build.manifests):
-        marks = [get_mapping(manifest.metadata, field).get(f"{PREFIX}/substitute") for field in ("labels", "annotations")]
-        if "disabled" not in marks and "$" in manifest.origin.text:
-            if variables and (malformed := find_malformed(manifest.origin.text)):
-                build.refuse(manifest, f"Flux cannot parse the variable {malformed}; escape it with a second $")
+        if _is_substituted(manifest) and "$" in manifest.origin.text:
+            for malformed in list_malformed(manifest.origin.text) if variables else ():
+                build.refuse(manifest, malformed, f"Flux cannot parse the variable {malformed}; escape it with a second $")
             value = substitute(manifest.value, variables, build.unresolved, is_complete=is_complete)
             if value != manifest.value:
                 rewritten = manifest.rewrite(value | {"kind": str(value["kind"])})
                 unset = list_unset(manifest.origin.text, variables) if is_complete else ()
                 build.manifests[position] = Manifest(rewritten.value, replace(rewritten.origin, unset_variables=unset))
-                plain = [name for name in unset if f"${{{name}}}" in manifest.origin.text]
-                if plain and is_substitution_strict(build.known):
-                    build.refuse(
-                        manifest, f"Flux fails on the unset ${{{plain[0]}}}; define it, or escape it as $${{{plain[0]}}}"
-                    )
+                for name in unset:
+                    if f"${{{name}}}" in manifest.origin.text and is_substitution_strict(build.known):
+                        build.refuse(
+                            manifest, name, f"Flux fails on the unset ${{{name}}}; define it, or escape it as $${{{name}}}"
+                        )
+
+
+def _is_substituted(manifest: Manifest) -> bool:
+    return all(
+        get_mapping(manifest.metadata, field).get(f"{PREFIX}/substitute") != "disabled" for field in ("labels", "annotations")
+    )
+
+
+def _require_identifiers(build: Build, source: Manifest, names: Iterable[str]) -> None:
+    """Refuse each key that is no name of a variable. `varSubstitution` fails on it, even if no object uses it."""
+    for name in names:
+        if not (name.isascii() and name.isidentifier()) and any(map(_is_substituted, build.manifests)):
+            build.refuse(source, name, f"Flux fails on the variable {name}; use only letters, digits and _, and no digit first")
 
 
 def _open_chart(build: Build, release: _HelmRelease) -> Chart:

@@ -263,6 +263,7 @@ class _Cluster:
             owner=owner,
             manifests=self._apply(build.manifests, build.namespace, lineage),
             error=error,
+            lacking=tuple(build.lacking),
             refusals=tuple(build.refusals),
             sources=tuple(build.sources),
             definition=(owner, *build.definition),

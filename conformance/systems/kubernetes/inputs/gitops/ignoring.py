@@ -9,6 +9,7 @@ from __future__ import annotations
 import os
 from collections.abc import Iterator
 from contextlib import suppress
+from fnmatch import fnmatchcase
 from pathlib import Path
 
 from pathspec import GitIgnoreSpec
@@ -17,22 +18,34 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.ndjson import read_text
 
 FILE = ".sourceignore"
+OF_GIT = (".git", ".gitignore", ".gitmodules", ".gitattributes")
 DEFAULTS = (
-    *(".github/", ".circleci/", ".travis.yml", ".gitlab-ci.yml", "appveyor.yml", ".drone.yml", "cloudbuild.yaml"),
+    *("*.jpg", "*.jpeg", "*.gif", "*.png", "*.wmv", "*.flv", "*.tar.gz", "*.zip"),
+    *(".github", ".circleci", ".travis.yml", ".gitlab-ci.yml", "appveyor.yml", ".drone.yml", "cloudbuild.yaml"),
     *("codeship-services.yml", "codeship-steps.yml", ".goreleaser.yml", ".sops.yaml", ".flux.yaml"),
 )
-"""The YAML that a source omits by default (sourceignore.go)."""
+"""What a source omits only as long as it has no pattern of its own, in any folder (`SourceIgnoreFilter`)."""
 
 
 def is_ignored(file: Path, root: Path, further: str) -> bool:
     """Whether a source at `root` with these `further` patterns lacks a file. Raises InvalidInput."""
     path = Path(os.path.relpath(file, root))
-    decisions = [any(name.rstrip("/") in path.parts for name in DEFAULTS)]
+    is_default = any(fnmatchcase(part, name) for part in path.parts for name in DEFAULTS)
+    decisions = [any(part in OF_GIT for part in path.parts) or (is_default and not _has_patterns(root, further))]
     for folder in reversed(path.parents):
         if os.path.isfile(listing := root / folder / FILE):
-            decisions += _match(read_text(str(listing), Limits()).decode(errors="replace"), path.relative_to(folder))
+            decisions += _match(_read_listing(listing), path.relative_to(folder))
     decisions += _match(further, path)
     return decisions[-1]
+
+
+def _has_patterns(root: Path, further: str) -> bool:
+    texts = [further, *map(_read_listing, filter(Path.is_file, root.rglob(FILE)))]
+    return any(line.strip() and not line.startswith("#") for text in texts for line in text.splitlines())
+
+
+def _read_listing(file: Path) -> str:
+    return read_text(str(file), Limits()).decode(errors="replace")
 
 
 def _match(patterns: str, path: Path) -> Iterator[bool]:

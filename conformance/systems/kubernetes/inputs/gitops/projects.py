@@ -36,10 +36,10 @@ def check_project(application: Application, known: Mapping[Ref, Manifest]) -> Ap
         if (ref.kind, ref.name) != ("AppProject", spec.get("project")):
             continue
         permitted = (DEFAULT if ref.name == "default" else {}) | get_mapping(project.value, "spec")
-        if refused := next(_list_refused(application, spec, permitted), None):
+        for refused in dict.fromkeys(_list_refused(application, spec, permitted)):
             problem = f"Argo CD does not sync {owner}: {ref} does not permit {refused}; extend the project"
-            refusal = Refusal(ref, project.origin.file, project.origin.line, problem)
-            return replace(application, refusals=(*application.refusals, refusal))
+            refusal = Refusal(ref, project.origin.file, project.origin.line, problem, field=refused)
+            application = replace(application, refusals=(*application.refusals, refusal))
     return application
 
 
@@ -63,7 +63,7 @@ def _list_refused(application: Application, spec: Json, project: Json) -> Iterat
             yield f"the kind {manifest.value['kind']}"
         namespace = manifest.metadata.get("namespace")
         if is_namespaced and namespace and not _is_permitted(str(namespace), namespaces):
-            yield f"the namespace {namespace} of {manifest} (destinations)"
+            yield f"the namespace {namespace} (destinations)"
 
 
 def _normalize_url(url: str) -> str:

@@ -63,9 +63,9 @@ def list_unset(text: str, variables: Collection[str]) -> tuple[str, ...]:
     return tuple(sorted(required.difference(variables)))
 
 
-def find_malformed(text: str) -> str | None:
-    """Return the name of a variable with an index or a field, as in a script or a dashboard. Flux fails on that."""
-    return next((name for name, operation in VARIABLE.findall(text) if operation.startswith(("[", "."))), None)
+def list_malformed(text: str) -> list[str]:
+    """Return the variables with an index or a field, as in a script or a dashboard. Flux fails on those."""
+    return sorted({name for name, operation in VARIABLE.findall(text) if operation.startswith(("[", "."))})
 
 
 def find_decisive(value: Any, unresolved: Collection[str], *, is_values: bool = False) -> Iterator[str]:

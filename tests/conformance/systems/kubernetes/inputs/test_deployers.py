@@ -329,3 +329,22 @@ def test_an_empty_project_keeps_what_argo_cd_has_created(name, is_refused):
     root = make("Application", "web", project=name, source={"repoURL": URL, "path": "web"}) + make("AppProject", name, spec={})
     found = deploy(root, PLAIN)
     assert (bool(found.refusals), bool(read_deployment(found))) == (is_refused, True)
+
+
+@pytest.mark.parametrize(("listing", "has_defaults"), [("# nothing", True), ("*.md", False)])
+def test_any_pattern_of_a_source_replaces_its_defaults(listing, has_defaults):
+    root = make_kustomization("web")
+    assert bool(deploy(root, PLAIN | {"docs/.sourceignore": listing, "web/.sops.yaml": "a: b"}).error) != has_defaults
+    files = make_overlay(configMapGenerator=[{"name": "logo", "files": ["logo.png"]}]) | {"web/logo.png": "a"}
+    assert bool(deploy(root, files).error) == has_defaults
+
+
+def test_flux_refuses_each_key_that_is_no_variable():
+    root = make_kustomization("web", postBuild={"substitute": {"time-zone": "a", "_zone1": "b", "1st": "c"}})
+    assert [each.field for each in deploy(root, PLAIN).refusals] == ["time-zone", "1st"]
+
+
+def test_replicas_may_name_an_object_of_a_remote_base():
+    replicas = [{"name": "proxy", "count": 2}, {"name": "web", "count": 7}]
+    files = make_overlay(resources=["web.yaml", "https://example.invalid/proxy"], namePrefix="a-", replicas=replicas)
+    assert read_deployment(deploy(make_kustomization("web"), files))["spec"]["replicas"] == 7
