@@ -72,6 +72,8 @@ class Application:
     """The object of Flux or Argo CD that deploys it."""
     manifests: tuple[Manifest, ...] | None = None
     """Its objects besides those in `files`, if they have been rendered already."""
+    next_manifests: tuple[Manifest, ...] | None = None
+    """What these become in Helm's next revision, if they depend on it."""
     neighbours: tuple[Manifest, ...] = ()
     """The objects of other applications in its cluster that bear on its pods."""
     handed_over: tuple[Manifest, ...] = ()
@@ -118,6 +120,17 @@ class Application:
         if self.kustomization:
             return [_render_local_parts(self.kustomization, limits), *rest]
         return rest
+
+    def advance(self) -> Application:
+        """Return it in Helm's next revision, as the upgrade of a deployed version."""
+        if self.deployer and self.deployer.tool != "helm":
+            return self
+        chart = self.chart._replace(revision=self.chart.revision + 1) if self.chart else None
+        return replace(
+            self,
+            chart=chart,
+            manifests=self.manifests if self.next_manifests is None or self.handed_over else self.next_manifests,
+        )
 
     def make_part(self, omission: Omission) -> Application:
         """Return an application that stands for a part that is not rendered."""

@@ -18,6 +18,7 @@ import subprocess
 import tarfile
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
+from io import BytesIO
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Any, NamedTuple
@@ -59,6 +60,9 @@ CALL = rb"(?:(?<=[{(|])|(?<=[-{(|=]\s))"
 REQUIRED = re.compile(CALL + rb'required\s+(?:"(?>(?:[^"\\]|\\.)*)"|`[^`]*+`|\((?>(?:[^()]|\([^()]*+\))*)\)|\$\w+)')
 FAIL = re.compile(CALL + rb"fail\b")
 
+FIRST_TEMPLATE = f"templates/{'first/' * 30}revision.yaml"
+"""Helm renders the deepest template first (`sortTemplates`), and all templates and dependencies share one `.Release`."""
+
 OFFLINE_HELM = """#!/bin/sh
 for word; do
   case "$word" in
@@ -88,6 +92,8 @@ class Chart(NamedTuple):
     """Where the repository refers to the chart, if it is a remote one. Its objects count as written there."""
     fills_required: bool = False
     """Whether each value that a template requires, and that is empty, gets a placeholder."""
+    revision: int = 1
+    """The value of `.Release.Revision`."""
 
 
 def render_chart(
@@ -113,6 +119,8 @@ def render_chart(
             whole = _fill_required(whole, Path(scratch, "filled"))
         key = repr((chart._replace(location=None), digest_files([whole, *map(Path, chart.values)])))
         if key not in store.renderings:
+            if chart.revision > 1:
+                whole = _set_revision(whole, Path(scratch, "revised"), chart.revision)
             store.renderings[key] = _run_helm(chart, whole, Path(scratch), limits)
     command = shlex.join(["helm", "template", _format_path_argument(chart.folder)])
     return Printed(
@@ -128,13 +136,38 @@ def _fill_required(chart: Path, copy: Path) -> Path:
     def relax(action: re.Match[bytes]) -> bytes:
         return FAIL.sub(b'and "" ', REQUIRED.sub(b'default "placeholder"', action[0]))
 
+    texts = {}
     for file in walk_files(chart):
-        target = copy / file.relative_to(chart)
-        target.parent.mkdir(parents=True, exist_ok=True)
-        if "templates" in file.relative_to(chart).parts:
-            target.write_bytes(ACTION.sub(relax, file.read_bytes()))
-        elif file.name != SCHEMA:
-            target.symlink_to(file.absolute())
+        path = file.relative_to(chart)
+        if "templates" in path.parts:
+            texts[path.as_posix()] = ACTION.sub(relax, file.read_bytes())
+        elif file.name == SCHEMA:
+            texts[path.as_posix()] = b"{}"
+    return _edit_chart(chart, copy, texts)
+
+
+def _set_revision(chart: Path, copy: Path, revision: int) -> Path:
+    """Return a copy of a chart or archive that sets its own revision, for which `helm template` has no option."""
+    text = b'{{ $_ := set .Release "Revision" %d }}' % revision
+    if chart.is_dir():
+        return _edit_chart(chart, copy, {FIRST_TEMPLATE: text})
+    with tarfile.open(chart) as source, tarfile.open(copy, "w:gz") as target:
+        for member in filter(tarfile.TarInfo.isfile, source):
+            target.addfile(member, source.extractfile(member))
+        added = tarfile.TarInfo(f"chart/{FIRST_TEMPLATE}")
+        added.size = len(text)
+        target.addfile(added, BytesIO(text))
+    return copy
+
+
+def _edit_chart(chart: Path, copy: Path, texts: Mapping[str, bytes]) -> Path:
+    """Return a copy of a chart in which some files have other texts."""
+    for name in {*texts, *[file.relative_to(chart).as_posix() for file in walk_files(chart)]}:
+        (copy / name).parent.mkdir(parents=True, exist_ok=True)
+        if name in texts:
+            (copy / name).write_bytes(texts[name])
+        else:
+            (copy / name).symlink_to((chart / name).absolute())
     return copy
 
 

@@ -1,7 +1,7 @@
 """Renders a chart as Helm does over the life of a release, where `helm template` alone renders an installation.
 
-An upgrade sets `.Release.IsUpgrade` (pkg/action/upgrade.go). The ordinary objects are those of an upgrade, and each hook runs in
-the operations that render it. Argo CD always renders an installation.
+An upgrade sets `.Release.IsUpgrade`, and counts `.Release.Revision` up (pkg/action/upgrade.go). The ordinary objects are those of
+an upgrade, and each hook runs in the operations that render it. Argo CD always renders an installation.
 """
 
 from __future__ import annotations
@@ -20,23 +20,34 @@ from kubeproof.conformance.systems.kubernetes.inputs.hooks import read_annotatio
 from kubeproof.conformance.systems.kubernetes.inputs.rendering import Chart, read_chart_files, render_chart
 
 OPERATION = re.compile(rb"\.Is(?:Upgrade|Install)\b")
+REVISION = re.compile(rb"\.Revision\b")
 LOOKUP = re.compile(rb"\blookup\s+[\"$(.]")
 
 
 def render_release(
     chart: Chart, limits: Limits, further: Mapping[str, Any] | None, namespace: str | None, store: ChartStore | None
 ) -> Readable:
-    """Return the objects of a release. Raises InvalidInput and LimitReached."""
-    installed = render_chart(chart, limits, further, namespace, store)
-    if not _may_use(chart, OPERATION):
+    """Return the objects of a release that is upgraded from the chart's revision. Raises InvalidInput and LimitReached."""
+    installed = render_chart(chart._replace(revision=1), limits, further, namespace, store)
+    revision = chart.revision + 1 if reads_revision(chart) else 1
+    if revision == 1 and not _may_use(chart, OPERATION):
         return installed
+    chart = chart._replace(revision=revision)
     try:
         upgraded = render_chart(chart._replace(options=(*chart.options, "--is-upgrade")), limits, further, namespace, store)
     except InvalidInput:
-        if _may_use(chart, LOOKUP):  # Many charts refuse an upgrade unless they find their passwords in the cluster.
-            return installed
-        raise
+        if not _may_use(chart, LOOKUP):
+            raise
+        # Many charts refuse an upgrade unless they find their passwords in the cluster.
+        upgraded = render_chart(chart, limits, further, namespace, store)
     return Loaded(str(installed), [*_combine([*read_manifests([installed], limits)], [*read_manifests([upgraded], limits)])])
+
+
+def reads_revision(chart: Chart) -> bool:
+    """Whether the objects of a chart may differ from one upgrade to the next. Its values may be templates, too."""
+    values = [text.encode(errors="replace") for text in chart.inline]
+    values += [file.read_bytes() for file in map(Path, chart.values) if file.is_file()]
+    return any(map(REVISION.search, values)) or _may_use(chart, REVISION)
 
 
 def _may_use(chart: Chart, pattern: re.Pattern[bytes]) -> bool:

@@ -144,11 +144,20 @@ class Base:
             for refusal in found.refusals:
                 if refusal not in refusals:
                     self.unchecked.append(f"the sync of {application.name}, as in the base: {refusal.problem}")
+            if old:
+                application = application.advance()
             if not application.files and needs_values((old or new).application):
                 versions.append(self._fill_placeholders(application, new, old, settings, limits))
             elif old is None:
                 versions.append((application, None))
-            elif is_whole or settings.node_size or settings.command or settings.kinds or application.chart:
+            elif (
+                is_whole
+                or settings.node_size
+                or settings.command
+                or settings.kinds
+                or application.chart
+                or application.next_manifests
+            ):
                 versions.append((application, old.application))
             else:
                 versions.append(_omit_unaffected(new.application, old.application))

@@ -73,6 +73,7 @@ def find_versions(settings: Settings, limits: Limits) -> Versions:
     new = discover(settings, limits, store)
     if not settings.deployed:
         return [(application, None) for application in new]
+    new = [application.advance() for application in new]
     former = msgspec.structs.replace(settings, files=settings.deployed, values=[])
     if settings.values and any(application.chart for application in find_applications(settings.deployed, limits)):
         # Without any file, each file of values in the chart would make an application of its own.

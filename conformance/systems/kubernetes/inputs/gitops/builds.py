@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import os
 import re
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field
 from functools import cached_property
@@ -37,7 +37,7 @@ from kubeproof.conformance.systems.kubernetes.inputs.files import SUFFIXES, Mani
 from kubeproof.conformance.systems.kubernetes.inputs.kustomizations import find_kustomization, read_kustomization, read_parts
 from kubeproof.conformance.systems.kubernetes.inputs.overlays import Omission, Overlay
 from kubeproof.conformance.systems.kubernetes.inputs.rendering import Chart, render_chart, render_overlay
-from kubeproof.conformance.systems.kubernetes.inputs.upgrades import render_release
+from kubeproof.conformance.systems.kubernetes.inputs.upgrades import reads_revision, render_release
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref
 from kubeproof.impl.apiserver.registry.kinds import KINDS
 
@@ -123,6 +123,9 @@ class Build:
     omissions: list[Omission] = field(default_factory=list)
     chart: Chart | None = None
     """The chart whose output the manifests are."""
+    revision: int = 1
+    """The revision from which Helm upgrades the chart."""
+    reads_revision: bool = False
     deployer: Deployer | None = None
     unscaled: frozenset[Ref] = frozenset()
     """The workloads whose replicas the deployer leaves to their autoscalers, whatever their manifests say."""
@@ -186,9 +189,18 @@ class Build:
     def add_chart(self, chart: Chart) -> None:
         """Add the objects of a chart."""
         limits = self.repository.limits
-        self.chart = chart._replace(options=(API_VERSIONS, *chart.options))
+        self.chart = chart._replace(options=(API_VERSIONS, *chart.options), revision=self.revision)
         render = render_release if self.deployer and self.deployer.tool == "helm" else render_chart
         self.manifests += read_manifests([render(self.chart, limits, None, self.namespace, self.repository.store)], limits)
+        self.reads_revision = render is render_release and reads_revision(chart)
+
+    def render_next(self, builder: Callable[[Build], None]) -> tuple[Manifest, ...] | None:
+        """Return the objects of Helm's next revision, if they may differ."""
+        if not self.reads_revision:
+            return None
+        following = Build(self.owner, self.repository, self.known, revision=self.revision + 1)
+        builder(following)
+        return tuple(following.manifests)
 
     def open_kustomization(self, folder: Path) -> Json:
         """Return the fields of a kustomization."""

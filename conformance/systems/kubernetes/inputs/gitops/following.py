@@ -244,8 +244,10 @@ class _Cluster:
         if ref.kind in ("Kustomization", "HelmRelease") and all(each.owner.value["kind"] == "Kustomization" for each in parents):
             build.refusals += find_unknown_fields(owner, self._known)
         error = None
+        following = None
         try:
             _render(build, len(parents))
+            following = build.render_next(flux.build_release)
         except InvalidInput as failure:
             error = failure
             if not build.manifests:
@@ -262,6 +264,7 @@ class _Cluster:
             namespace=build.namespace,
             owner=owner,
             manifests=self._apply(build.manifests, build.namespace, lineage),
+            next_manifests=following and tuple(each for each in following if not _find_builder(each)),
             error=error,
             lacking=tuple(build.lacking),
             refusals=tuple(build.refusals),

@@ -348,3 +348,22 @@ def test_replicas_may_name_an_object_of_a_remote_base():
     replicas = [{"name": "proxy", "count": 2}, {"name": "web", "count": 7}]
     files = make_overlay(resources=["web.yaml", "https://example.invalid/proxy"], namePrefix="a-", replicas=replicas)
     assert read_deployment(deploy(make_kustomization("web"), files))["spec"]["replicas"] == 7
+
+
+@needs_helm
+@pytest.mark.parametrize(
+    ("root", "revisions"),
+    [
+        ("", "23"),
+        (make_release(postRenderers=[{"kustomize": {}}]), "23"),
+        (make_application("charts/web", helm={"releaseName": "web"}), "11"),
+        (make_remote_release("*"), "23"),
+    ],
+    ids=["Helm", "Flux", "Argo CD", "archive"],
+)
+def test_an_upgrade_has_the_next_revision(root, revisions):
+    write(CHART | {"charts/web/templates/job.yaml": make_job().replace("migrate", "job-{{ $.Release.Revision }}")})
+    subprocess.run(["helm", "package", "charts/web", "-d", ".cache/repository"], check=True)
+    found = deploy(root, {})
+    jobs = [*list_objects(found, "Job"), *list_objects(found.advance(), "Job")]
+    assert [job["metadata"]["name"] for job in jobs] == [f"job-{revision}" for revision in revisions]
