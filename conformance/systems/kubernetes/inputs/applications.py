@@ -47,6 +47,7 @@ HIDDEN = (".deploy", ".helm", ".k8s", ".kubernetes")
 FIXTURES = ("vendor", "testdata")
 """Charts and kustomizations in these folders are not deployed by themselves."""
 VALUES = re.compile(r"(?:^|[-._])values(?:[-._].*)?\.ya?ml$")
+HELMFILE = re.compile(r"(?:^|/)helmfile(?:\.d/[^/]+)?\.ya?ml(?:\.gotmpl)?$")
 OBJECT = re.compile(rb"^[ \t\r\"{-]*apiVersion\"?:", re.MULTILINE)
 TOOLS = ("kustomize.config.k8s.io", "kind.x-k8s.io", "k3d.io", "backstage.io", "skaffold", "builtin")
 """The groups of files that look like manifests, and configure a program outside the cluster."""
@@ -267,9 +268,11 @@ def _find_in_path(path: str, limits: Limits, values: Sequence[str]) -> list[Appl
         return [_describe_chart(folder, values)]
     if Path(path) == find_kustomization(folder):
         return [Application(str(folder), kustomization=str(folder))]
+    if HELMFILE.search(path) and os.path.isfile(path):
+        return []
     if path == "-" or not os.path.isdir(path):
         return [Application(path, files=(path,))]
-    if found := search_folder(Path(path), limits, values):
+    if (found := search_folder(Path(path), limits, values)) or read_tree(Path(path), limits).helmfiles:
         return found
     raise InvalidInput(path, None, f"expected a folder with charts, kustomizations, or manifests in {', '.join(SUFFIXES)} files")
 
@@ -317,6 +320,7 @@ class Tree:
     files: list[Path] = field(default_factory=list)
     others: list[Path] = field(default_factory=list)
     """The files that are neither YAML nor JSON."""
+    helmfiles: list[Path] = field(default_factory=list)
     ignored: frozenset[Path] = frozenset()
 
 
@@ -342,6 +346,10 @@ def read_tree(root: Path, limits: Limits) -> Tree:
         inner[:] = sorted(child for child in inner if child in HIDDEN or not (child in NOT_OWN or child.startswith(".")))
         if "go.mod" in files and "vendor" in inner:  # It has the sources of other modules, and not a copy of manifests.
             inner.remove("vendor")
+        helmfiles = [file for file in files if HELMFILE.search(f"{folder.name}/{file}")]
+        files[:] = [file for file in files if file not in helmfiles]
+        if not is_fixture:
+            tree.helmfiles += [folder / file for file in helmfiles]
         if CHART in files:
             inner.clear()
             if not is_fixture and not any(chart.get("type") == "library" for chart in read_mappings(folder / CHART)):

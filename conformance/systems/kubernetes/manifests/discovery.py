@@ -23,9 +23,11 @@ from kubeproof.conformance.systems.kubernetes.inputs.applications import (
     find_predecessor,
 )
 from kubeproof.conformance.systems.kubernetes.inputs.charts import ChartStore
-from kubeproof.conformance.systems.kubernetes.inputs.checkouts import Checkout
+from kubeproof.conformance.systems.kubernetes.inputs.checkouts import Checkout, find_checkout
 from kubeproof.conformance.systems.kubernetes.inputs.deployers import Deployer
-from kubeproof.conformance.systems.kubernetes.inputs.gitops.following import follow_owners
+from kubeproof.conformance.systems.kubernetes.inputs.gitops.builds import Repository
+from kubeproof.conformance.systems.kubernetes.inputs.gitops.following import follow_owners, number_namesakes
+from kubeproof.conformance.systems.kubernetes.inputs.gitops.helmfile import find_helmfiles, follow_helmfiles
 from kubeproof.conformance.systems.kubernetes.inputs.overlays import Overlay
 from kubeproof.conformance.systems.kubernetes.manifests.reading import NAMED_MAX
 from kubeproof.conformance.systems.kubernetes.manifests.settings import Settings
@@ -51,8 +53,16 @@ def discover(settings: Settings, limits: Limits, store: ChartStore, checkout: Ch
         names = [application.name, *application.chart.values] if application.chart else [application.name]
         if all(map(is_wanted, names)) and (files or application.chart or application.kustomization or settings.command):
             found.append(replace(application, files=files, namespace=settings.namespace, deployer=deployer))
-    followed = _add_remote_parts(follow_owners(found, settings.files, limits, store, checkout))
-    if deployed := [each for each in followed if is_wanted(each.name)]:
+    found = follow_owners(found, settings.files, limits, store, checkout)
+    helmfiles = [file for file in find_helmfiles(settings.files, limits) if is_wanted(str(file))]
+    if helmfiles and not (settings.values or settings.command):
+        repository = Repository(
+            checkout or find_checkout(helmfiles[0]), store, limits, [Path(path).resolve() for path in settings.files]
+        )
+        found = [*number_namesakes(follow_helmfiles(found, helmfiles, repository))]
+        if not found:
+            raise InvalidInput(str(helmfiles[0]), None, "expected a release that is installed")
+    if deployed := [each for each in _add_remote_parts(found) if is_wanted(each.name)]:
         return deployed
     raise InvalidInput("--exclude", None, f"expected it to leave something of {settings.subject}")
 

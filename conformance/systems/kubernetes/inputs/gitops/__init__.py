@@ -8,6 +8,8 @@
     editing                 how both tools edit a kustomization
     argo                    Applications
     generators  templates   ApplicationSets
+    helmfile                the releases of a helmfile
+    helmfile_states         its layers, environments and templates
     neighbours              gives an application what its pods need of the others in its cluster
 
 An *owner* is a Kustomization, HelmRelease, Application or ApplicationSet. A *root* is a chart, kustomization or folder that has

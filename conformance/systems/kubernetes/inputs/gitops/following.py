@@ -96,7 +96,7 @@ def follow_owners(
     # A chart with a file of values for each environment need not render without one.
     defaults = [Chart(chart.folder) for cluster in clusters if (chart := cluster.root.chart) and chart.values]
     clusters = [cluster for cluster in clusters if not (cluster.is_broken and cluster.root.chart in defaults)]
-    return [*_number_namesakes(_combine(found, clusters, paths))]
+    return [*number_namesakes(_combine(found, clusters, paths))]
 
 
 def _find_roots(found: Sequence[Application], limits: Limits) -> Iterator[_Root]:
@@ -371,7 +371,7 @@ def _combine(found: Sequence[Application], clusters: Sequence[_Cluster], paths: 
     return [replace(each, files=tuple(dict.fromkeys([*each.files, *shared])), undeployed=names) for each in (*deployed, *kept)]
 
 
-def _number_namesakes(applications: Iterable[Application]) -> Iterator[Application]:
+def number_namesakes(applications: Iterable[Application]) -> Iterator[Application]:
     """Yield the applications with distinct names. The files of one root may have several versions of an owner."""
     counts: Counter[str] = Counter()
     for application in applications:

@@ -1,0 +1,217 @@
+"""Replaces the charts that a helmfile deploys by its releases, each with its name, namespace and values.
+
+Each environment stands for a cluster. A chart stays an application by itself unless the values of a release of it are known.
+"""
+
+from __future__ import annotations
+
+import json
+import os
+import re
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+from functools import partial
+from pathlib import Path
+
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.systems.kubernetes.inputs.applications import HELMFILE, Application, read_tree
+from kubeproof.conformance.systems.kubernetes.inputs.charts import ChartName
+from kubeproof.conformance.systems.kubernetes.inputs.deployers import Deployer
+from kubeproof.conformance.systems.kubernetes.inputs.documents import Origin
+from kubeproof.conformance.systems.kubernetes.inputs.files import (
+    CHART,
+    Manifest,
+    get_list,
+    get_mapping,
+    list_mappings,
+    list_texts,
+)
+from kubeproof.conformance.systems.kubernetes.inputs.gitops.builds import Build, Repository
+from kubeproof.conformance.systems.kubernetes.inputs.gitops.helmfile_states import State, merge_values, tolerates_missing
+from kubeproof.conformance.systems.kubernetes.inputs.gitops.neighbours import share_objects
+from kubeproof.conformance.systems.kubernetes.inputs.rendering import Chart
+from kubeproof.conformance.systems.kubernetes.objects.references import Json
+from kubeproof.conformance.systems.kubernetes.objects.sentences import format_object_name
+
+DEFAULT = "default"
+NOT_APPLIED = ("strategicMergePatches", "jsonPatches", "transformers", "dependencies", "postRenderer", "forceNamespace")
+"""The fields with which helmfile changes a chart or its output."""
+TEMPLATED = ("name", "namespace", "chart", "version", "installedTemplate", "valuesTemplate", "setTemplate")
+OPTIONS = {"setTemplate": "--set", "set": "--set", "setString": "--set-string"}
+
+
+def find_helmfiles(paths: Sequence[str], limits: Limits) -> list[Path]:
+    """Return the helmfiles in some files and folders, the outermost first. Raises InvalidInput and LimitReached."""
+    files = [*filter(os.path.isfile, map(Path, paths))]
+    for folder in filter(os.path.isdir, paths):
+        files += read_tree(Path(folder), limits).helmfiles
+    found = {Path(os.path.relpath(file)) for file in files if HELMFILE.search(file.as_posix())}
+    return sorted(found, key=lambda file: (len(file.parts), file))
+
+
+def follow_helmfiles(found: Sequence[Application], files: Sequence[Path], repository: Repository) -> list[Application]:
+    """Return the releases of some helmfiles, and the `found` applications that they do not replace. Raises LimitReached."""
+    releases: list[Application] = []
+    read: set[Path] = set()
+    for file in files:
+        if file in read:
+            continue
+        default = [*_load(State(file, DEFAULT, repository, {}))]
+        for name in sorted({name for state, _ in default for name in get_mapping(state.fields, "environments")}) or [DEFAULT]:
+            cluster: list[Application] = []
+            for state, error in default if name == DEFAULT else _load(State(file, name, repository, {})):
+                read.update(state.sources)
+                cluster += [_make_unread(state, error)] if error else _list_releases(state)
+            releases += share_objects(cluster)
+    deployed = {Path(each.chart.folder).resolve() for each in releases if each.chart}
+    kept = [each for each in found if each.owner or not each.chart or Path(each.chart.folder).resolve() not in deployed]
+    # Files that the user has named besides a chart, such as its nodes, belong to its releases.
+    shared = tuple({file: None for each in found if each not in kept for file in each.files})
+    return [*[replace(each, files=shared) for each in releases], *kept]
+
+
+def _load(state: State, above: tuple[Path, ...] = ()) -> Iterator[tuple[State, InvalidInput | None]]:
+    """Yield a helmfile and those that it includes, each with the reason if it cannot be read."""
+    above = (*above, state.file)
+    try:
+        state.load(state.file)
+    except InvalidInput as error:
+        yield state, error
+        return
+    yield state, None
+    for entry in get_list(state.fields, "helmfiles"):
+        try:
+            values = state.read_values(get_list(entry, "values"))
+            files = state.find_files(str(get_mapping(entry).get("path", entry)))
+        except InvalidInput as error:
+            yield state, error
+            continue
+        for file in files:
+            if file not in above:
+                yield from _load(State(file, state.environment, state.repository, values), above)
+
+
+def _name_state(state: State) -> str:
+    return str(state.file) if state.environment == DEFAULT else f"{state.file} -e {state.environment}"
+
+
+def _make_unread(state: State, error: InvalidInput) -> Application:
+    return Application(_name_state(state), manifests=(), error=error, sources=tuple(state.sources))
+
+
+def _list_releases(state: State) -> Iterator[Application]:
+    for written, origin in state.releases:
+        release = get_mapping(state.fields, "helmDefaults") | _inherit(written, get_mapping(state.fields, "templates"))
+        try:
+            release |= state.evaluate({name: release[name] for name in TEMPLATED if name in release}, _describe(release))
+        except InvalidInput as error:
+            yield _make_unread(state, error)
+            continue
+        folder = state.file.parent / str(release.get("chart"))
+        is_plain = os.path.isdir(folder) and not (folder / CHART).exists()  # Such manifests are found without the helmfile.
+        if _is_installed(release, state.values) and not is_plain:
+            yield _render(replace(state, sources=[], assumptions=[*state.assumptions]), release, origin)
+
+
+def _inherit(release: Json, templates: Json) -> Json:
+    """Return a release with the fields of its templates. Lists are appended to theirs."""
+    fields: Json = {}
+    for entry in list_mappings(release, "inherit"):
+        name = str(entry.get("template"))
+        template = _inherit(get_mapping(templates, name), templates | {name: {}})
+        kept = {field: part for field, part in template.items() if field not in list_texts(entry, "except")}
+        fields = merge_values(fields, kept, appends=True)
+    return get_mapping(merge_values(fields, release, appends=True))
+
+
+def _describe(release: Json) -> Json:
+    """Return what templates know as `.Release`."""
+    return {name.title(): release.get(name, "") for name in ("name", "namespace", "chart", "labels")}
+
+
+def _is_installed(release: Json, values: Json) -> bool:
+    *path, last = str(release.get("condition") or "").split(".")
+    is_enabled = not last or get_mapping(values, *path).get(last) is True
+    return is_enabled and str(release.get("installedTemplate", release.get("installed"))).lower() != "false"
+
+
+def _render(state: State, release: Json, origin: Origin) -> Application:
+    metadata = {"name": str(release.get("name")), "namespace": str(release.get("namespace") or DEFAULT)}
+    owner = Manifest({"apiVersion": "helmfile", "kind": "Release", "metadata": metadata, "spec": release}, origin)
+    build = Build(owner, state.repository, {})
+    builder = partial(_build_release, state)
+    error = None
+    following = None
+    try:
+        builder(build)
+        following = build.render_next(builder)
+    except InvalidInput as failure:
+        error = failure
+    return Application(
+        f"{format_object_name('Release', owner.name, metadata['namespace'])} ({_name_state(state)})",
+        chart=build.chart,
+        deployer=build.deployer,
+        namespace=build.namespace,
+        owner=owner,
+        manifests=tuple(build.manifests),
+        next_manifests=following,
+        error=error,
+        sources=(*build.sources, *state.sources),
+        definition=(owner,),
+        assumptions=tuple(dict.fromkeys([*state.assumptions, *build.assumptions])),
+        store=state.repository.store,
+    )
+
+
+def _build_release(state: State, build: Build) -> None:
+    release = build.owner.value["spec"]
+    waits = bool(release.get("wait") or release.get("atomic"))
+    build.deployer = Deployer("helm", waits, waits_for_jobs=waits and bool(release.get("waitForJobs")))
+    build.namespace = build.owner.metadata["namespace"]
+    entries = [
+        state.evaluate(each, _describe(release)) if isinstance(each, str) else each for each in get_list(release, "values")
+    ]
+    values = state.read_values(
+        [*get_list(release, "valuesTemplate"), *entries], _describe(release), is_optional=tolerates_missing(release)
+    )
+    chart = _open_chart(state, build, release)
+    for field in filter(release.get, NOT_APPLIED):
+        raise state.make_unavailable(f"{field} of {build.owner} is not applied")
+    if has_secrets := bool(release.get("secrets")):
+        build.assumptions.append(f"the encrypted values of {build.owner} only fill in what its chart requires")
+    options = tuple(_list_options(state, release))
+    build.add_chart(
+        chart._replace(inline=(json.dumps(values),), options=options, release=build.owner.name, fills_required=has_secrets)
+    )
+
+
+def _open_chart(state: State, build: Build, release: Json) -> Chart:
+    path = str(release.get("chart"))
+    local = state.file.parent / path
+    if os.path.exists(local) and state.is_in_repository(local):
+        return build.open_chart(Path(os.path.relpath(local)))
+    if path.startswith((".", "/")):
+        raise state.make_unavailable(f"{build.owner} needs the chart {path}, which the repository lacks")
+    alias, _, name = path.rpartition("/")
+    url = alias if "://" in alias else f"@{alias}"
+    for entry in list_mappings(state.fields, "repositories"):
+        if entry.get("name") == alias:
+            url = f"{'oci://' if entry.get('oci') else ''}{entry.get('url')}"
+    return build.open_chart(ChartName(name, str(release.get("version") or ""), url))
+
+
+def _list_options(state: State, release: Json) -> Iterator[str]:
+    for field, option in OPTIONS.items():
+        for entry in list_mappings(release, field):
+            name = entry.get("name")
+            if entry.get("value") not in (None, ""):
+                yield f"{option}={name}={_escape(entry['value'])}"
+            elif entry.get("file"):
+                raise state.make_unavailable(f"the file for its value {name} is not read")
+            elif values := get_list(entry, "values"):
+                yield f"{option}={name}={{{','.join(map(_escape, values))}}}"
+
+
+def _escape(value: object) -> str:
+    return re.sub(r"[{},]", r"\\\g<0>", value if isinstance(value, str) else json.dumps(value))
