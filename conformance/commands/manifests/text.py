@@ -255,6 +255,8 @@ def _format_cause(cause: Cause, *, is_told: bool, has_events: bool = False, step
         body += [*map(_format_place, first.places[:1]), *_format_fixes(cause.violations)[:1]]
     if others := list_other_workloads(cause):
         body += ["likewise:", *[f"  {other}" for other in others]]
+    if entries := {violation.accept: None for symptoms in cause.workloads for _, violation in symptoms if violation.accept}:
+        body.append(keep_whole(f"if intended, add to kubeproof.toml: accept = [{', '.join(entries)}]"))
     yield from indent(body, "  ")
 
 

@@ -102,6 +102,8 @@ class ManifestViolation(PropertyViolation, kw_only=True):
     """Why no fix was found."""
     change: Place | UnsetType = UNSET
     """With `--base` or `--from`, the changed line that has most likely caused it."""
+    accept: str | UnsetType = UNSET
+    """With `--base` or `--only-new`, the entry of `accept` in kubeproof.toml that covers it."""
 
 
 class AcceptedViolation(Struct):

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from pathlib import Path
 
 import pytest
@@ -270,3 +271,38 @@ def test_flux_fails_without_the_pruned_source_of_its_variables(is_optional, code
     commit({"flux/all.yaml": yaml.safe_dump(SETTINGS) + "---\n" + owner, "a/all.yaml": yaml.safe_dump(web())})
     write({"flux/all.yaml": owner})
     assert check()[0] == code
+
+
+def relabel(values):
+    return yaml.safe_load(yaml.safe_dump(values).replace("app: web", "app: shop"))
+
+
+def paste_entries():
+    """Add the entries that a blocked check prints to its configuration, and return the exit code with them."""
+    done = CliRunner().invoke(cli, ["verify", "--base", "HEAD"], standalone_mode=False)
+    entries = re.findall(r"accept = \[(.*?})\]", done.stdout)
+    assert done.return_value
+    assert all("object = " in entry for entry in entries)
+    write({"kubeproof.toml": Path("kubeproof.toml").read_text() + f"\naccept = [{', '.join(entries)}]"})
+    return invoke("verify --base HEAD")[0]
+
+
+BLOCKS = {
+    "violation": ([web()], [web(), BLOCKING]),
+    "fact": ([SETTINGS], [REJECTED]),
+    "gap": ([web()], [GATED]),
+    "selector": ([web(), service()], relabel([web(), service()])),
+    "claim": ([web(pod=MOUNTS_CLAIM), change(claim(), volumeName="a")], [web(pod=MOUNTS_CLAIM), change(claim(), volumeName="b")]),
+}
+
+
+@pytest.mark.parametrize("name", list_cases(BLOCKS, "violation", "selector"))
+def test_each_block_prints_the_entry_that_accepts_it(name):
+    propose(*BLOCKS[name])
+    write(configure(events='"rollout", "drain"'))
+    assert paste_entries() == 0
+
+
+def test_an_accepted_replacement_hides_no_violation():
+    propose([web()], relabel([web(), BLOCKING]))
+    assert paste_entries() == 1

@@ -10,6 +10,7 @@ or of a kind are errors, so that a typo does not go unnoticed.
 
 from __future__ import annotations
 
+import json
 import re
 from collections.abc import Iterable, Iterator, Sequence
 from difflib import get_close_matches
@@ -35,6 +36,11 @@ EXTERNAL = "external"
 WITHDRAWN = "withdrawn"
 """The pseudo property with which a user accepts that a change takes something from a program or its clients."""
 PSEUDO_PROPERTIES = (LEFT_OUT, UNMODELLED, EXTERNAL, WITHDRAWN)
+FILE = "File"
+"""The kind by which a user accepts an error that belongs to no object."""
+KINDS_BY_ALIAS = {
+    alias: kind.name for kind in KINDS if kind.plural in DECISIVE for alias in (kind.singular, kind.plural, *kind.short_names)
+}
 LINE = re.compile(r"([\w-]+)(?: +on +([^\s:]+))? *: *(\S.*)")
 
 
@@ -72,15 +78,33 @@ def parse_configured(accept: Accept, file: str, line: int | None) -> Acceptance:
     acceptance = Acceptance(accept.property, accept.reason, accept.event, None, accept.namespace, None, file, line, "accept")
     if accept.object is None:
         return acceptance
-    given, name = re.split("[/ ]", accept.object)
-    kinds = {
-        alias: kind.name for kind in KINDS if kind.plural in DECISIVE for alias in (kind.singular, kind.plural, *kind.short_names)
-    }
+    given, name = re.split("[/ ]", accept.object, maxsplit=1)
     kind = given.lower().partition(".")[0]
     # Any other kind is a custom one. With its group, it may be as similar to a built-in one as it likes.
-    if kind not in kinds and accept.property != LEFT_OUT and "." not in given and get_close_matches(kind, kinds, cutoff=0.8):
-        raise acceptance.make_error(f"object: {explain_unknown_value(given, kinds)}")
-    return acceptance._replace(kind=kinds.get(kind, kind), name=None if name == "*" else name)
+    if accept.property != LEFT_OUT and "." not in given and _is_near_miss(kind):
+        raise acceptance.make_error(f"object: {explain_unknown_value(given, KINDS_BY_ALIAS)}")
+    return acceptance._replace(kind=KINDS_BY_ALIAS.get(kind, kind), name=None if name == "*" else name)
+
+
+def _is_near_miss(kind: str) -> bool:
+    return kind not in KINDS_BY_ALIAS and bool(get_close_matches(kind, KINDS_BY_ALIAS, cutoff=0.8))
+
+
+def format_entry(property_: str, ref: Ref | None) -> str:
+    """Return the entry of `accept` that covers a property of one object."""
+    fields = {"property": property_}
+    if ref:
+        kind = ref.kind.lower()
+        fields["object"] = f"{kind}{'.custom' if _is_near_miss(kind) else ''}/{ref.name or '*'}"
+        if ref.namespace not in ("", "default"):
+            fields["namespace"] = ref.namespace
+    pairs = ", ".join(f"{key} = {json.dumps(text, ensure_ascii=False)}" for key, text in fields.items())
+    return f'{{ {pairs}, reason = "REASON" }}'
+
+
+def advise_acceptance(property_: str, ref: Ref | None) -> str:
+    """Return the sentence that tells how to accept a property of one object."""
+    return f"If that is intended, add to kubeproof.toml `accept = [{format_entry(property_, ref)}]`"
 
 
 def parse_annotated(found: Found) -> Iterator[Acceptance]:

@@ -43,13 +43,13 @@ from kubeproof.conformance.systems.kubernetes.invariants.static import (
     report_unmatched,
     select_for,
 )
-from kubeproof.conformance.systems.kubernetes.manifests.accepted import WITHDRAWN, Acceptance
+from kubeproof.conformance.systems.kubernetes.manifests.accepted import WITHDRAWN, Acceptance, advise_acceptance
 from kubeproof.conformance.systems.kubernetes.manifests.affected import find_unaffected
 from kubeproof.conformance.systems.kubernetes.manifests.changing import NOT_PRUNED
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.workloads import ROLLING
 from kubeproof.conformance.systems.kubernetes.manifests.discovery import Versions, discover, name_some
 from kubeproof.conformance.systems.kubernetes.manifests.explorer import Explorer
-from kubeproof.conformance.systems.kubernetes.manifests.left_out import is_accepted
+from kubeproof.conformance.systems.kubernetes.manifests.left_out import is_accepted, refer_to_application
 from kubeproof.conformance.systems.kubernetes.manifests.moved import Moves
 from kubeproof.conformance.systems.kubernetes.manifests.reading import Inputs, decode_rendered
 from kubeproof.conformance.systems.kubernetes.manifests.settings import Settings
@@ -205,7 +205,8 @@ class Base:
                 continue
             warning = Place(f"the change removes the application {name}", old.owner.origin.file if old.owner else name, None)
             if self._forbids_removal:
-                account.gaps.append(Gap(GapKind.UNREAD, f"{warning.what}. If that is intended, accept `{WITHDRAWN}`"))
+                advice = advise_acceptance(WITHDRAWN, refer_to_application(old))
+                account.gaps.append(Gap(GapKind.UNREAD, f"{warning.what}. {advice}"))
             else:
                 details.warnings.append(warning)
         yield decide(account).make_summary(subject, "manifests", details, message="; ".join(self._describe([*removed])))
@@ -285,7 +286,7 @@ def _list_new_refusals(new: Application, old: Application | None, former: Sequen
         if any(ref in other.absent_dependencies for other in former) or (old is None and ref.kind == "Namespace"):
             continue
         if owner:
-            problem = f"it needs {ref}, which the repository does not deploy; correct that name, add the object"
+            problem = f"it needs {ref}, which the repository does not deploy; correct that name, or add the object"
             named = next((keys for keys, value in walk(owner.value["spec"]) if value == ref.name), ())
             yield Refusal(ref, owner.origin.file, owner.origin.find_line("spec", *named), problem)
 

@@ -2,7 +2,7 @@
 
 Applying a release does more than replace objects, and this module works out these side effects before any search:
 
-- The API server may reject an update, for example of an immutable field (`require_updates`).
+- The API server may reject an update, for example of an immutable field (`find_rejected_updates`).
 - Objects that the new release lacks are pruned, so pods may lose a ConfigMap, a key or a StorageClass (`derive_change`).
 - Writing or removing `replicas` overrides what an autoscaler has set (also `derive_change`).
 
@@ -22,7 +22,7 @@ from kubeproof.conformance.systems.kubernetes.inputs.files import Manifest, get_
 from kubeproof.conformance.systems.kubernetes.inputs.merging import merge, read_last_applied, read_written
 from kubeproof.conformance.systems.kubernetes.inputs.references import Reference, find_made_secrets
 from kubeproof.conformance.systems.kubernetes.inputs.replicas import find_autoscalers
-from kubeproof.conformance.systems.kubernetes.inputs.updates import has_annotation, require_update
+from kubeproof.conformance.systems.kubernetes.inputs.updates import NotReplaced, has_annotation, require_update
 from kubeproof.conformance.systems.kubernetes.manifests.app_version import CLASSES, AppVersion, exists_everywhere, read_keys
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.workloads import ROLLING
 from kubeproof.conformance.systems.kubernetes.manifests.problem import Change, Missing
@@ -78,8 +78,10 @@ def is_pruned(deployed: Found) -> bool:
     return not (deployed.is_saved or deployed.kind.name == "Node" or _is_kept(deployed.value))
 
 
-def require_updates(old: AppVersion, new: AppVersion, assumed: Sequence[Found], limits: Limits, release: Release) -> None:
-    """Raise InvalidInput for the first update that the API server rejects. Raises LimitReached."""
+def find_rejected_updates(
+    old: AppVersion, new: AppVersion, assumed: Sequence[Found], limits: Limits, release: Release
+) -> Iterator[tuple[Ref, NotReplaced]]:
+    """Yield the updates that the API server rejects. Raises InvalidInput and LimitReached."""
     classes = {found.ref: found for found in (*assumed, *old.objects, *new.objects) if found.kind.name in CLASSES}
     changed = [ref for ref, manifest in new.unread.items() if ref in old.unread and old.unread[ref].value != manifest.value]
     deployed = {found.ref: found for found in (*old.objects, *_decode(old, changed))}
@@ -89,7 +91,10 @@ def require_updates(old: AppVersion, new: AppVersion, assumed: Sequence[Found], 
             continue
         if after.kind.name != "HorizontalPodAutoscaler":  # It has no immutable field, and may be written in another version.
             limits.check()
-            require_update(before, after, classes.values(), release)
+            try:
+                require_update(before, after, classes.values(), release)
+            except NotReplaced as error:
+                yield after.ref, error
 
 
 def derive_change(old: AppVersion, new: AppVersion, unscaled: Collection[Ref]) -> Change:

@@ -15,8 +15,16 @@ from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.applications import Application
 from kubeproof.conformance.systems.kubernetes.inputs.custom import LeftOut
 from kubeproof.conformance.systems.kubernetes.inputs.gitops.builds import refer_to
-from kubeproof.conformance.systems.kubernetes.manifests.accepted import ANNOTATION, LEFT_OUT, Acceptance, read_annotations
+from kubeproof.conformance.systems.kubernetes.manifests.accepted import (
+    ANNOTATION,
+    FILE,
+    LEFT_OUT,
+    Acceptance,
+    advise_acceptance,
+    read_annotations,
+)
 from kubeproof.conformance.systems.kubernetes.manifests.events import parse_event
+from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count, format_object_name, join_with_and
 
 NAMED_MAX = 3
@@ -49,21 +57,22 @@ def report_left_out(left_out: Sequence[LeftOut]) -> Gap:
 
 def is_accepted(application: Application, name: str, accepted: Sequence[Acceptance]) -> bool:
     """Whether the user accepts a pseudo property for a whole application. Raises InvalidInput."""
-    refs = []
+    ref = refer_to_application(application)
     if owner := application.owner:
-        refs.append(refer_to(owner))
-        accepted = [*accepted, *read_annotations(refs[0], owner.origin, owner.metadata.get("annotations"))]
-    return any(acceptance.covers(name, "", refs) for acceptance in accepted)
+        accepted = [*accepted, *read_annotations(ref, owner.origin, owner.metadata.get("annotations"))]
+    return any(acceptance.covers(name, "", [ref]) for acceptance in accepted)
+
+
+def refer_to_application(application: Application) -> Ref:
+    """Return the object that stands for a whole application: its owner, or else its path."""
+    return refer_to(application.owner) if application.owner else Ref(FILE, "", application.name)
 
 
 def report_application(application: Application, error: InvalidInput, accepted: Sequence[Acceptance]) -> Iterator[Gap]:
-    """Yield the gap for an error of a whole application, unless the user accepts that for its owner. Raises InvalidInput."""
-    reason = str(error)
-    if owner := application.owner:
-        if is_accepted(application, LEFT_OUT, accepted):
-            return
-        reason += f", or accept `{LEFT_OUT}` for {refer_to(owner).kind.lower()}/{owner.name}"
-    yield Gap(GapKind.UNREAD, reason, place=(error.args[0], error.line))
+    """Yield the gap for an error of a whole application, unless the user accepts that for it. Raises InvalidInput."""
+    if not is_accepted(application, LEFT_OUT, [entry for entry in accepted if application.owner or entry.name]):
+        reason = f"{error}. {advise_acceptance(LEFT_OUT, refer_to_application(application))}"
+        yield Gap(GapKind.UNREAD, reason, place=(error.args[0], error.line))
 
 
 def describe(left_out: LeftOut) -> str:

@@ -24,13 +24,14 @@ from kubeproof.conformance.systems.kubernetes.inputs.custom import Expansion, Le
 from kubeproof.conformance.systems.kubernetes.inputs.decoding import DECISIVE, WEBHOOKS, Decoder, Found, find_pod_template
 from kubeproof.conformance.systems.kubernetes.inputs.deployers import Deployer
 from kubeproof.conformance.systems.kubernetes.inputs.descriptions import Description
-from kubeproof.conformance.systems.kubernetes.inputs.documents import Origin
+from kubeproof.conformance.systems.kubernetes.inputs.documents import Location, Origin
 from kubeproof.conformance.systems.kubernetes.inputs.files import Manifest, Readable, get_mapping, read_manifests
 from kubeproof.conformance.systems.kubernetes.inputs.hooks import guess_deployer, is_applied, is_hook
 from kubeproof.conformance.systems.kubernetes.inputs.jobs import add_hooks, revive_finished_jobs
 from kubeproof.conformance.systems.kubernetes.inputs.merging import read_written
 from kubeproof.conformance.systems.kubernetes.inputs.nodes import Nodes, complete_node, generate_nodes
 from kubeproof.conformance.systems.kubernetes.inputs.replicas import collect_replicas, resolve_replicas
+from kubeproof.conformance.systems.kubernetes.inputs.updates import NotReplaced
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 from kubeproof.conformance.systems.kubernetes.invariants.kinds import is_modelled
 from kubeproof.conformance.systems.kubernetes.invariants.static import (
@@ -44,24 +45,25 @@ from kubeproof.conformance.systems.kubernetes.manifests.accepted import (
     EXTERNAL,
     LEFT_OUT,
     Acceptance,
+    advise_acceptance,
     parse_annotated,
     read_annotations,
 )
 from kubeproof.conformance.systems.kubernetes.manifests.app_version import AppVersion
 from kubeproof.conformance.systems.kubernetes.manifests.changing import (
     find_demanding,
+    find_rejected_updates,
     find_strategy_conflicts,
     is_pruned,
     keeps_replicas,
     merge_workloads,
-    require_updates,
 )
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.needs import validate_needs
 from kubeproof.conformance.systems.kubernetes.manifests.left_out import describe, find_unaccepted, report_left_out
 from kubeproof.conformance.systems.kubernetes.manifests.problem import Change
 from kubeproof.conformance.systems.kubernetes.manifests.releases import find_unmodelled, validate_unread
 from kubeproof.conformance.systems.kubernetes.manifests.review import review
-from kubeproof.conformance.systems.kubernetes.manifests.risks import Risk
+from kubeproof.conformance.systems.kubernetes.manifests.risks import OBJECTS_ACCEPTED, Risk, make_fact
 from kubeproof.conformance.systems.kubernetes.manifests.settings import Settings
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, make_ref
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count, join_with_and
@@ -216,7 +218,10 @@ def read_inputs(
     shared = [found for found, _ in added]
     versions = AppVersion(old, old_decoder.unread, old_decoder.given), AppVersion(new, decoder.unread, decoder.given)
     admission.validate([*shared, *old], release)
-    require_updates(*versions, shared, limits, release)
+    accepted += [acceptance for found in (*kept, *new) for acceptance in parse_annotated(found)]
+    replaced = [
+        _require_accepted(ref, error, accepted) for ref, error in find_rejected_updates(*versions, shared, limits, release)
+    ]
     admission.validate([*shared, *kept, *new], release)
     left_out = [*expansion.left_out]
     if not has_workloads:
@@ -237,7 +242,6 @@ def read_inputs(
         *[found for found in kept if not (found.kind.name in PLACEMENT_KINDS[:3] and dumps.find_controller_ref(found.value))],
         *new,
     ]
-    accepted += [acceptance for found in objects for acceptance in parse_annotated(found)]
     owners = {stand_in.ref: stand_in.owner for stand_in in expansion.stand_ins}
 
     def is_external(target: Ref, user: Ref) -> bool:
@@ -262,7 +266,7 @@ def read_inputs(
         left_out=tuple(left_out),
         notes=tuple(f"{found.ref} {text}" for found, text in find_strategy_conflicts(*versions)),
         deployer=deployer,
-        risks=current.risks,
+        risks=(*current.risks, *replaced),
         inherited={*[risk.key for risk in former.risks], *(written.keys() - changed)},
         has_invented_nodes=not has_nodes,
         has_workloads=has_workloads,
@@ -271,6 +275,14 @@ def read_inputs(
         formerly_given=old_decoder.given,
         lost=_find_lost(before, old_decoder, left_out, refs),
     )
+
+
+def _require_accepted(ref: Ref, error: NotReplaced, accepted: Sequence[Acceptance]) -> Risk:
+    """Return a rejected update as a fact if the user accepts it, and so replaces the object by hand. Raises NotReplaced."""
+    file, line, problem = error.args
+    if not any(entry.covers(OBJECTS_ACCEPTED, "", [ref]) for entry in accepted):
+        raise NotReplaced(file, line, f"{problem}. {advise_acceptance(OBJECTS_ACCEPTED, ref)}", source=error.source)
+    return make_fact(OBJECTS_ACCEPTED, ref, Location(file, line or 1), problem.removeprefix(f"{ref}: "), "replaced")
 
 
 def _explain_no_workload(

@@ -13,7 +13,7 @@ from typing import NamedTuple
 from kubeproof.conformance.run.details.manifests import Place
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.systems.kubernetes.inputs.documents import Key, Location, Origin
-from kubeproof.conformance.systems.kubernetes.manifests.accepted import ANNOTATION, UNMODELLED, WITHDRAWN
+from kubeproof.conformance.systems.kubernetes.manifests.accepted import ANNOTATION, UNMODELLED, WITHDRAWN, format_entry
 from kubeproof.conformance.systems.kubernetes.manifests.left_out import NAMED_MAX, list_event_names
 from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Outcome
 from kubeproof.conformance.systems.kubernetes.manifests.properties import PROPERTIES
@@ -125,6 +125,5 @@ def _explain(risks: Sequence[Risk]) -> str:
     ref = first.target or first.ref
     return (
         f'{"; ".join(texts)}. If that is intended, accept `{name}`: annotate {first.ref} with `{ANNOTATION}: "{name}: REASON"`, '
-        f'or add to kubeproof.toml `accept = [{{ property = "{name}", object = "{ref.kind.lower()}/{ref.name}", '
-        'reason = "REASON" }]`'
+        f"or add to kubeproof.toml `accept = [{format_entry(name, ref)}]`"
     )

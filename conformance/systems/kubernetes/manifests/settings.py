@@ -16,7 +16,9 @@ from kubeproof.conformance.systems.kubernetes.inputs.descriptions import Descrip
 
 Count = Annotated[int, msgspec.Meta(ge=1)]
 Text = Annotated[str, msgspec.Meta(pattern=r"\S", description="text that is not blank")]
-KindAndName = Annotated[str, msgspec.Meta(pattern=r"^[\w.]+[/ ][^/\s]+$", description="KIND/NAME, such as deployment/web")]
+KindAndName = Annotated[
+    str, msgspec.Meta(pattern=r"^[\w.]+[/ ][^/\s]+$|^file/.+$", description="KIND/NAME, such as deployment/web")
+]
 
 
 class Settings(msgspec.Struct, forbid_unknown_fields=True, kw_only=True):

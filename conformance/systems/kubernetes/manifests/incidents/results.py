@@ -31,7 +31,7 @@ from kubeproof.conformance.run.verdict import Result, Verdict
 from kubeproof.conformance.systems.kubernetes.inputs.files import BY_RESOURCE
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 from kubeproof.conformance.systems.kubernetes.invariants.static import Assessment
-from kubeproof.conformance.systems.kubernetes.manifests.accepted import LEFT_OUT, Acceptance
+from kubeproof.conformance.systems.kubernetes.manifests.accepted import LEFT_OUT, Acceptance, format_entry
 from kubeproof.conformance.systems.kubernetes.manifests.events import DEFAULT_EVENTS, DEFAULT_EVENTS_OF_CHANGE, applies_change
 from kubeproof.conformance.systems.kubernetes.manifests.explorer import Explorer
 from kubeproof.conformance.systems.kubernetes.manifests.fields.rejections import VALIDATED
@@ -132,6 +132,7 @@ def check_manifests(
         problem,
         out,
         Adviser(problem, exploration.outcomes, limits, explorer, finder, stand_ins) if suggest and inputs.has_workloads else None,
+        offers_entries=only_new,
     )
     results = []
     for outcome in outcomes:
@@ -185,6 +186,8 @@ class _Reporter:
     problem: Problem
     out: str | None
     adviser: Adviser | None
+    offers_entries: bool = True
+    """Whether each violation gets the entry that accepts it."""
 
     def build_result(self, outcome: Outcome, account: Account, basis: ManifestsDetails) -> Result:
         """Return the result of one event. `basis` has the fields that are the same for all events."""
@@ -202,13 +205,14 @@ class _Reporter:
                 if finding.excuse:
                     accepted.append(AcceptedViolation(fact.property, fact.object, fact.message, finding.excuse.effect))
                 else:
-                    violations.append(fact)
+                    violations.append(self._add_entry(fact, finding.objects))
                 continue
             example = examples[finding.property, finding.code, *finding.objects]
             if finding.excuse:
                 accepted.append(_report_accepted(example, finding.excuse.effect))
             else:
-                violations.append(self._report_violation(example, len(violations) + 1))
+                violation = self._report_violation(example, len(violations) + 1)
+                violations.append(self._add_entry(violation, [*finding.objects, *example.workloads]))
         details = basis | EvidenceDetails(line=None, evidence=[])
         details.event = outcome.event
         details.distinct = outcome.states
@@ -224,6 +228,12 @@ class _Reporter:
             details.evidence = first.evidence
         seconds = outcome.seconds + time.perf_counter() - started
         return decision.make_result(self.subject, KIND, details, message=_summarize(decision, len(accepted)), seconds=seconds)
+
+    def _add_entry(self, violation: ManifestViolation, refs: Sequence[Ref]) -> ManifestViolation:
+        if self.offers_entries:
+            owners = {stand_in.ref: stand_in.owner for stand_in in self.inputs.stand_ins}
+            violation.accept = format_entry(violation.property, next((owners.get(ref, ref) for ref in refs), None))
+        return violation
 
     def _report_violation(self, counterexample: Counterexample, number: int) -> ManifestViolation:
         places = self._locate(counterexample)
