@@ -290,6 +290,7 @@ def paste_entries():
 BLOCKS = {
     "violation": ([web()], [web(), BLOCKING]),
     "fact": ([SETTINGS], [REJECTED]),
+    "invalid": ([web()], [web(colour="red")]),
     "gap": ([web()], [GATED]),
     "selector": ([web(), service()], relabel([web(), service()])),
     "claim": ([web(pod=MOUNTS_CLAIM), change(claim(), volumeName="a")], [web(pod=MOUNTS_CLAIM), change(claim(), volumeName="b")]),

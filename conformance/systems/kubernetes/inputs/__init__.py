@@ -12,4 +12,5 @@ Every object keeps its file and line, so that errors and findings can point to t
     dumps  environment  nodes             add the objects that the input lacks
     hooks  jobs  replicas  references     interpret hooks, autoscalers, and what pods refer to
     admission  merging  updates           validate objects and their updates with the reference API server
+    salvage  marks  defects               read the rest of a broken file or object
 """

@@ -7,7 +7,7 @@ already been admitted by their cluster, so they are written directly to the stor
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from copy import deepcopy
 from random import Random
@@ -88,12 +88,25 @@ def store(server: Alone, found: Found) -> None:
 
 def make_rejection_error(found: Found, response: Response, prefix: str = "") -> InvalidInput:
     """Return the error for an object that the server has rejected, at the line of the first field that it names."""
+    return next(list_rejection_errors(found, response, prefix))
+
+
+def list_rejection_errors(found: Found, response: Response, prefix: str = "") -> Iterator[InvalidInput]:
+    """Yield an error for each field for which the server has rejected an object, or else one for all of it."""
     causes = [cause for cause in (response.body.get("details") or {}).get("causes", ()) if cause.get("field")]
     if response.code != 422 or not causes:
-        return make_object_error(found, f"{prefix}the API server rejects it: {conceal_rejection(response.body['message'])}")
-    field = causes[0]["field"]
-    message = causes[0]["message"]
-    return make_object_error(found, prefix + conceal_rejection(f"{field}: {UNRENDERED if '{{' in message else message}"), field)
+        yield make_object_error(found, f"{prefix}the API server rejects it: {conceal_rejection(response.body['message'])}")
+        return
+    for cause in causes:
+        problem = f"{cause['field']}: {UNRENDERED if '{{' in cause['message'] else cause['message']}"
+        yield make_object_error(found, prefix + conceal_rejection(problem), cause["field"])
+
+
+def list_own_errors(server: Alone, found: Found) -> list[InvalidInput]:
+    """Return why a server rejects an object for its own content. Other rejections depend on objects that it lacks."""
+    prepare_namespace(server, found.value)
+    response = create(server, found.kind, strip_addresses(found.value), is_dry=True)
+    return [*list_rejection_errors(found, response)] if response.code == 422 else []
 
 
 def make_object_error(found: Found, problem: str, field: str = "") -> InvalidInput:

@@ -100,6 +100,8 @@ class Application:
     store: ChartStore | None = None
     part_of: str | None = None
     """The application for whose remote charts, remote bases and plugins it stands."""
+    emptied: tuple[str, ...] = ()
+    """The broken files of its kustomization that are taken to be empty."""
     blanks: frozenset[str] = frozenset()
     """The kinds of reference that its chart leaves to whoever installs it."""
 
@@ -119,7 +121,7 @@ class Application:
                 rendered = Loaded(self.name, [fill_blanks(each, self.blanks) for each in read_manifests([rendered], limits)])
             return [rendered, *rest]
         if self.kustomization:
-            return [_render_local_parts(self.kustomization, limits), *rest]
+            return [_render_local_parts(self.kustomization, self.emptied, limits), *rest]
         return rest
 
     def advance(self) -> Application:
@@ -172,10 +174,10 @@ class Application:
             return True
 
 
-def _render_local_parts(folder: str, limits: Limits) -> Readable:
+def _render_local_parts(folder: str, emptied: Sequence[str], limits: Limits) -> Readable:
     """Render a kustomization whose deployer is not known, so with the default restriction to the files below it."""
-    overlay = Overlay(Path(folder))
-    if overlay.parts.outside or not (overlay.omission or overlay.has_plugins):
+    overlay = Overlay(Path(folder), emptied=emptied)
+    if overlay.parts.outside or not (overlay.omission or overlay.has_plugins or emptied):
         return render_kustomization(folder, limits)
     return render_overlay(overlay, Path(os.sep), Location(str(find_kustomization(Path(folder))), 1), limits)
 
@@ -298,11 +300,11 @@ def search_folder(root: Path, limits: Limits, values: Sequence[str] = ()) -> lis
         if own.folders[0] not in bases and not _is_component(folder):
             found.append(Application(str(folder), kustomization=str(folder)))
     taken = {file for application in found if application.chart for file in application.chart.values}
-    if found:  # A template of some other tool must not hide the manifests around it.
-        found += [Application(str(file), files=(str(file),)) for file in plain.unreadable]
-        groups = plain.split(root, [*plain.objects])
-    else:
-        groups = plain.split(root, sorted([*plain.objects, *plain.unreadable]))
+    # A template of some other tool must not hide the manifests around it.
+    folders = {root, *[file.parent for file in plain.objects]}
+    apart = [file for file in plain.unreadable if found or file.parent not in folders]
+    found += [Application(str(file), files=(str(file),)) for file in apart]
+    groups = plain.split(root, sorted({*plain.objects, *plain.unreadable}.difference(apart)))
     for folder, files in groups:
         if files:
             name = folder / "*" if folder in parts else folder  # The folder's own name is that of its kustomization.

@@ -9,13 +9,13 @@ line.
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from difflib import get_close_matches
 from typing import Any, NamedTuple
 
 from kubeproof.conformance.run.names import suggest_similar
 from kubeproof.conformance.systems.kubernetes.inputs.documents import Key
-from kubeproof.impl.apiserver.schema import Type
+from kubeproof.impl.apiserver.schema import Type, type_of
 
 LEVELS = 5
 """How many levels deeper a misplaced field is looked for: enough to get from the spec of a Deployment to a container."""
@@ -70,7 +70,7 @@ def format_field_path(keys: Iterable[Key]) -> str:
 
 
 def parse_field_path(path: str, value: Any) -> list[Key]:
-    """Parse a path of the API server, as far as the value has it. The value is needed since keys of maps may contain dots."""
+    """Parse a path of the API server, where keys of maps may contain dots. What the value lacks of it becomes one last key."""
     keys: list[Key] = []
     while isinstance(value, dict | list):
         members: dict[Any, Any] = value if isinstance(value, dict) else dict(enumerate(value))
@@ -82,7 +82,33 @@ def parse_field_path(path: str, value: Any) -> list[Key]:
         keys.append(key)
         path = path[len(step) :]
         value = members[key]
-    return keys
+    return [*keys, path.removeprefix(".")] if path else keys
+
+
+def get_field(value: Any, keys: Iterable[Key]) -> Any:
+    """Return the value at a path, or None."""
+    for key in keys:
+        members = dict(enumerate(value)) if isinstance(value, list) else value
+        value = members.get(key) if isinstance(members, dict) else None
+    return value
+
+
+def identify_field(value: Any, keys: Sequence[Key]) -> tuple[str, ...]:
+    """Return a path with names in the place of positions, so that it stays the same if a list gets other elements."""
+    names = []
+    for key in keys:
+        value = get_field(value, [key])
+        names.append(key if isinstance(key, str) else str(get_field(value, ["mountPath"]) or get_field(value, ["name"])))
+    return tuple(names)
+
+
+def list_types(value: Any, keys: Iterable[Key]) -> list[Type | None]:
+    """Return the type of an object, and that of each value on a path in it."""
+    types = [type_of(str(value["apiVersion"]), value["kind"])]
+    for key in keys:
+        outer = types[-1]
+        types.append(outer and (outer.fields[str(key)].type if key in outer.fields else outer.element))
+    return types
 
 
 def _descend(position: Position) -> Iterator[Position]:

@@ -33,6 +33,13 @@ QUOTE_LENGTH_MAX = 60
 BY_RESOURCE = {kind.plural: kind for kind in KINDS}
 
 
+class InvalidField(InvalidInput):
+    """An error in the field of an object. The last of its `keys` may be absent."""
+
+    manifest: Manifest
+    keys: tuple[Key, ...]
+
+
 class Manifest(NamedTuple):
     """An object that has a kind, and where it is written."""
 
@@ -50,9 +57,13 @@ class Manifest(NamedTuple):
         """Its name, or "" if it has none."""
         return str(self.metadata.get("name") or "")
 
-    def invalid(self, problem: str, *keys: Key) -> InvalidInput:
+    def invalid(self, problem: str, *keys: Key) -> InvalidField:
         """Return an error about this object, at the line of a field."""
-        return self.origin.make_error(f"{self}: {problem}", *keys)
+        located = self.origin.make_error(f"{self}: {problem}", *keys)
+        error = InvalidField(*located.args, source=located.source)
+        error.manifest = self
+        error.keys = keys
+        return error
 
     def rewrite(self, value: Object) -> Manifest:
         """Return the object as a tool has changed it. Its fields then count as written on its first line."""

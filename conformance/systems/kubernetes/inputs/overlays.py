@@ -12,7 +12,7 @@ import json
 import os
 import re
 import shlex
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from pathlib import Path
 from typing import Any, NamedTuple
 
@@ -44,9 +44,10 @@ class Omission(NamedTuple):
 
 
 class Overlay:
-    """The kustomization of a folder, or its `edited` version. Raises InvalidInput."""
+    """The kustomization of a folder, or its `edited` version, as if the `emptied` files were empty. Raises InvalidInput."""
 
-    def __init__(self, folder: Path, edited: Json | None = None) -> None:
+    def __init__(self, folder: Path, edited: Json | None = None, emptied: Iterable[str] = ()) -> None:
+        self.emptied = {Path(os.path.realpath(name)) for name in emptied}
         self.folder = Path(os.path.realpath(folder))
         self.parts = read_parts(folder, edited)
         self._problems: dict[Path, str] = {}
@@ -70,13 +71,15 @@ class Overlay:
 
     def write_mirror(self, scratch: Path) -> Path:
         """Return the folder to build. If anything is edited, that is in a mirror below `scratch`."""
-        if not self._kustomizations:
+        if not (self._kustomizations or self.emptied):
             return self.folder
         parts = self.parts
         used = [*parts.folders, *parts.resources, *parts.others, *[folder for folder, _ in parts.charts]]
         top = os.path.commonpath([os.path.normpath(path) for path in used if os.path.exists(path)])
         # kustomize resolves the links of a folder, and would then find the unedited files around it.
-        folders = {above for folder in parts.folders for above in (folder, *folder.parents) if above.is_relative_to(top)}
+        emptied = {file for file in self.emptied if file.is_relative_to(top)}
+        inner = [*parts.folders, *[file.parent for file in emptied]]
+        folders = {above for folder in inner for above in (folder, *folder.parents) if above.is_relative_to(top)}
         files: dict[Path, Json] = {
             find_kustomization(folder) or folder / KUSTOMIZATIONS[0]: value for folder, value in self._kustomizations.items()
         }
@@ -84,9 +87,11 @@ class Overlay:
             files[folder / SECRETS] = {"apiVersion": "v1", "kind": "List", "items": secrets}
         for folder in folders:
             Path(f"{scratch}{folder}").mkdir(parents=True, exist_ok=True)
-            for path in {*folder.iterdir()} - folders - files.keys():
+            for path in {*folder.glob("*")} - folders - files.keys() - emptied:
                 target = Path(os.path.realpath(path)) if path.is_symlink() else path
                 Path(f"{scratch}{path}").symlink_to(f"{scratch}{target}" if target in folders else target)
+        for path in emptied:
+            Path(f"{scratch}{path}").touch()
         for path, value in files.items():
             Path(f"{scratch}{path}").write_bytes(format_json(value).encode(errors="replace"))
         return Path(f"{scratch}{self.folder}")

@@ -16,7 +16,7 @@ import shlex
 import shutil
 import subprocess
 import tarfile
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Hashable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from io import BytesIO
 from pathlib import Path
@@ -39,6 +39,7 @@ from kubeproof.conformance.systems.kubernetes.inputs.files import CHART
 from kubeproof.conformance.systems.kubernetes.inputs.kustomizations import Parts, find_kustomization, read_parts
 from kubeproof.conformance.systems.kubernetes.inputs.locating import SourceIndex, locate_in_chart
 from kubeproof.conformance.systems.kubernetes.inputs.overlays import ADVICE, Overlay, explain_remote
+from kubeproof.conformance.systems.kubernetes.inputs.salvage import list_file_causes
 from kubeproof.conformance.systems.kubernetes.objects.confidential import conceal
 
 POLL_S = 0.2
@@ -60,6 +61,8 @@ CALL = rb"(?:(?<=[{(|])|(?<=[-{(|=]\s))"
 REQUIRED = re.compile(CALL + rb'required\s+(?:"(?>(?:[^"\\]|\\.)*)"|`[^`]*+`|\((?>(?:[^()]|\([^()]*+\))*)\)|\$\w+)')
 FAIL = re.compile(CALL + rb"fail\b")
 
+TEMPLATE = re.compile(r"(?<=[ (])[\w.-]+/((?:charts/[\w-]+/)*templates(?:/\w[\w.-]*)+)")
+"""How Helm names the template at which it has failed."""
 FIRST_TEMPLATE = f"templates/{'first/' * 30}revision.yaml"
 """Helm renders the deepest template first (`sortTemplates`), and all templates and dependencies share one `.Release`."""
 
@@ -78,6 +81,15 @@ exit 1
 """Stands in for Helm when kustomize calls it, so that no chart is pulled, and no name of a release becomes an option."""
 
 
+class FailedBuild(InvalidInput):
+    """Helm or kustomize has failed."""
+
+    files: tuple[str, ...] = ()
+    """The files without which it may succeed."""
+    causes: frozenset[Hashable] = frozenset()
+    """What is equal for the same failure of another version."""
+
+
 class Chart(NamedTuple):
     """The folder or archive of a chart, and the files of values with which it is installed."""
 
@@ -92,6 +104,8 @@ class Chart(NamedTuple):
     """Where the repository refers to the chart, if it is a remote one. Its objects count as written there."""
     fills_required: bool = False
     """Whether each value that a template requires, and that is empty, gets a placeholder."""
+    emptied: tuple[str, ...] = ()
+    """The templates that are taken to be empty."""
     revision: int = 1
     """The value of `.Release.Revision`."""
 
@@ -115,6 +129,8 @@ def render_chart(
         if list_missing(folder):
             whole = Path(scratch, "chart")
             assemble(folder, whole, store)
+        if chart.emptied:
+            whole = _edit_chart(whole, Path(scratch, "emptied"), {os.path.relpath(name, folder): b"" for name in chart.emptied})
         if chart.fills_required:
             whole = _fill_required(whole, Path(scratch, "filled"))
         key = repr((chart._replace(location=None), digest_files([whole, *map(Path, chart.values)])))
@@ -190,7 +206,16 @@ def _run_helm(chart: Chart, whole: Path, scratch: Path, limits: Limits) -> bytes
         advice = "give the values that it needs with --values, or as `values` in kubeproof.toml"
         if chart.inline:
             advice = "correct the chart, or the values with which it is deployed"
-        raise InvalidInput(file, line, f"helm cannot render it: {_shorten(error.args[2])}; {advice}") from None
+        failure = FailedBuild(file, line, f"helm cannot render it: {_shorten(error.args[2])}; {advice}")
+        templates = [Path(chart.folder, name) for name in TEMPLATE.findall(error.args[2])[:1]]
+        failure.files = tuple(str(path) for path in templates if os.path.isfile(path) and not path.name.startswith("_"))
+        failure.causes = _read_complaint(error.args[2])
+        raise failure from None
+
+
+def _read_complaint(text: str) -> frozenset[Hashable]:
+    """Return the words of a program's error, without the folders and numbers that differ between versions. It gives no more."""
+    return frozenset(word for part in text.split() for word in re.findall(r"[A-Za-z]+", part.rpartition("/")[2]))
 
 
 def render_kustomization(folder: str, limits: Limits) -> Printed:
@@ -211,7 +236,7 @@ def render_overlay(overlay: Overlay, root: Path, location: Location, limits: Lim
         scratch = Path(name).resolve()
         mirror = scratch / "mirror"
         folder = overlay.write_mirror(mirror)
-        remaining = read_parts(folder) if parts.remote else parts
+        remaining = read_parts(folder) if parts.remote or overlay.emptied else parts
         options = ["--load-restrictor=LoadRestrictionsNone"]
         if parts.charts:
             helm = scratch / "helm"
@@ -248,7 +273,12 @@ def _run_kustomize(
     except InvalidInput as error:
         if NEEDS_PLUGIN in error.args[2]:
             raise Unavailable(file, line, f"it needs a plugin of kustomize; {ADVICE}") from error
-        raise InvalidInput(file, line, _explain_failure(error.args[2].replace(mirror, ""), command)) from error
+        failure = FailedBuild(file, line, _explain_failure(error.args[2].replace(mirror, ""), command))
+        absent = [path for path in parts.others if not os.path.exists(path) and str(path) in error.args[2]]
+        causes = {str(path): list_file_causes(path) for path in (*parts.resources, *absent)}
+        failure.files = tuple(os.path.relpath(name.removeprefix(mirror)) for name, own in causes.items() if own)
+        failure.causes = frozenset().union(*causes.values()) or _read_complaint(error.args[2])
+        raise failure from error
 
 
 def _locate_objects(printed: Printed, parts: Parts, default: Location) -> Printed:

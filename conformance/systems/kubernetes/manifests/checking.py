@@ -63,7 +63,8 @@ from kubeproof.conformance.systems.kubernetes.manifests.left_out import (
     list_event_names,
     report_application,
 )
-from kubeproof.conformance.systems.kubernetes.manifests.old_errors import read_change
+from kubeproof.conformance.systems.kubernetes.manifests.old_errors.proposal import Proposal
+from kubeproof.conformance.systems.kubernetes.manifests.old_errors.reading import read_change
 from kubeproof.conformance.systems.kubernetes.manifests.problem import Problem
 from kubeproof.conformance.systems.kubernetes.manifests.properties import PROPERTIES
 from kubeproof.conformance.systems.kubernetes.manifests.reading import (
@@ -198,7 +199,10 @@ def _check_application(
         return read_application(settings, limits, invariants, accepted, new, old, needs_workload=base is None)
 
     try:
-        inputs = read_change(read, settings, limits, application, old) if base and old else read(settings, application, old)
+        if base:
+            inputs = read_change(read, Proposal(application, old, settings, limits, accepted), base.folder)
+        else:
+            inputs = read(settings, application, old)
     except (Unavailable, NoWorkload) as error:
         gaps = [error.gap] if isinstance(error, OnlyLeftOut) else []
         if isinstance(error, Incomplete) or (isinstance(error, Unavailable) and LEFT_OUT in forbidden):

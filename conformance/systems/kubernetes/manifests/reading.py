@@ -123,6 +123,8 @@ class Inputs:
     """The objects that are written otherwise than in the deployed version."""
     lost: Collection[Ref] = ()
     """The owners that are left out, although their pods are explored in the deployed version."""
+    guessed: Mapping[Ref, str] = field(default_factory=dict)
+    """The objects that are explored with a guess, each with the field that has no usable value."""
     gaps: tuple[Gap, ...] = ()
     """The gaps that all events have."""
     forbidden: Collection[str] = (LEFT_OUT,)

@@ -12,9 +12,8 @@ from typing import NamedTuple
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.kubernetes.inputs import admission, versions
 from kubeproof.conformance.systems.kubernetes.inputs.custom import LeftOut
-from kubeproof.conformance.systems.kubernetes.inputs.decoding import Decoder, Found
+from kubeproof.conformance.systems.kubernetes.inputs.decoding import Decoder
 from kubeproof.conformance.systems.kubernetes.inputs.files import BY_RESOURCE
-from kubeproof.impl.apiserver.alone import Alone
 from kubeproof.impl.apiserver.registry.kinds import KINDS
 from kubeproof.impl.apiserver.releases.fields import POD_SPECS, find_fields
 from kubeproof.impl.apiserver.releases.kinds import is_served
@@ -69,15 +68,8 @@ def validate_unread(decoder: Decoder, limits: Limits) -> None:
             continue
         if not is_served(kind, decoder.release):
             raise manifest.invalid(f"kind: expected a kind that Kubernetes {decoder.release} serves, got {kind.name}", "kind")
-        require_valid(server, found)
-
-
-def require_valid(server: Alone, found: Found) -> None:
-    """Raise InvalidInput if a server rejects an object for its own content."""
-    admission.prepare_namespace(server, found.value)
-    response = admission.create(server, found.kind, admission.strip_addresses(found.value), is_dry=True)
-    if response.code == 422:  # Other rejections depend on objects that this server lacks.
-        raise admission.make_rejection_error(found, response)
+        for error in admission.list_own_errors(server, found):
+            raise error
 
 
 def find_unmodelled(decoder: Decoder) -> Iterator[LeftOut]:

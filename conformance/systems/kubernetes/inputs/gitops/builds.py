@@ -174,7 +174,7 @@ class Build:
             raise self.owner.invalid(f"expected a path inside the repository, got {path!r}", "spec")
         self._require_checked_out([found])
         if is_required and not os.path.exists(found):
-            raise self.owner.invalid(f"expected {found} in the repository, there is none", "spec")
+            raise self.owner.invalid(f"expected {found} in the repository, there is none", "spec", path)
         return found
 
     def open_chart(self, wanted: Path | ChartName) -> Chart:

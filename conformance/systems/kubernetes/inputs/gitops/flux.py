@@ -232,7 +232,10 @@ def _add_folder(build: Build, spec: _Kustomization, folder: Path) -> None:
     try:
         overlay = build.add_overlay(folder, kustomization)
     except InvalidInput as error:
-        raise _locate_error(build, files) or error from None
+        if located := _locate_error(build, files):
+            error.args = located.args
+            error.line = located.line
+        raise
     if overlay.has_plugins or overlay.parts.charts:
         build.refuse(
             build.owner, "generators", "Flux runs kustomize without plugins and helmCharts; use its decryption, or a HelmRelease"
@@ -328,7 +331,7 @@ def _require_in_artifact(build: Build, files: Iterable[Path]) -> None:
     for file in files:
         if is_ignored(file, build.root, build.ignore):
             raise build.owner.invalid(
-                f"expected {file} in its source, but .sourceignore, spec.ignore or Flux's defaults omit it", "spec"
+                f"expected {file} in its source, but .sourceignore, spec.ignore or Flux's defaults omit it", "spec", str(file)
             )
 
 

@@ -22,7 +22,7 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.ndjson import read_text
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.applications import Application
-from kubeproof.conformance.systems.kubernetes.inputs.charts import ChartStore
+from kubeproof.conformance.systems.kubernetes.inputs.charts import ChartStore, Unavailable
 from kubeproof.conformance.systems.kubernetes.inputs.checkouts import Checkout, find_checkout, name_repository
 from kubeproof.conformance.systems.kubernetes.inputs.decoding import DECISIVE
 from kubeproof.conformance.systems.kubernetes.inputs.digests import walk_files
@@ -33,7 +33,7 @@ from kubeproof.conformance.systems.kubernetes.inputs.gitops.controllers import f
 from kubeproof.conformance.systems.kubernetes.inputs.gitops.dependencies import check_dependencies
 from kubeproof.conformance.systems.kubernetes.inputs.gitops.neighbours import share_objects
 from kubeproof.conformance.systems.kubernetes.inputs.gitops.projects import check_project
-from kubeproof.conformance.systems.kubernetes.inputs.gitops.substitution import find_decisive
+from kubeproof.conformance.systems.kubernetes.inputs.gitops.substitution import Unresolved, find_decisive
 from kubeproof.conformance.systems.kubernetes.inputs.gitops.templates import flatten
 from kubeproof.conformance.systems.kubernetes.inputs.kustomizations import find_kustomization, read_parts
 from kubeproof.conformance.systems.kubernetes.inputs.overlays import Omission
@@ -328,11 +328,12 @@ def _render(build: Build, depth: int) -> None:
     if not build.unresolved:
         return
     names = [*find_decisive(get_mapping(build.owner.value, "spec", "values"), build.unresolved, is_values=True)]
+    error = Unavailable if names else Unresolved
     for manifest in build.manifests:
         if (manifest.value["kind"] in DECISIVE_KINDS or has_pods(manifest.value)) and not _find_builder(manifest):
             names += find_decisive(manifest.value, build.unresolved)
     if names:
-        raise build.make_unavailable(f"it depends on ${{{names[0]}}}, whose value the repository lacks in plain text")
+        raise error(*build.location, f"it depends on ${{{names[0]}}}, whose value the repository lacks in plain text")
 
 
 def _combine(found: Sequence[Application], clusters: Sequence[_Cluster], paths: Sequence[str]) -> list[Application]:

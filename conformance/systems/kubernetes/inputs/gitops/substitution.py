@@ -13,6 +13,7 @@ from collections.abc import Collection, Iterator, Mapping
 from contextlib import suppress
 from typing import Any
 
+from kubeproof.conformance.systems.kubernetes.inputs.charts import Unavailable
 from kubeproof.conformance.systems.kubernetes.inputs.yaml_bodies import NotYaml, convert_documents
 
 VARIABLE = re.compile(r"\$\$|\$\{(\w++)((?>(?:[^${}]|\$\{\w+\})*))\}")
@@ -20,6 +21,10 @@ QUOTED = re.compile(r"""^[\s!"#%&'*,>@\[\]`{|}]|^[-?] |: | #|\n|[:\s]$""")
 """What makes YAML quote a text."""
 OPAQUE = ("value", "args", "command", "image", "annotations", "nfs", "hostPath", "volumeAttributes", "httpHeaders")
 """The fields whose text cannot change where and when pods run."""
+
+
+class Unresolved(Unavailable):
+    """The objects are rendered, but variables remain in fields that may change a verdict."""
 
 
 def substitute(value: Any, variables: Mapping[str, str | None], unresolved: set[str], *, is_complete: bool = True) -> Any:

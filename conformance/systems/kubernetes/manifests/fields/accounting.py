@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from fnmatch import fnmatchcase
 from functools import cache
 from typing import Any
@@ -10,13 +10,13 @@ from typing import Any
 from kubeproof.conformance.systems.kubernetes.inputs.deployers import Deployer
 from kubeproof.conformance.systems.kubernetes.inputs.documents import Key, Origin
 from kubeproof.conformance.systems.kubernetes.inputs.dumps import find_controller_ref
-from kubeproof.conformance.systems.kubernetes.inputs.fields import format_field_path
+from kubeproof.conformance.systems.kubernetes.inputs.fields import format_field_path, identify_field, list_types
 from kubeproof.conformance.systems.kubernetes.inputs.hooks import read_annotations
 from kubeproof.conformance.systems.kubernetes.manifests.app_version import AppVersion
-from kubeproof.conformance.systems.kubernetes.manifests.fields.rows import Row, Unmodelled, Use
+from kubeproof.conformance.systems.kubernetes.manifests.fields.rows import Assumed, Irrelevant, Row, Unmodelled, Use
 from kubeproof.conformance.systems.kubernetes.manifests.fields.table import ANNOTATIONS, DEPLOYER_DOMAINS, FIELDS, KINDS, STATUS
 from kubeproof.conformance.systems.kubernetes.manifests.risks import Effect, Risk, locate
-from kubeproof.conformance.systems.kubernetes.objects.references import Ref
+from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_object_name
 from kubeproof.impl.apiserver.schema import Type, type_of
 
@@ -87,15 +87,11 @@ def _check(use: Use, rows: Iterable[Row], origin: Origin, *, is_saved: bool) -> 
             reason += f" ({format_object_name(evidence.kind, evidence.name, evidence.namespace)})"
         path = format_field_path(use.keys).replace("].name", "]")  # The name of a container or a mount stands for all of it.
         text = f"{path}: {reason}" if row.effect is Effect.FACT else f"{path} is not modelled: {reason}"
-        code = row.when, *_identify_field(use)
+        code = row.when, *identify_field(use.owner, use.keys)
         yield Risk(use.ref, locate(origin, *use.keys), text, code, row.effect, row.properties, row.events)
 
 
-def _identify_field(use: Use) -> Iterator[object]:
-    """Yield the path of a field with names in the place of positions, so that it stays the same if a list gets other elements."""
-    for depth, key in enumerate(use.keys, 1):
-        if isinstance(key, str):
-            yield key
-        else:
-            element = use.get_parent(len(use.keys) - depth)
-            yield element.get("mountPath") or element.get("name")
+def is_read_by_search(value: Json, keys: Sequence[Key]) -> bool:
+    """Whether a field of an object may bear on a property."""
+    path = [(type_, key) for type_, key in zip(list_types(value, keys), keys, strict=False) if type_ and type_.is_struct]
+    return not any(isinstance(row, Assumed | Irrelevant) for type_, key in path for row in classify_field(type_.name, str(key)))

@@ -5,13 +5,12 @@ These are certain facts, and not invalid input, so that the workloads beside the
 
 from __future__ import annotations
 
-import json
 import re
 from collections.abc import Iterator
 
-from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs import admission, versions
-from kubeproof.conformance.systems.kubernetes.inputs.decoding import Decoder
+from kubeproof.conformance.systems.kubernetes.inputs.decoding import Decoder, Found
+from kubeproof.conformance.systems.kubernetes.inputs.defects import Defect, diagnose
 from kubeproof.conformance.systems.kubernetes.inputs.deployers import Deployer
 from kubeproof.conformance.systems.kubernetes.inputs.documents import Location
 from kubeproof.conformance.systems.kubernetes.inputs.fields import walk
@@ -21,7 +20,6 @@ from kubeproof.conformance.systems.kubernetes.inputs.hooks import is_applied, is
 from kubeproof.conformance.systems.kubernetes.inputs.updates import has_annotation
 from kubeproof.conformance.systems.kubernetes.manifests.app_version import AppVersion, read_template
 from kubeproof.conformance.systems.kubernetes.manifests.changing import find_strategy_conflicts
-from kubeproof.conformance.systems.kubernetes.manifests.releases import require_valid
 from kubeproof.conformance.systems.kubernetes.manifests.risks import OBJECTS_ACCEPTED, START, Effect, Risk, locate, make_fact
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref
 from kubeproof.impl.apiserver.alone import Alone
@@ -32,14 +30,12 @@ VALIDATED = BY_RESOURCE.keys() - {"customresourcedefinitions"}
 """Definitions are generated, and so large that only `--release` validates them."""
 REPEATED = re.compile(r'"(?:env|envFrom|args|volumes|volumeMounts|ports|containers|initContainers|securityContext|annotations)"')
 """The fields whose repetition loses what the first one lists."""
-DOMAIN_VARIABLE = re.compile(r"(?<=\.)\$\{\w+\}")
 PLACEHOLDER = re.compile(r"\$\{|<[\w:/#-]+>|ENC\[|ref\+")
 
 
 def find_rejections(old: AppVersion | None, new: AppVersion, deployer: Deployer, decoder: Decoder) -> Iterator[Risk]:
     """Yield a fact for each object that the API server or the deployer refuses. The `decoder` has the user's options."""
     server = admission.start_server(decoder.release)
-    decoder = Decoder(is_strict=decoder.is_strict, release=decoder.release)
     late_kinds = [*_list_late_kinds(old, new)] if deployer.tool == "helm" else []
     if old:
         for found, text in find_strategy_conflicts(old, new):
@@ -57,24 +53,25 @@ def find_rejections(old: AppVersion | None, new: AppVersion, deployer: Deployer,
             text = "Helm cannot install it together with a template that defines its kind"
             yield make_fact(OBJECTS_ACCEPTED, ref, locate(manifest.origin), text, "late kind")
         elif ref in new.unread:
-            try:
-                _validate(server, decoder, ref, manifest)
-            except InvalidInput as error:
-                file, line, problem = error.args
-                text = f"it cannot be applied: {problem.removeprefix(f'{manifest}: ')}"
-                risk = make_fact(OBJECTS_ACCEPTED, ref, Location(file, line or 1), text, "rejected")
-                if decoder.release is MIXED and _suits_oldest_release(decoder, ref, manifest):
-                    text += "; an earlier Kubernetes accepts it, so give --release"
-                    risk = Risk(ref, risk.location, text, "release", Effect.GAP, (OBJECTS_ACCEPTED, *START))
-                yield risk
+            yield from _report_defects(server, decoder, ref, manifest)
 
 
-def _suits_oldest_release(decoder: Decoder, ref: Ref, manifest: Manifest) -> bool:
-    try:
-        _validate(admission.start_server(Release.V1_34), decoder, ref, manifest)
-    except InvalidInput:
-        return False
-    return True
+def _report_defects(server: Alone, decoder: Decoder, ref: Ref, manifest: Manifest) -> Iterator[Risk]:
+    """Yield a risk for each rejected field. It never quotes a Secret."""
+    certain = defects = _list_defects(server, decoder, ref, manifest)
+    if defects and decoder.release is MIXED:
+        certain = _list_defects(admission.start_server(Release.V1_34), decoder, ref, manifest)
+    for defect in defects:
+        file, line, problem = defect.error.args
+        if ref.kind == "Secret":
+            problem = "expected texts with valid keys, in base64 under data, and the keys of its type"
+        text = f"it cannot be applied: {problem.removeprefix(f'{manifest}: ')}"
+        location = Location(file, line or 1)
+        if any(defect.cause == other.cause for other in certain):
+            yield make_fact(OBJECTS_ACCEPTED, ref, location, text, defect.cause)
+        else:
+            text += "; an earlier Kubernetes accepts it, so give --release"
+            yield Risk(ref, location, text, ("release", defect.cause), Effect.GAP, (OBJECTS_ACCEPTED, *START))
 
 
 def _is_merged_by_server(value: Json, deployer: Deployer) -> bool:
@@ -90,9 +87,9 @@ def _is_merged_by_server(value: Json, deployer: Deployer) -> bool:
 def _find_doubts(version: AppVersion, deployer: Deployer, ref: Ref, manifest: Manifest) -> Iterator[Risk]:
     """Yield what depends on the deployer's version, or on a policy."""
     value = manifest.value
-    if ref in version.by_ref and (repeated := REPEATED.search(" ".join(repeated_keys(manifest.origin.text)))):
-        text = f"it has {repeated[0]} twice, so a deployer refuses it or drops the first"
-        yield Risk(ref, locate(manifest.origin), text, "repeated field", Effect.WARNING)
+    for name in REPEATED.findall(" ".join(repeated_keys(manifest.origin.text))) if ref in version.by_ref else ():
+        text = f"it has {name} twice, so a deployer refuses it or drops the first"
+        yield Risk(ref, locate(manifest.origin), text, ("repeated", name), Effect.WARNING)
     for name in manifest.origin.unset_variables:
         text = f"Flux's postBuild replaces the unset ${{{name}}} by nothing: define it, or escape it as $${{{name}}}"
         yield Risk(ref, locate(manifest.origin), text, ("unset", name), Effect.WARNING)
@@ -134,16 +131,14 @@ def _list_late_kinds(old: AppVersion | None, new: AppVersion) -> Iterator[object
             yield get_mapping(manifest.value, "spec", "names").get("kind")
 
 
-def _validate(server: Alone, decoder: Decoder, ref: Ref, manifest: Manifest) -> None:
-    """Raise InvalidInput if the server rejects a built-in object for its own content. An error never quotes a Secret."""
-    if ref.kind == "Ingress":  # A host such as shop.${DOMAIN} must not hide a mistake in another field.
-        manifest = Manifest(json.loads(DOMAIN_VARIABLE.sub("example", json.dumps(manifest.value))), manifest.origin)
-    is_unfinished = ref.kind != "ConfigMap" and PLACEHOLDER.search(str(manifest.value))
-    if "sops" in manifest.value or is_unfinished or not (kind := versions.resolve_kind(manifest, VALIDATED)):
-        return
-    try:
-        require_valid(server, decoder.decode(kind, manifest, ref.namespace, 0))
-    except InvalidInput:
-        if ref.kind == "Secret":
-            raise manifest.invalid("expected texts with valid keys, in base64 under data, and the keys of its type") from None
-        raise
+def _list_defects(server: Alone, decoder: Decoder, ref: Ref, manifest: Manifest) -> list[Defect]:
+    """Return the fields of a built-in object that a server rejects, except those that another tool still fills in."""
+
+    def decode(version: Manifest) -> list[Found]:
+        kind = versions.resolve_kind(version, VALIDATED)
+        return [Decoder(is_strict=False, release=decoder.release).decode(kind, version, ref.namespace, 0)] if kind else []
+
+    if "sops" in manifest.value or ref.kind == "CustomResourceDefinition":
+        return []
+    defects = diagnose(manifest, decode, server, is_strict=decoder.is_strict).defects
+    return [each for each in defects if each.is_unknown or not PLACEHOLDER.search(each.quote_field(manifest.value))]

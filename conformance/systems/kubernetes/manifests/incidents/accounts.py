@@ -13,7 +13,7 @@ from kubeproof.conformance.run.decision import Account
 from kubeproof.conformance.run.findings import Finding, accept
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.systems.kubernetes.inputs.custom import LeftOut
-from kubeproof.conformance.systems.kubernetes.manifests.accepted import LEFT_OUT
+from kubeproof.conformance.systems.kubernetes.manifests.accepted import LEFT_OUT, advise_acceptance
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.inherited import Inheritance
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.narratives import format_ref
 from kubeproof.conformance.systems.kubernetes.manifests.left_out import depends_on, find_unaccepted, report_left_out
@@ -48,6 +48,8 @@ def build_account(outcome: Outcome, inputs: Inputs, inheritance: Inheritance, *,
     account.extend(_account_for_owners(outcome, inputs, [owner for owner in left_out if owner.ref not in inherited]))
     account.gaps += report_risks(outcome, list_open_risks(inputs, outcome.event, inherited), inputs.forbidden)
     inexact = {stand_in.ref for stand_in in inputs.stand_ins if any(stand_in.owner == owner.ref for owner in left_out)}
+    for ref, field in inputs.guessed.items():
+        account.extend(_exclude_search(outcome, f"{field} of {ref} has no usable value"))
     for example in _select_reported(outcome, inheritance):
         violation = _excuse(example, inputs, inheritance)
         name = violation.property
@@ -55,6 +57,11 @@ def build_account(outcome: Outcome, inputs: Inputs, inheritance: Inheritance, *,
             account.outside[name] = "it fails for an owner of pods that is only roughly modelled"
         elif example.identity in inheritance.undecided:
             account.gaps.append(Gap(GapKind.UNSETTLED, f"{violation.message}, which may not be new: {UNFINISHED}", (name,)))
+        elif not violation.excuse and (guessed := [ref for ref in list_concerned(example) if ref in inputs.guessed]):
+            doubt = (
+                f"{violation.message}, with a guess for {inputs.guessed[guessed[0]]} of {guessed[0]}, which has no usable value"
+            )
+            account.gaps.append(Gap(GapKind.UNSETTLED, f"{doubt}. {advise_acceptance(name, guessed[0])}", (name,)))
         else:
             account.findings.append(violation)
             if violation.excuse:
@@ -126,7 +133,11 @@ def _account_for_owners(outcome: Outcome, inputs: Inputs, left_out: Sequence[Lef
         return Account(gaps=[report_left_out(blocking)._replace(properties=outcome.checked)])
     if not unaccepted:
         return Account()
-    reason = f"it is not checked for {unaccepted[0].ref}"
+    return _exclude_search(outcome, f"it is not checked for {unaccepted[0].ref}")
+
+
+def _exclude_search(outcome: Outcome, reason: str) -> Account:
+    """Return the account by which no property of a search holds."""
     return Account([RENDERED], outside={name: reason for name in outcome.checked if name in PROPERTIES})
 
 

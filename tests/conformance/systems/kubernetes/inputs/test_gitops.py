@@ -10,11 +10,10 @@ from pathlib import Path
 import pytest
 
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.chart_versions import satisfies
 from kubeproof.conformance.systems.kubernetes.inputs.charts import ChartStore, Unavailable
 from kubeproof.conformance.systems.kubernetes.inputs.checkouts import Checkout
-from kubeproof.conformance.systems.kubernetes.inputs.files import read_manifests
+from kubeproof.conformance.systems.kubernetes.inputs.files import InvalidField, read_manifests
 from kubeproof.conformance.systems.kubernetes.inputs.gitops.substitution import substitute
 from kubeproof.conformance.systems.kubernetes.manifests.discovery import discover
 from kubeproof.conformance.systems.kubernetes.manifests.settings import Settings
@@ -224,9 +223,9 @@ def test_generators(root, names):
         (make_application("inflated"), Unavailable, "--untardir inflated/charts/a-1.0.0"),
         (make_kustomization("remote"), Unavailable, "downloads nothing"),
         (make_set({"clusters": {}}, "a", "web"), Unavailable, "generator clusters"),
-        (make_application("absent"), InvalidInput, "expected absent in the repository"),
-        (make_application("web", path=".."), InvalidInput, "inside the repository"),
-        (make_application("web", path=3), InvalidInput, "source.path"),
+        (make_application("absent"), InvalidField, "expected absent in the repository"),
+        (make_application("web", path=".."), InvalidField, "inside the repository"),
+        (make_application("web", path=3), InvalidField, "source.path"),
     ],
     ids=range(10),
 )

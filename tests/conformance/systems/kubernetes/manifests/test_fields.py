@@ -232,8 +232,8 @@ def test_each_condition_tells_a_doubtful_use_from_a_harmless_one(row):
 @pytest.mark.parametrize("selector", [7, {"matchExpressions": [{"key": "a", "operator": "Is"}]}, {"matchExpressions": [None]}])
 def test_a_malformed_policy_is_no_internal_error(selector):
     empty = plain("NetworkPolicy", "networking.k8s.io/v1", "empty")
-    rejection, risk = read_versions([SERVER, policy(podSelector=selector), empty], [SERVER]).risks
-    assert "cannot be applied" in rejection.text
+    *rejections, risk = read_versions([SERVER, policy(podSelector=selector), empty], [SERVER]).risks
+    assert {each.text.partition(":")[0] for each in rejections} == {"it cannot be applied"}
     assert risk.text.endswith("(NetworkPolicy empty)")
 
 

@@ -1,0 +1,107 @@
+"""An error of the base excuses only itself, and hides as little as possible."""
+
+import pytest
+import yaml
+
+from tests.conformance.cli.test_blocking import BLOCKING, REJECTED, check, limit, list_cases, paste_entries, propose, rename
+from tests.conformance.cli.test_pull_requests import commit, folder  # noqa: F401 (a fixture)
+from tests.conformance.cli.test_repositories import needs_helm, write
+from tests.conformance.systems.kubernetes.inputs.test_gitops import make_kustomization, needs_kustomize
+from tests.conformance.systems.kubernetes.manifests import builders as b
+from tests.conformance.systems.kubernetes.manifests.applications import SETTINGS, claim
+from tests.conformance.systems.kubernetes.manifests.test_changing import plain, service, web
+
+pytestmark = pytest.mark.long
+FOUND = 1, "drain_ends", 1
+NUMBER = {"name": "PORT", "value": 80}
+WEB = yaml.safe_dump(web())
+BUDGET = "---\n" + yaml.safe_dump(BLOCKING)
+FIELDS = {
+    "number for a text": [web(env=[NUMBER])],
+    "amount": [limit("${MEMORY}")],
+    "port": [web(ports=[{"containerPort": "$PORT"}]), service("$PORT")],
+    "choice": [web(imagePullPolicy="Sometimes")],
+    "name": [rename(web(), "web-<STAGE>")],
+    "among others": [
+        web(),
+        claim(),
+        plain("LimitRange", spec={"limits": [{"type": "PersistentVolumeClaim", "max": {"storage": "1"}}]}),
+    ],
+}
+ERRORS = {
+    "second key": (1, [REJECTED], [SETTINGS | {"data": {"mode": 1, "other": 2}}]),
+    "key beside a placeholder": (1, [plain("Secret", data={"a": "${A}"})], [plain("Secret", data={"a": "${A}", "b": "!"})]),
+    "second variable": (3, [web(env=[NUMBER])], [web(env=[NUMBER, NUMBER | {"name": "OTHER"}])]),
+    "moved variable": (0, [web(env=[NUMBER])], [web(env=[{"name": "OTHER"}, NUMBER])]),
+    "behind a wrong type": (3, [web(env=[NUMBER])], [web(env=[NUMBER], replicas=-1)]),
+    "unknown field beside an error": (3, [web(replicas=-1)], [web(replicas=-1, colour="red")]),
+    "unknown field in another object": (3, [web(colour="red")], [web(colour="red"), rename(web(colour="red"), "other")]),
+    "value becomes a placeholder": (3, [limit("1Gi")], [limit("${MEMORY}")]),
+    "placeholder becomes a value": (0, [limit("${MEMORY}")], [limit("1Mi")]),
+}
+CHART = {"Chart.yaml": "{apiVersion: v2, name: web, version: 1.0.0}", "templates/web.yaml": WEB}
+FILES = {
+    "document": {"web.yaml": f"apiVersion: v1\nkind: [\n---\n{WEB}"},
+    "file": {"other.yaml": "apiVersion: v1\n{{ if .A }}\nkind: A", "web.yaml": WEB},
+    "variable": {"web.yaml": yaml.safe_dump(web(workingDir="HERE")).replace("HERE", "{{ .Folder }}")},
+    "alternative": {"other.yaml": yaml.safe_dump(web("2")), "web.yaml": WEB},
+    "template": {"templates/other.yaml": "{{ .Values.absent.key }}"} | CHART,
+    "generator": {
+        "kustomization.yaml": "{resources: [web.yaml, a/b.yaml], secretGenerator: [{name: a, envs: [.env]}]}",
+        "web.yaml": WEB,
+    },
+    "Flux": {
+        "flux/all.yaml": make_kustomization("a", postBuild={"substituteFrom": [{"kind": "Secret", "name": "a"}]}),
+        "a/web.yaml": yaml.safe_dump(limit("${MEMORY}")),
+    },
+}
+
+
+@pytest.mark.parametrize("name", list_cases(FIELDS, "amount"))
+def test_a_field_is_set_aside_before_its_object(name):
+    propose(FIELDS[name], [*FIELDS[name], BLOCKING])
+    assert check() == FOUND
+    write({"all.yaml": yaml.safe_dump_all([*FIELDS[name], b.budget("web", maxUnavailable=1)])})
+    assert check() == (0, "", 1)
+
+
+@pytest.mark.parametrize("name", list_cases(ERRORS, "second key", "second variable", "moved variable"))
+def test_an_error_is_old_only_in_the_same_field_of_the_same_object(name):
+    code, old, new = ERRORS[name]
+    propose(old, new)
+    assert check()[0] == code
+
+
+@needs_helm
+@needs_kustomize
+@pytest.mark.parametrize("name", list_cases(FILES, "document", "template", "generator"))
+def test_a_file_is_set_aside_before_its_application(name):
+    *_, (file, text) = FILES[name].items()
+    commit(FILES[name])
+    write({file: text + BUDGET})
+    assert check() == FOUND
+    write({file: f"{text}---\napiVersion: v1\nkind: Service\nspec: a: b\n"})
+    assert check()[0] == 3
+
+
+def test_a_placeholder_has_one_value_in_all_objects():
+    old, added = [each | {"metadata": {"name": "web", "namespace": "${NAMESPACE}"}} for each in (web(), BLOCKING)]
+    propose([old], [old, added])
+    assert check() == FOUND
+
+
+def test_a_violation_that_rests_on_a_guess_is_undecided():
+    propose([web(replicas="${COUNT}")], [web(replicas="${COUNT}"), b.budget("web", minAvailable=2)])
+    assert check() == (2, "", 0)
+
+
+def test_a_change_within_a_broken_file_is_not_checked():
+    commit(FILES["file"])
+    write({"other.yaml": FILES["file"]["other.yaml"] + "B"})
+    assert check() == (0, "", 0)
+
+
+def test_a_new_broken_file_can_be_accepted():
+    commit({"web.yaml": WEB})
+    write({"more/other.yaml": FILES["file"]["other.yaml"]})
+    assert paste_entries() == 0
