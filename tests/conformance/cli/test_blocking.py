@@ -14,6 +14,7 @@ from tests.conformance.cli.test_manifests_command import invoke
 from tests.conformance.cli.test_pull_requests import commit, configure, folder  # noqa: F401 (a fixture)
 from tests.conformance.cli.test_repositories import annotated_places, write
 from tests.conformance.run.test_details import validate
+from tests.conformance.systems.kubernetes.inputs.test_deployers import make_job
 from tests.conformance.systems.kubernetes.inputs.test_gitops import (
     make_application,
     make_kustomization,
@@ -291,6 +292,9 @@ BLOCKS = {
     "violation": ([web()], [web(), BLOCKING]),
     "fact": ([SETTINGS], [REJECTED]),
     "invalid": ([web()], [web(colour="red")]),
+    "headless": ([web(), service()], [web(), change(service(), clusterIP="None")]),
+    "job": [[web(), yaml.safe_load(make_job(image).strip("-\n"))] for image in "ab"],
+    "stateful": [[change(b.workload("db", 1, "StatefulSet"), serviceName=name)] for name in "ab"],
     "gap": ([web()], [GATED]),
     "selector": ([web(), service()], relabel([web(), service()])),
     "claim": ([web(pod=MOUNTS_CLAIM), change(claim(), volumeName="a")], [web(pod=MOUNTS_CLAIM), change(claim(), volumeName="b")]),

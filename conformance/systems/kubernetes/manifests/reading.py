@@ -24,14 +24,13 @@ from kubeproof.conformance.systems.kubernetes.inputs.custom import Expansion, Le
 from kubeproof.conformance.systems.kubernetes.inputs.decoding import DECISIVE, WEBHOOKS, Decoder, Found, find_pod_template
 from kubeproof.conformance.systems.kubernetes.inputs.deployers import Deployer
 from kubeproof.conformance.systems.kubernetes.inputs.descriptions import Description
-from kubeproof.conformance.systems.kubernetes.inputs.documents import Location, Origin
+from kubeproof.conformance.systems.kubernetes.inputs.documents import Origin
 from kubeproof.conformance.systems.kubernetes.inputs.files import Manifest, Readable, get_mapping, read_manifests
 from kubeproof.conformance.systems.kubernetes.inputs.hooks import guess_deployer, is_applied, is_hook
 from kubeproof.conformance.systems.kubernetes.inputs.jobs import add_hooks, revive_finished_jobs
 from kubeproof.conformance.systems.kubernetes.inputs.merging import read_written
 from kubeproof.conformance.systems.kubernetes.inputs.nodes import Nodes, complete_node, generate_nodes
 from kubeproof.conformance.systems.kubernetes.inputs.replicas import collect_replicas, resolve_replicas
-from kubeproof.conformance.systems.kubernetes.inputs.updates import NotReplaced
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 from kubeproof.conformance.systems.kubernetes.invariants.kinds import is_modelled
 from kubeproof.conformance.systems.kubernetes.invariants.static import (
@@ -45,7 +44,6 @@ from kubeproof.conformance.systems.kubernetes.manifests.accepted import (
     EXTERNAL,
     LEFT_OUT,
     Acceptance,
-    advise_acceptance,
     parse_annotated,
     read_annotations,
 )
@@ -62,8 +60,9 @@ from kubeproof.conformance.systems.kubernetes.manifests.cluster.needs import val
 from kubeproof.conformance.systems.kubernetes.manifests.left_out import describe, find_unaccepted, report_left_out
 from kubeproof.conformance.systems.kubernetes.manifests.problem import Change
 from kubeproof.conformance.systems.kubernetes.manifests.releases import find_unmodelled, validate_unread
+from kubeproof.conformance.systems.kubernetes.manifests.replacements import replace_by_hand, require_accepted
 from kubeproof.conformance.systems.kubernetes.manifests.review import review
-from kubeproof.conformance.systems.kubernetes.manifests.risks import OBJECTS_ACCEPTED, Risk, make_fact
+from kubeproof.conformance.systems.kubernetes.manifests.risks import Risk
 from kubeproof.conformance.systems.kubernetes.manifests.settings import Settings
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, make_ref
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count, join_with_and
@@ -222,8 +221,9 @@ def read_inputs(
     admission.validate([*shared, *old], release)
     accepted += [acceptance for found in (*kept, *new) for acceptance in parse_annotated(found)]
     replaced = [
-        _require_accepted(ref, error, accepted) for ref, error in find_rejected_updates(*versions, shared, limits, release)
+        require_accepted(ref, error, accepted) for ref, error in find_rejected_updates(*versions, shared, limits, release)
     ]
+    old = replace_by_hand(*versions, [fact.ref for fact in replaced])
     admission.validate([*shared, *kept, *new], release)
     left_out = [*expansion.left_out]
     if not has_workloads:
@@ -277,14 +277,6 @@ def read_inputs(
         formerly_given=old_decoder.given,
         lost=_find_lost(before, old_decoder, left_out, refs),
     )
-
-
-def _require_accepted(ref: Ref, error: NotReplaced, accepted: Sequence[Acceptance]) -> Risk:
-    """Return a rejected update as a fact if the user accepts it, and so replaces the object by hand. Raises NotReplaced."""
-    file, line, problem = error.args
-    if not any(entry.covers(OBJECTS_ACCEPTED, "", [ref]) for entry in accepted):
-        raise NotReplaced(file, line, f"{problem}. {advise_acceptance(OBJECTS_ACCEPTED, ref)}", source=error.source)
-    return make_fact(OBJECTS_ACCEPTED, ref, Location(file, line or 1), problem.removeprefix(f"{ref}: "), "replaced")
 
 
 def _explain_no_workload(
