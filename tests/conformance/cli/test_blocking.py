@@ -311,3 +311,13 @@ def test_each_block_prints_the_entry_that_accepts_it(name):
 def test_an_accepted_replacement_hides_no_violation():
     propose([web()], relabel([web(), BLOCKING]))
     assert paste_entries() == 1
+
+
+def test_a_removed_account_stays_in_the_deprecated_field_of_an_update():
+    propose([web(pod={"serviceAccountName": "thing"}), plain("ServiceAccount")], [web("2")])
+    write(configure(events='"install", "rollout"'))
+    _, [installed, rolled, _] = invoke("verify --base HEAD")
+    assert (installed["verdict"], rolled["verdict"]) == ("holds", "violated")
+    assert "serviceAccountName: default" in rolled["suggestions"][0]["what"]
+    write({"all.yaml": yaml.safe_dump(web("2", pod={"serviceAccountName": "default"}))})
+    assert invoke("verify --base HEAD")[0] == 0

@@ -18,6 +18,7 @@ from contextlib import suppress
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.decoding import HOOK, Decoder, Found, find_pod_template
+from kubeproof.conformance.systems.kubernetes.inputs.fields import walk
 from kubeproof.conformance.systems.kubernetes.inputs.files import Manifest, get_mapping
 from kubeproof.conformance.systems.kubernetes.inputs.merging import merge, read_last_applied, read_written
 from kubeproof.conformance.systems.kubernetes.inputs.references import Reference, find_made_secrets
@@ -225,13 +226,25 @@ def _find_missing(old: AppVersion, new: AppVersion) -> Iterator[Missing]:
     for reference in before | new.users:
         target = reference.target
         if not reference.key:
-            if target in pruned:
+            if target in pruned and _is_only_in_deprecated_field(new, reference):
+                message = f"the change removes {target}, whose name the API server keeps in the deprecated field serviceAccount"
+                advice = "set `serviceAccountName: default` instead of removing that field"
+                yield Missing(reference, message, is_late=True, advice=advice)
+            elif target in pruned:
                 yield Missing(reference, f"the change removes {target}")
             elif reference in new.users and target in prunable:
                 yield Missing(reference, f"the change removes {target}, which stays until it is pruned", is_left_behind=True)
         elif target in new.unread and reference.key not in read_keys(new.unread[target]):
             yield from _explain_key(reference, old.unread.get(target), new.unread[target], was_used=reference in before)
     yield from _find_claims_without_class(old, new, pruned)
+
+
+def _is_only_in_deprecated_field(version: AppVersion, reference: Reference) -> bool:
+    """Whether workloads use an account that none of their manifests names, so that an installation would not need it."""
+    if reference.target.kind != "ServiceAccount" or reference not in version.users:
+        return False
+    fields = [field for user in version.users[reference] for field in walk(read_written(version.by_ref[user]))]
+    return not any(name for keys, name in fields if keys[-1] in ("serviceAccount", "serviceAccountName"))
 
 
 def _explain_key(reference: Reference, old: Manifest | None, new: Manifest, *, was_used: bool) -> Iterator[Missing]:
