@@ -321,3 +321,15 @@ def test_a_removed_account_stays_in_the_deprecated_field_of_an_update():
     assert "serviceAccountName: default" in rolled["suggestions"][0]["what"]
     write({"all.yaml": yaml.safe_dump(web("2", pod={"serviceAccountName": "default"}))})
     assert invoke("verify --base HEAD")[0] == 0
+
+
+def test_a_selector_that_another_name_of_the_release_would_match_is_a_gap():
+    pods = "# Source: web/templates/web.yaml\n" + yaml.safe_dump(web()).replace("app: web", "app: release-name")
+    commit({"web.yaml": pods})
+    for labels, code in ({"other": "web"}, 0), ({"app": "web"}, 2):
+        write({"budget.yaml": yaml.safe_dump(change(BLOCKING, selector={"matchLabels": labels}))})
+        assert check()[0] == code
+    commit({})
+    write({"web.yaml": pods.replace("image: ", "image: other-")})
+    code, results = invoke("verify --base HEAD")
+    assert (code, results[0]["properties"]) == (0, {"rendered": "holds"})

@@ -54,6 +54,8 @@ WITHHELD = {
 NEEDS_PLUGIN = "external plugins disabled"
 NEEDS_OBJECT = re.compile("cannot merge or replace|nothing selected|no matches for|cannot be mapped")
 """What kustomize says if a generator, a replacement, a patch or a variable names an absent object."""
+GUESSED_RELEASE = "release-name"
+"""The name that `helm template` gives a release by default."""
 SCHEMA = "values.schema.json"
 REMOTE_SCHEMA = re.compile(rb'"\$(?:ref|dynamicRef)"\s*:\s*"http|"\$(?:schema|id)"\s*:\s*"https?:(?!//json-schema\.org/)')
 ACTION = re.compile(rb"\{\{.{0,9999}?\}\}", re.DOTALL)
@@ -99,7 +101,7 @@ class Chart(NamedTuple):
     """Values in YAML or JSON, which override those of the files."""
     options: tuple[str, ...] = ()
     """Further options of `helm template`."""
-    release: str = "release-name"
+    release: str = GUESSED_RELEASE
     location: Location | None = None
     """Where the repository refers to the chart, if it is a remote one. Its objects count as written there."""
     fills_required: bool = False

@@ -21,6 +21,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.fields.names import (
     find_pruned_claims,
 )
 from kubeproof.conformance.systems.kubernetes.manifests.fields.rejections import find_rejections
+from kubeproof.conformance.systems.kubernetes.manifests.fields.release_names import find_unmatched_selectors
 from kubeproof.conformance.systems.kubernetes.manifests.fields.routes import find_dead_ends, find_lacking_metrics_ports
 from kubeproof.conformance.systems.kubernetes.manifests.fields.withdrawals import find_withdrawals
 from kubeproof.conformance.systems.kubernetes.manifests.ordering import Ordering
@@ -66,6 +67,7 @@ def review(
     contradictions = [*find_risks(new, deployer), *find_unserved_routes(new, old), *find_lacking_metrics_ports(new)]
     risks = [_soften_if_new(risk, old) for risk in contradictions]
     risks += [*resolution.risks, *find_rejections(old, new, deployer, decoder), *find_dead_ends(old, new, removed, is_external)]
+    risks += find_unmatched_selectors(new)
     if old and old is not new:
         risks += find_broken_names(old, new, removed, is_external)
         risks += find_pruned_claims(old, new, pruned)

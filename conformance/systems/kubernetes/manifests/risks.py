@@ -62,6 +62,8 @@ class Risk(NamedTuple):
     target: Ref | None = None
     """The other object that it is about, such as one that may not exist."""
     accepted_as: str = UNMODELLED
+    is_of_guess: bool = False
+    """Whether the explored objects may not be the deployed ones. Then nothing holds, even if the base has this risk, too."""
 
     @property
     def key(self) -> Hashable:

@@ -48,6 +48,9 @@ def build_account(outcome: Outcome, inputs: Inputs, inheritance: Inheritance, *,
     account.extend(_account_for_owners(outcome, inputs, [owner for owner in left_out if owner.ref not in inherited]))
     account.gaps += report_risks(outcome, list_open_risks(inputs, outcome.event, inherited), inputs.forbidden)
     inexact = {stand_in.ref for stand_in in inputs.stand_ins if any(stand_in.owner == owner.ref for owner in left_out)}
+    for risk in list_open_risks(inputs, outcome.event, ()):
+        if risk.is_of_guess and risk.key in inherited:
+            account.extend(_exclude_search(outcome, str(risk)))
     for ref, field in inputs.guessed.items():
         account.extend(_exclude_search(outcome, f"{field} of {ref} has no usable value"))
     for example in _select_reported(outcome, inheritance):
