@@ -314,8 +314,8 @@ def test_an_accepted_replacement_hides_no_violation():
 
 
 def test_a_removed_account_stays_in_the_deprecated_field_of_an_update():
-    propose([web(pod={"serviceAccountName": "thing"}), plain("ServiceAccount")], [web("2")])
-    write(configure(events='"install", "rollout"'))
+    propose([web(pod={"serviceAccountName": "thing"}), plain("ServiceAccount")], [web()])
+    write(configure(events='"install", "next_rollout"'))
     _, [installed, rolled, _] = invoke("verify --base HEAD")
     assert (installed["verdict"], rolled["verdict"]) == ("holds", "violated")
     assert "serviceAccountName: default" in rolled["suggestions"][0]["what"]

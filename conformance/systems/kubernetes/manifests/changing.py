@@ -229,7 +229,7 @@ def _find_missing(old: AppVersion, new: AppVersion) -> Iterator[Missing]:
             if target in pruned and _is_only_in_deprecated_field(new, reference):
                 message = f"the change removes {target}, whose name the API server keeps in the deprecated field serviceAccount"
                 advice = "set `serviceAccountName: default` instead of removing that field"
-                yield Missing(reference, message, is_late=True, advice=advice)
+                yield Missing(reference, message, advice=advice, is_needed_at_first=False)
             elif target in pruned:
                 yield Missing(reference, f"the change removes {target}")
             elif reference in new.users and target in prunable:

@@ -34,6 +34,8 @@ class Missing:
     is_late: bool = False
     """Whether only an upgrade lacks it."""
     advice: str = ""
+    is_needed_at_first: bool = True
+    """False if only an updated workload names it, so that an installation does not need it."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -92,6 +92,8 @@ def _select_change(problem: Problem, event: str) -> Change:
     change = problem.change
     if len(parse_event(event)) > 1:
         change = replace(change, missing=tuple([missing for missing in change.missing if not missing.is_left_behind]))
+    else:
+        change = replace(change, missing=tuple([missing for missing in change.missing if missing.is_needed_at_first]))
     if applies_change(event):
         return change
     return Change(tuple([missing for missing in change.missing if not missing.is_late]))
