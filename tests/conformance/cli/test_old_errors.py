@@ -105,3 +105,9 @@ def test_a_new_broken_file_can_be_accepted():
     commit({"web.yaml": WEB})
     write({"more/other.yaml": FILES["file"]["other.yaml"]})
     assert paste_entries() == 0
+
+
+def test_a_new_file_may_have_placeholders():
+    commit({"settings.yaml": yaml.safe_dump(SETTINGS)})
+    write(FILES["variable"])
+    assert check() == (0, "", 1)

@@ -7,7 +7,6 @@ from __future__ import annotations
 
 import json
 import re
-from base64 import b64encode
 from collections import Counter
 from collections.abc import Callable, Hashable, Sequence
 from copy import deepcopy
@@ -120,7 +119,7 @@ def _find_substitute(value: Json, keys: Keys) -> tuple[Any, bool] | None:
         return None
     name = str(keys[-1])
     if type_.name == "bytes":
-        return b64encode(PLACEHOLDER.encode()).decode(), True
+        return "", True
     if type_.name == "string" and isinstance(written, int | float):
         return json.dumps(written), True
     if name == "image":

@@ -229,9 +229,10 @@ class _Reporter:
         seconds = outcome.seconds + time.perf_counter() - started
         return decision.make_result(self.subject, KIND, details, message=_summarize(decision, len(accepted)), seconds=seconds)
 
-    def _add_entry(self, violation: ManifestViolation, refs: Sequence[Ref]) -> ManifestViolation:
+    def _add_entry(self, violation: ManifestViolation, objects: Sequence[object]) -> ManifestViolation:
         if self.offers_entries:
             owners = {stand_in.ref: stand_in.owner for stand_in in self.inputs.stand_ins}
+            refs = [ref for ref in objects if isinstance(ref, Ref)]
             violation.accept = format_entry(violation.property, next((owners.get(ref, ref) for ref in refs), None))
         return violation
 

@@ -44,10 +44,12 @@ def set_files_aside(proposal: Proposal, base: Path) -> None:
     proposal.new, failures = _render_rest(proposal, proposal.new)
     versions = [[each.value for each in side.manifests or ()] for side in (proposal.old, proposal.new) if side]
     for error, causes, files, loses_objects in failures:
+        if not loses_objects and not (base / files[0]).exists():  # A new file has only placeholders.
+            continue
         refs = [Ref(FILE, "", name) for name in files] or [refer_to_application(proposal.new)]
         excuse = proposal.excuse(error, RENDERED, refs[0], is_old=any(causes <= other.causes for other in former))
         if not files:
-            raise Unavailable(*error.args[:2], f"it has an error, {excuse}: {error.args[2]}")
+            raise Unavailable(error.args[0], error.line, f"it has an error, {excuse}: {error.args[2]}")
         for ref in refs if loses_objects else ():
             proposal.left_out[ref] = LeftOut(ref, None, f"it has an error, {excuse}: {error}")
             if versions[0] == versions[-1] or digest_files([Path(ref.name)]) != digest_files([base / ref.name]):

@@ -43,7 +43,7 @@ def read_change(read: Reader, proposal: Proposal, base: Path) -> Inputs:
     proposal.settings = structs.replace(proposal.settings, command=None)
     if error := proposal.new.error:
         if proposal.old and not proposal.old.error:
-            raise Incomplete(*error.args[:2], f"the base is rendered, and the change is not: {error.args[2]}")
+            raise Incomplete(error.args[0], error.line, f"the base is rendered, and the change is not: {error.args[2]}")
         raise error
     set_objects_aside(proposal, has_variables=has_variables)
     return _add_omissions(_read_rest(read, proposal), proposal)
