@@ -37,6 +37,9 @@ ERRORS = {
     "unknown field beside an error": (3, [web(replicas=-1)], [web(replicas=-1, colour="red")]),
     "unknown field in another object": (3, [web(colour="red")], [web(colour="red"), rename(web(colour="red"), "other")]),
     "value becomes a placeholder": (3, [limit("1Gi")], [limit("${MEMORY}")]),
+    "placeholder becomes a harm": (1, [web(), b.budget("web", maxUnavailable="${N}")], [web(), BLOCKING]),
+    "repair beside a violation": (0, [limit("much"), BLOCKING], [limit("1Gi"), BLOCKING]),
+    "removed duplicate": (0, [web("2"), web(), BLOCKING], [web(), BLOCKING]),
     "placeholder becomes a value": (0, [limit("${MEMORY}")], [limit("1Mi")]),
 }
 CHART = {"Chart.yaml": "{apiVersion: v2, name: web, version: 1.0.0}", "templates/web.yaml": WEB}
@@ -111,3 +114,10 @@ def test_a_new_file_may_have_placeholders():
     commit({"settings.yaml": yaml.safe_dump(SETTINGS)})
     write(FILES["variable"])
     assert check() == (0, "", 1)
+
+
+def test_a_broken_document_excuses_no_second_one():
+    broken = "---\napiVersion: v1\ndata: a: b\n"
+    commit({"web.yaml": WEB + broken})
+    write({"web.yaml": WEB + broken * 2})
+    assert check()[0] == 3

@@ -19,6 +19,17 @@ from kubeproof.conformance.systems.kubernetes.objects.references import Json
 MARK = re.compile(MARK_IN_VALUES.pattern + r"|\$\{[^{}]{1,99}\}|\{\{[^{}]{1,99}\}\}|\$\(\w+\)|\$[A-Z_]\w*|__\w{1,99}__")
 VERBATIM = {"args", "command", "image", "annotations", "data", "stringData", "key", "subPath", "subPathExpr", "path"}
 """The fields in which such a text is valid, and may be meant as it is."""
+IDENTIFYING = {
+    "metadata",
+    "selector",
+    "serviceName",
+    "volumeClaimTemplates",
+    "ports",
+    "PersistentVolumeClaim",
+    "PersistentVolume",
+    "StorageClass",
+}
+"""The fields and kinds in which a step from a made-up value to the real one would look like a replacement."""
 
 
 def list_marks(value: Json) -> Iterator[tuple[tuple[Key, ...], str]]:
@@ -34,7 +45,7 @@ def is_filled_in(value: object) -> bool:
 
 
 def fill_marks(manifest: Manifest, marks: Collection[str], successor: Json | None = None) -> Manifest:
-    """Return an object with names for some placeholders, or with the values that its `successor` has in their place."""
+    """Return an object with names for some placeholders, or with what identifies its `successor` in their place."""
 
     def name(mark: re.Match[str]) -> str:
         words = "-".join(re.findall("[a-z0-9]+", mark[0].lower()))
@@ -45,6 +56,6 @@ def fill_marks(manifest: Manifest, marks: Collection[str], successor: Json | Non
     value = deepcopy(manifest.value) if paths else manifest.value
     for keys in paths:
         later = get_field(successor, keys)
-        is_known = is_filled_in(later) and isinstance(later, str | int) and keys[0] != "kind"
+        is_known = is_filled_in(later) and isinstance(later, str | int) and IDENTIFYING & {value["kind"], *keys}
         get_field(value, keys[:-1])[keys[-1]] = later if is_known else MARK.sub(name, get_field(value, keys))
     return Manifest(value, manifest.origin)

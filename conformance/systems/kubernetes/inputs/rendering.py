@@ -39,7 +39,7 @@ from kubeproof.conformance.systems.kubernetes.inputs.files import CHART
 from kubeproof.conformance.systems.kubernetes.inputs.kustomizations import Parts, find_kustomization, read_parts
 from kubeproof.conformance.systems.kubernetes.inputs.locating import SourceIndex, locate_in_chart
 from kubeproof.conformance.systems.kubernetes.inputs.overlays import ADVICE, Overlay, explain_remote
-from kubeproof.conformance.systems.kubernetes.inputs.salvage import list_file_causes
+from kubeproof.conformance.systems.kubernetes.inputs.salvage import salvage_file
 from kubeproof.conformance.systems.kubernetes.objects.confidential import conceal
 
 POLL_S = 0.2
@@ -211,13 +211,13 @@ def _run_helm(chart: Chart, whole: Path, scratch: Path, limits: Limits) -> bytes
         failure = FailedBuild(file, line, f"helm cannot render it: {_shorten(error.args[2])}; {advice}")
         templates = [Path(chart.folder, name) for name in TEMPLATE.findall(error.args[2])[:1]]
         failure.files = tuple(str(path) for path in templates if os.path.isfile(path) and not path.name.startswith("_"))
-        failure.causes = _read_complaint(error.args[2])
+        failure.causes = frozenset([_read_complaint(error.args[2])])
         raise failure from None
 
 
 def _read_complaint(text: str) -> frozenset[Hashable]:
     """Return the words of a program's error, without the folders and numbers that differ between versions. It gives no more."""
-    return frozenset(word for part in text.split() for word in re.findall(r"[A-Za-z]+", part.rpartition("/")[2]))
+    return frozenset(word for part in text.split() for word in re.findall(r"[A-Za-z]\w*", part.rpartition("/")[2]))
 
 
 def render_kustomization(folder: str, limits: Limits) -> Printed:
@@ -277,9 +277,10 @@ def _run_kustomize(
             raise Unavailable(file, line, f"it needs a plugin of kustomize; {ADVICE}") from error
         failure = FailedBuild(file, line, _explain_failure(error.args[2].replace(mirror, ""), command))
         absent = [path for path in parts.others if not os.path.exists(path) and str(path) in error.args[2]]
-        causes = {str(path): list_file_causes(path) for path in (*parts.resources, *absent)}
-        failure.files = tuple(os.path.relpath(name.removeprefix(mirror)) for name, own in causes.items() if own)
-        failure.causes = frozenset().union(*causes.values()) or _read_complaint(error.args[2])
+        names = {os.path.relpath(str(path).removeprefix(mirror)): str(path) for path in (*parts.resources, *absent)}
+        causes = [(name, cause) for name, path in names.items() for cause in salvage_file(path, limits).errors]
+        failure.files = tuple(dict(causes))
+        failure.causes = frozenset(causes or [_read_complaint(error.args[2])])
         raise failure from error
 
 

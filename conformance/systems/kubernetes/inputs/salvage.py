@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 import re
+from collections import Counter
 from collections.abc import Hashable
-from pathlib import Path
 from typing import NamedTuple
 
 from kubeproof.conformance.run.limits import Limits
@@ -33,12 +33,13 @@ def salvage_file(name: str, limits: Limits) -> Salvage:
     try:
         text = read_text(name, limits)
     except InvalidInput as error:
-        return Salvage([], {Path(name).name: error}, [], is_whole=False)
+        return Salvage([], {None: error}, [], is_whole=False)
 
     def read(part: bytes) -> list[Manifest]:
         return [each for document in read_documents(Printed(name, part), limits) for each in unpack_objects(document)]
 
     salvage = Salvage([], {}, [], is_whole=True)
+    counts: Counter[bytes | None] = Counter()
     line = 0
     for written in SEPARATOR.split(text):
         part = b"\n" * line + written
@@ -46,7 +47,9 @@ def salvage_file(name: str, limits: Limits) -> Salvage:
         try:
             salvage.manifests.extend(read(part))
         except InvalidInput as error:
-            salvage.errors[Path(name).name, _identify_line(part.split(b"\n"), error.line or 1)] = error
+            key = _identify_line(part.split(b"\n"), error.line or 1)
+            counts[key] += key is not None  # A file of templates may get more of them.
+            salvage.errors[key, counts[key]] = error
             try:
                 salvage.templates.extend(
                     read(VARIABLE.sub(lambda found: b"__%b__" % (found[1] or found[2]).replace(b".", b"_"), part))
@@ -54,11 +57,6 @@ def salvage_file(name: str, limits: Limits) -> Salvage:
             except InvalidInput:
                 salvage = salvage._replace(is_whole=False)
     return salvage
-
-
-def list_file_causes(file: Path) -> frozenset[Hashable]:
-    """Return the causes for which a file is no list of objects."""
-    return frozenset(salvage_file(str(file), Limits()).errors)
 
 
 def _identify_line(lines: list[bytes], number: int) -> bytes | None:

@@ -60,11 +60,13 @@ def build_account(outcome: Outcome, inputs: Inputs, inheritance: Inheritance, *,
             account.outside[name] = "it fails for an owner of pods that is only roughly modelled"
         elif example.identity in inheritance.undecided:
             account.gaps.append(Gap(GapKind.UNSETTLED, f"{violation.message}, which may not be new: {UNFINISHED}", (name,)))
-        elif not violation.excuse and (guessed := [ref for ref in list_concerned(example) if ref in inputs.guessed]):
+        elif not violation.excuse and (
+            guessed := [ref for ref in (*list_concerned(example), *example.group) if ref in inputs.guessed]
+        ):
             doubt = (
                 f"{violation.message}, with a guess for {inputs.guessed[guessed[0]]} of {guessed[0]}, which has no usable value"
             )
-            account.gaps.append(Gap(GapKind.UNSETTLED, f"{doubt}. {advise_acceptance(name, guessed[0])}", (name,)))
+            account.gaps.append(Gap(GapKind.UNSETTLED, f"{doubt}. {advise_acceptance(name, example.subject)}", (name,)))
         else:
             account.findings.append(violation)
             if violation.excuse:

@@ -85,6 +85,8 @@ def _read_documents(proposal: Proposal, application: Application) -> tuple[Appli
         templates = [each for each in salvage.templates if refer_to(each) not in written]
         manifests += templates
         loses_objects = not salvage.is_whole or templates != salvage.templates
-        failures += [_Failure(error, frozenset([cause]), (name,), loses_objects) for cause, error in salvage.errors.items()]
+        failures += [
+            _Failure(error, frozenset([(name, cause)]), (name,), loses_objects) for cause, error in salvage.errors.items()
+        ]
     read = replace(application, error=None, files=(), manifests=tuple(manifests), sources=tuple(application.list_sources()))
     return render_application(read, proposal.settings, proposal.limits).application, failures

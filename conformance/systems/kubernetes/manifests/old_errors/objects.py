@@ -115,7 +115,9 @@ class _Mender:
         before = self._old.get(ref, [])
         after = self._new.get(ref, [])
         if not _has_alternatives(after):
-            return [] if _has_alternatives(before) else before, after
+            if _has_alternatives(before):
+                before = [each for each in before if after and each.origin.file == after[0].origin.file][-1:]
+            return before, after
         error = after[-1].invalid(f"expected this object once, but {after[0].origin} has another version of it")
         excuse = self._proposal.excuse(error, OBJECTS_ACCEPTED, ref, is_old=_has_alternatives(before))
         changed = self._list_changed(ref)
@@ -145,13 +147,14 @@ class _Mender:
         if not is_usable:
             return [], []
         # If the change repairs a guessed field, an update from that guess would prove nothing.
-        if current and any(len(diagnosis.guessed) > len(current[0].guessed) for diagnosis in former):
+        pairs = zip(before, former, current, strict=False)
+        if any(len(self._list_guesses(each, old)) > len(self._list_guesses(after[0], new)) for each, old, new in pairs):
             return [], [*_apply(after, current)]
         return [*_apply(before, former)], [*_apply(after, current)]
 
     def _record(self, ref: Ref, manifest: Manifest, diagnosis: Diagnosis, reasons: Sequence[str]) -> bool:
         """Record what is set aside of an object, and return whether it can be explored."""
-        guessed = [keys for keys in diagnosis.guessed if self._bears_on_search(manifest, keys)]
+        guessed = self._list_guesses(manifest, diagnosis)
         if diagnosis.mended and not guessed:
             self._proposal.remarks += [f"a field of {ref} ({manifest.origin}: {reason})" for reason in reasons]
             return True
@@ -163,6 +166,9 @@ class _Mender:
             return True
         self._leave_out(ref, manifest, reasons[0])
         return False
+
+    def _list_guesses(self, manifest: Manifest, diagnosis: Diagnosis) -> list[Keys]:
+        return [keys for keys in diagnosis.guessed if self._bears_on_search(manifest, keys)]
 
     def _bears_on_search(self, manifest: Manifest, keys: Keys) -> bool:
         if "resources" in keys[-3:-1]:  # Invented nodes have capacity for all pods.

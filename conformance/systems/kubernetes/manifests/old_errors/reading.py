@@ -102,6 +102,7 @@ def _add_omissions(inputs: Inputs, proposal: Proposal) -> Inputs:
         inputs,
         left_out=(*inputs.left_out, *[owner for ref, owner in proposal.left_out.items() if ref in changed]),
         changed={*inputs.changed, *changed},
+        risks=(*inputs.risks, *proposal.facts),
         guessed=proposal.guessed,
         not_modelled=(*map(describe, proposal.left_out.values()), *proposal.remarks, *inputs.not_modelled),
     )
