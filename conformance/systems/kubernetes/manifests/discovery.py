@@ -60,8 +60,6 @@ def discover(settings: Settings, limits: Limits, store: ChartStore, checkout: Ch
             checkout or find_checkout(helmfiles[0]), store, limits, [Path(path).resolve() for path in settings.files]
         )
         found = [*number_namesakes(follow_helmfiles(found, helmfiles, repository))]
-        if not found:
-            raise InvalidInput(str(helmfiles[0]), None, "expected a release that is installed")
     if deployed := [each for each in _add_remote_parts(found) if is_wanted(each.name)]:
         return deployed
     raise InvalidInput("--exclude", None, f"expected it to leave something of {settings.subject}")

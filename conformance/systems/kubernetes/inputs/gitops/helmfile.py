@@ -58,17 +58,19 @@ def follow_helmfiles(found: Sequence[Application], files: Sequence[Path], reposi
         if file in read:
             continue
         default = [*_load(State(file, DEFAULT, repository, {}))]
-        for name in sorted({name for state, _ in default for name in get_mapping(state.fields, "environments")}) or [DEFAULT]:
+        declared = {name for state, _ in default for name in get_mapping(state.fields, "environments")} or {DEFAULT}
+        for name in sorted({DEFAULT, *declared}):
             cluster: list[Application] = []
             for state, error in default if name == DEFAULT else _load(State(file, name, repository, {})):
                 read.update(state.sources)
                 cluster += [_make_unread(state, error)] if error else _list_releases(state)
-            releases += share_objects(cluster)
+            # The default environment always exists, but need not work if others are declared.
+            releases += share_objects([each for each in cluster if name in declared or not each.error])
     deployed = {Path(each.chart.folder).resolve() for each in releases if each.chart}
     kept = [each for each in found if each.owner or not each.chart or Path(each.chart.folder).resolve() not in deployed]
     # Files that the user has named besides a chart, such as its nodes, belong to its releases.
     shared = tuple({file: None for each in found if each not in kept for file in each.files})
-    return [*[replace(each, files=shared) for each in releases], *kept]
+    return [*[replace(each, files=shared) for each in releases], *kept] or [Application(str(files[0]), manifests=())]
 
 
 def _load(state: State, above: tuple[Path, ...] = ()) -> Iterator[tuple[State, InvalidInput | None]]:
@@ -176,7 +178,7 @@ def _build_release(state: State, build: Build) -> None:
         [*get_list(release, "valuesTemplate"), *entries], _describe(release), is_optional=tolerates_missing(release)
     )
     chart = _open_chart(state, build, release)
-    for field in filter(release.get, NOT_APPLIED):
+    if field := next(filter(release.get, NOT_APPLIED), None):
         raise state.make_unavailable(f"{field} of {build.owner} is not applied")
     if has_secrets := bool(release.get("secrets")):
         build.assumptions.append(f"the encrypted values of {build.owner} only fill in what its chart requires")

@@ -46,7 +46,7 @@ releases:
 
 
 def test_a_release_gets_its_name_namespace_and_values():
-    web, inner = follow(LAYERED)
+    *_, web, inner = follow(LAYERED)
     assert web.name == "Release shop-live/web (helmfile.yaml.gotmpl -e live)"
     assert web.manifests[0].value["spec"] == {"replicas": 4, "tag": "new", "order": "release", "hosts": "a,b", "ports": [1, 2]}
     assert inner.manifests[0].name == "inner"
@@ -56,7 +56,7 @@ def test_a_release_gets_its_name_namespace_and_values():
 def test_helmfile_renders_the_same_objects(monkeypatch):
     monkeypatch.setenv("HELMFILE_UPGRADE_NOTICE_DISABLED", "true")
     monkeypatch.setenv("KUBECONFIG", "/dev/null")
-    ours = [each.manifests[0].value for each in reversed(follow(LAYERED))]
+    ours = [each.manifests[0].value for each in reversed(follow(LAYERED)) if "-e live" in each.name]
     printed = subprocess.check_output(["helmfile", "-e", "live", "template", "--skip-deps"])
     assert ours == [*filter(None, yaml.safe_load_all(printed))]
 
@@ -81,3 +81,13 @@ def test_a_remote_chart_has_the_command_that_fetches_it():
     text = "repositories: [{name: far, url: https://example.invalid}]\nreleases: [{name: a, chart: far/web, version: 1.0.0}]"
     [release] = follow({"helmfile.yaml": text})
     assert "helm pull web --repo https://example.invalid --version 1.0.0" in str(release.error)
+
+
+def test_the_default_environment_counts_if_it_renders():
+    text = 'environments: {live: {}}\n---\nreleases: [{name: a, chart: ./chart, values: ["{{ .Environment.Name }}.yaml"]}]'
+    assert len(follow(CHART | {"helmfile.yaml.gotmpl": text, "live.yaml": "a: 1"})) == 1
+    assert len(follow({"default.yaml": "a: 2"})) == 2
+
+
+def test_a_helmfile_may_install_nothing():
+    assert not follow({"helmfile.yaml": "releases: [{name: a, chart: far/web, installed: false}]"})
