@@ -129,11 +129,10 @@ class Application:
         if self.deployer and self.deployer.tool != "helm":
             return self
         chart = self.chart._replace(revision=self.chart.revision + 1) if self.chart else None
-        return replace(
-            self,
-            chart=chart,
-            manifests=self.manifests if self.next_manifests is None or self.handed_over else self.next_manifests,
-        )
+        if self.next_manifests is None:
+            return replace(self, chart=chart)
+        others = {*map(str, self.handed_over)}
+        return replace(self, chart=chart, manifests=tuple(each for each in self.next_manifests if str(each) not in others))
 
     def make_part(self, omission: Omission) -> Application:
         """Return an application that stands for a part that is not rendered."""

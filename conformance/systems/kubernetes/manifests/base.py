@@ -150,14 +150,7 @@ class Base:
                 versions.append(self._fill_placeholders(application, new, old, settings, limits))
             elif old is None:
                 versions.append((application, None))
-            elif (
-                is_whole
-                or settings.node_size
-                or settings.command
-                or settings.kinds
-                or application.chart
-                or application.next_manifests
-            ):
+            elif is_whole or not _may_omit_workloads(application, settings):
                 versions.append((application, old.application))
             else:
                 versions.append(_omit_unaffected(new.application, old.application))
@@ -314,6 +307,12 @@ def render_application(application: Application, settings: Settings, limits: Lim
 def _describe_target(application: Application) -> object:
     """Return whether, where and how the objects of an application are applied."""
     return application.namespace, application.deployer, application.unscaled
+
+
+def _may_omit_workloads(application: Application, settings: Settings) -> bool:
+    """Whether its rendered objects are final, and show all that links their workloads."""
+    is_rendered_again = settings.command or application.chart or application.next_manifests
+    return not (is_rendered_again or settings.node_size or settings.kinds)
 
 
 def _omit_unaffected(new: Application, old: Application) -> tuple[Application, Application]:
