@@ -40,7 +40,7 @@ ERRORS = {
     "placeholder becomes a harm": (1, [web(), b.budget("web", maxUnavailable="${N}")], [web(), BLOCKING]),
     "repair beside a violation": (0, [limit("much"), BLOCKING], [limit("1Gi"), BLOCKING]),
     "removed duplicate": (0, [web("2"), web(), BLOCKING], [web(), BLOCKING]),
-    "placeholder becomes a value": (0, [limit("${MEMORY}")], [limit("1Mi")]),
+    "placeholder becomes a value": (0, [limit("${MEMORY}")], [limit("64Mi")]),
 }
 CHART = {"Chart.yaml": "{apiVersion: v2, name: web, version: 1.0.0}", "templates/web.yaml": WEB}
 FILES = {
