@@ -57,6 +57,7 @@ from kubeproof.conformance.run.ndjson import (
 )
 from kubeproof.conformance.run.run import Event, RunReader
 from kubeproof.conformance.run.verdict import InvalidInput, Result, shortened
+from kubeproof.conformance.systems.kubernetes.objects.confidential import conceal
 from kubeproof.conformance.workers.interruptions import INTERRUPTIONS, make_gap
 from kubeproof.impl.release import Release
 
@@ -492,5 +493,5 @@ def _explain_unknown_format(path: str, rows: list[Format], whole: list[WholeForm
     if len(names) == 1:
         beginnings = dict.fromkeys(row.begins for row in known)
         return InvalidInput(path, 1, f"expected JSON Lines with {' or '.join(beginnings)}, found none")
-    seen = first.split(b"\n", 1)[0][:SHOWN_BYTES].decode("utf-8", "replace")
+    seen = conceal(first.split(b"\n", 1)[0][:SHOWN_BYTES].decode("utf-8", "replace"))
     return InvalidInput(path, 1, f"expected a trace or a log in one of the formats {', '.join(names)}, got {seen!r}")

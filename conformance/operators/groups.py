@@ -27,7 +27,6 @@ from kubeproof.conformance.run.decision import Account, decide
 from kubeproof.conformance.run.details.campaign import CampaignEvent, FailureGroup
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.verdict import shortened
-from kubeproof.conformance.systems.kubernetes.objects.confidential import DATA, Concealer
 from kubeproof.conformance.systems.kubernetes.objects.sentences import compose_sentence, describe_object_change, join_with_and
 
 EVENTS_MAX = 400
@@ -102,7 +101,7 @@ def explain_group(members: Sequence[Entry], replay: str) -> FailureGroup:
             event.text
             for event in _trim_around_fault([event for event in events if event.kind not in ("log", "stub", "cluster")])
         ],
-        diff=[*format_diff(differences)][:DIFF_LINES_MAX],
+        diff=[*format_diff(differences, record.confidential)][:DIFF_LINES_MAX],
         also=[other.message for other in others],
         denied=sorted({*map(format_denied_request, record.denied)}),
         log=log if len(log) <= LOG_LINES else [*log[: LOG_LINES // 2], "...", *log[-LOG_LINES // 2 :]],
@@ -140,7 +139,7 @@ def merge_timeline(record: Record) -> Iterator[CampaignEvent]:
     return (event for _, _, event in merge(entries, writes, key=lambda item: item[:2]))
 
 
-def format_diff(differences: Iterable[Difference]) -> Iterator[str]:
+def format_diff(differences: Iterable[Difference], confidential: frozenset[str] = frozenset()) -> Iterator[str]:
     """Yield the lines of a diff, with `-` for the fault-free runs and `+` for the test."""
     for name, of_object in groupby(differences, lambda difference: difference.object):
         for number, difference in enumerate(of_object):
@@ -151,7 +150,9 @@ def format_diff(differences: Iterable[Difference]) -> Iterator[str]:
                 continue
             if not number:
                 yield f"  {name}"
-            old, new = (format_difference_value(difference, value) for value in (difference.expected, difference.got))
+            old, new = (
+                format_difference_value(difference, value, confidential) for value in (difference.expected, difference.got)
+            )
             if difference.original:
                 yield f"-   {format_field_path(difference.path)}: <agrees with {difference.original}>"
                 yield f"+   {format_field_path(difference.path)}: <another value>"
@@ -170,9 +171,7 @@ def format_diff(differences: Iterable[Difference]) -> Iterator[str]:
 
 def describe_write(write: RecordedWrite, record: Record) -> CampaignEvent:
     """Return who has done what to which object."""
-    # What an operator writes into a ConfigMap is often the finding. The details of a Secret are omitted below.
-    concealer = Concealer(is_needed=lambda field: field[0] in DATA)
-    change = describe_object_change(write.old and concealer.conceal(write.old), write.new and concealer.conceal(write.new))
+    change = describe_object_change(write.old, write.new, known=record.confidential)
     if write.old and not write.new and write.verb in ("update", "patch"):
         finalizers = write.old["metadata"].get("finalizers") or ()
         if finalizers:

@@ -35,7 +35,7 @@ from kubeproof.conformance.operators.states import (
     format_field_path,
     has_timed_template,
 )
-from kubeproof.conformance.systems.kubernetes.objects.confidential import find_confidential
+from kubeproof.conformance.systems.kubernetes.objects.confidential import WHOLE_PLACEHOLDER, Concealer
 from kubeproof.conformance.systems.kubernetes.objects.sentences import join_with_and
 
 NAMED = 2
@@ -59,6 +59,13 @@ class Oracles(NamedTuple):
 
         `broken` has the plan's invariants that were violated, each with the step. `known` is as for `Observation.of`.
         """
+        findings, notes = self._check(record, broken, known)
+        hide_copies = Concealer(known=record.confidential).hide_copies
+        return [finding._replace(message=hide_copies(finding.message)) for finding in findings], [*map(hide_copies, notes)]
+
+    def _check(
+        self, record: Record, broken: Mapping[str, int], known: Mapping[int, State] | None
+    ) -> tuple[list[Effect], list[str]]:
         reference = self.reference
         run = Observation.of(record, reference.random_names, reference.literal, known)
         faults = list_triggered_faults(record)
@@ -366,16 +373,19 @@ def format_denied_request(denied: Denied) -> str:
     return f"{denied.verb} {resource}{group}{slash}{part}"
 
 
-def format_difference_value(difference: Difference, value: Value | None) -> str:
+def format_difference_value(difference: Difference, value: Value | None, confidential: frozenset[str] = frozenset()) -> str:
     """Format one side of a difference. Secrets and confidential fields are hidden, since the setup may have real ones."""
     if value is None:
         return "unchanged" if difference.object.endswith(OF_SETUP) else "absent"
     if difference.path[-2:] == ("env", ORDER) and str(value).startswith(RESOLVED):
         return str(value)  # It has only names.
-    is_secret = difference.object.startswith("Secret ") and difference.path[0] == "data"
-    is_confidential = find_confidential([key for key in difference.path if not key.startswith("[")])
-    if (is_secret or is_confidential) and value not in ("", RENEWED, NOT_RENEWED):
-        return f"<hidden, {'expected' if value == difference.expected else 'different'}>"
+    if value not in (RENEWED, NOT_RENEWED):
+        concealer = Concealer(known=confidential, shows_config_maps=True, shows_annotations=True)
+        # A list of scalars is one value here. The expected value comes first, so that both sides number their parts alike.
+        _, concealed = concealer.conceal([difference.expected, value], difference.path, difference.object.partition(" ")[0])
+        if WHOLE_PLACEHOLDER.fullmatch(str(concealed)):
+            return f"<hidden, {'expected' if value == difference.expected else 'different'}>"
+        value = concealer.hide_copies(concealed) if isinstance(concealed, str) else concealed
     return value if isinstance(value, str) and value else json.dumps(value)
 
 

@@ -39,6 +39,7 @@ from kubeproof.conformance.run.verdict import Details, InvalidInput, Result, Ver
 from kubeproof.conformance.scenarios import recorded, reproduced
 from kubeproof.conformance.scenarios.own_model import OwnModel, import_model
 from kubeproof.conformance.scenarios.scenario import Scenario
+from kubeproof.conformance.systems.kubernetes.concealing import conceal_events
 from kubeproof.conformance.systems.kubernetes.manifests import incidents
 from kubeproof.conformance.systems.kubernetes.manifests.incidents import formats as manifests
 from kubeproof.impl.release import MIXED, Release
@@ -152,6 +153,7 @@ class Comparison:
         self._recorded, self._ahead = tee(run.numbered())
         self._decoder = msgspec.json.Decoder(Event)
         self._header_is_written = False
+        self._system = run.header.system
 
     def ahead(self) -> Iterator[Event]:
         """Yield the recorded events, for a Run that also depends on its clients. They may be read before they are compared."""
@@ -172,6 +174,8 @@ class Comparison:
         if self.have_descriptions and expected is not None and got is not None:
             expected = reproduced.adopt_wording(expected, got)
         if expected != got:
+            concealed = iter(conceal_events(self._system, [event for event in (expected, got) if event]))
+            expected, got = (event and next(concealed) for event in (expected, got))
             raise ReplayMismatch.of(self.line, expected, got)
         if got is not None:
             self.events += 1

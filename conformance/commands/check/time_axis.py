@@ -27,6 +27,7 @@ from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
 from kubeproof.conformance.systems.kubernetes.logs.incident.requests import Citation, add_requests
 from kubeproof.conformance.systems.kubernetes.logs.incident.summary import summarize_incident
 from kubeproof.conformance.systems.kubernetes.logs.incident.timeline import Severity
+from kubeproof.conformance.systems.kubernetes.objects.confidential import Concealer, collect_values, conceal
 
 LONGEST_TEXT = 4000
 """So many characters of a line are put into a page."""
@@ -141,7 +142,18 @@ def _cite_violations(violations: Sequence[PropertyViolation], severity: Severity
 
 
 def _read_texts(path: str, wanted: set[int]) -> dict[int, str]:
-    return {number: text[:LONGEST_TEXT].decode(errors="replace").strip() for number, text in _read(path, wanted)}
+    return {number: _conceal_line(text.decode(errors="replace").strip())[:LONGEST_TEXT] for number, text in _read(path, wanted)}
+
+
+def _conceal_line(line: str) -> str:
+    """Return a line of a log without confidential values. It may end with an event in JSON."""
+    prefix, brace, rest = line.partition("{")
+    try:
+        event = msgspec.json.decode(brace + rest.removesuffix(","))
+    except (ValueError, RecursionError):
+        return str(conceal(line))
+    concealed = Concealer(known=collect_values([event])).conceal([prefix, event])
+    return line if concealed == [prefix, event] else f"{concealed[0]}{msgspec.json.encode(concealed[1]).decode()}"
 
 
 def _read(path: str, wanted: set[int]) -> Iterator[tuple[int, bytes]]:

@@ -23,6 +23,7 @@ from kubeproof.conformance.systems.kubernetes.model.failover.given import (
     Activity,
 )
 from kubeproof.conformance.systems.kubernetes.objects import fields
+from kubeproof.conformance.systems.kubernetes.objects.confidential import Concealer, collect_values
 from kubeproof.conformance.systems.kubernetes.objects.references import Json
 from kubeproof.conformance.systems.kubernetes.objects.sentences import join_with_and
 from kubeproof.conformance.systems.kubernetes.shrinking.owners import KINDS, UserWorkload
@@ -31,8 +32,8 @@ from kubeproof.impl.apiserver.selectors import Requirement
 
 EVENTS = {ROLLOUT: "rollout", RUN: "rollout", DELETION: "drain", EVICTION: "drain", SCALING: "scale"}
 """The event of `kubeproof manifests` that is nearest to each activity, for the key `events` of an invariant."""
-CONFIDENTIAL = ("env", "envFrom", "command", "args", "annotations", "data", "binaryData")
-"""A Run has these fields only if an invariant names them, since they may have passwords."""
+UNMODELLED = {"env", "envFrom", "command", "args", "annotations", "data", "binaryData", "managedFields"}
+"""A search has these fields only if an invariant names them."""
 
 
 def applies(invariant: Invariant, owner: UserWorkload, activity: Activity, *, loses_nodes: bool) -> bool:
@@ -86,7 +87,8 @@ def collect_originals(
         elif value["kind"] in kinds - {*KINDS, "Node", "Pod", "ControllerRevision"} and value not in originals:
             originals.append(value)
     words = {word for invariant in invariants for word in list_words(invariant.program.tree)}
-    return [_omit(value, {"managedFields", *CONFIDENTIAL} - words) for value in originals]
+    concealer = Concealer(lambda field: field[0] in words, known=collect_values(originals), shows_annotations=True)
+    return [concealer.conceal(_omit(value, UNMODELLED - words)) for value in originals]
 
 
 def _omit(value: Any, names: set[str]) -> Any:

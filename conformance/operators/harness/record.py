@@ -297,6 +297,8 @@ class Record(NamedTuple):
     """The webhooks of which no call has succeeded, or that a step has passed without a call, each with the reason."""
     locks: tuple[Lock, ...] = ()
     cut: Cut | None = None
+    confidential: frozenset[str] = frozenset()
+    """The confidential values that the operator may repeat in its output, or copy into other fields."""
 
 
 class OnlineChecker(Protocol):

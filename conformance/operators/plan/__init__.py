@@ -28,6 +28,7 @@ from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.serve.manifests import Manifest, sort_for_apply
 from kubeproof.conformance.systems.kubernetes.inputs.documents import Origin, read_documents
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant, read_invariants
+from kubeproof.conformance.systems.kubernetes.objects.confidential import conceal
 from kubeproof.impl.apiserver.registry.kinds import KINDS
 from kubeproof.impl.apiserver.strategy import Kind, Object
 from kubeproof.impl.control_plane.names import ALL_ACCOUNTS, CONTROLLER_MANAGER, SCHEDULER, find_flag_names
@@ -178,7 +179,9 @@ class _Reader(FieldReader):
 
     def read_environment(self, value: Any) -> dict[str, str]:
         if not isinstance(value, dict | None):
-            raise self.make_error(("environment",), f"expected names with values, got {describe_value(value)}")
+            raise self.make_error(
+                ("environment",), f"expected names with values, got {describe_value(conceal(value, ('env', 0)))}"
+            )
         found = {}
         for name, given in (value or {}).items():
             field = ("environment", name)
@@ -191,7 +194,7 @@ class _Reader(FieldReader):
             if LEAVES_CLUSTER.fullmatch(name):
                 raise self.make_error(field, "a plan may not direct the operator to another server")
             if not isinstance(given, str | int | float) or "\0" in str(given):
-                raise self.make_error(field, f"expected a text, got {describe_value(given)}")
+                raise self.make_error(field, f"expected a text, got {describe_value(conceal(given, ('env', 0)))}")
             found[name] = given if isinstance(given, str) else json.dumps(given)
         return found
 

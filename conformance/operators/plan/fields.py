@@ -13,6 +13,7 @@ from kubeproof.conformance.run.names import explain_unknown_key
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.serve.manifests import Manifest, read_manifests
 from kubeproof.conformance.systems.kubernetes.inputs.documents import Document, Origin
+from kubeproof.conformance.systems.kubernetes.objects.confidential import conceal
 from kubeproof.impl.apiserver.strategy import Object
 
 Field = tuple[str | int, ...]
@@ -103,4 +104,4 @@ def format_field(field: Field) -> str:
 
 def describe_value(value: Any) -> str:
     """Quote the start of a value for an error."""
-    return "nothing" if value is None else json.dumps(value, ensure_ascii=False)[:60]
+    return "nothing" if value is None else json.dumps(conceal(value), ensure_ascii=False)[:60]

@@ -8,18 +8,17 @@ becomes a single placeholder. Both mark the header, so that `kubeproof check` kn
 from __future__ import annotations
 
 from hashlib import sha256
-from typing import Any
 
 import msgspec
 
 from kubeproof.conformance.run.run import LineSink
 from kubeproof.conformance.serve.concealing.messages import conceal_request, conceal_response, conceal_review, find_kind
 from kubeproof.conformance.serve.concealing.values import Values
+from kubeproof.conformance.systems.etcd.stored_objects import replace_stored_objects
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.bodies import decode_trace_body, encode_trace_body
 from kubeproof.conformance.systems.kubernetes.objects.confidential import HIDES_VALUES, Placeholders
 from kubeproof.conformance.systems.kubernetes.objects.references import Json
 from kubeproof.impl.apiserver.messages import Request
-from kubeproof.impl.apiserver.schema.protobuf import MAGIC
 from kubeproof.impl.apiserver.webhook_calls import SUCCESS
 
 SCHEMAS = "/openapi"
@@ -109,21 +108,10 @@ class ConcealedHistory:
         event = msgspec.json.decode(line)
         if "action" not in event:
             event["options"][HIDES_VALUES] = True
-        self._file.write(_encode_line(self._conceal(event)))
+        self._file.write(_encode_line(replace_stored_objects(event, self._replace)))
 
-    def _conceal(self, value: Any, key: str = "") -> Any:
-        if isinstance(value, dict):
-            return {name: self._conceal(child, name) for name, child in value.items()}
-        if isinstance(value, list):
-            return [*map(self._conceal, value)]
-        if key == "value" and isinstance(value, str) and _is_object(value):
-            return self._placeholders.replace(sha256(value.encode()).digest())  # It takes less memory than the object.
-        return value
-
-
-def _is_object(value: str) -> bool:
-    """Whether a value is an object as kube-apiserver stores it: in protobuf, or in JSON if its kind is custom."""
-    return value.startswith(MAGIC.decode()) or (value.startswith("{") and '"apiVersion":' in value)
+    def _replace(self, value: str) -> str:
+        return self._placeholders.replace(sha256(value.encode()).digest())  # It takes less memory than the object.
 
 
 def _encode_line(event: Json) -> bytearray:

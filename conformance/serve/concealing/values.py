@@ -17,13 +17,17 @@ from contextlib import suppress
 from functools import lru_cache, partial
 from typing import Any
 
+from kubeproof.conformance.systems.kubernetes.objects import credentials
 from kubeproof.conformance.systems.kubernetes.objects.confidential import (
     DATA,
     FIELDS,
+    KNOWN_ANNOTATION,
     LABELS,
     OMITTED,
     PROSE,
+    Concealer,
     Placeholders,
+    collect_values,
     find_confidential_value,
 )
 from kubeproof.impl.apiserver.patches.go_json import go_json
@@ -56,7 +60,9 @@ class Values:
         self._words: set[str] = set()
         self._prose: dict[str, str] = {}
         """What each free text has become. That must not change when a later value has one of its words."""
+        self._annotations: dict[str, str] = {}
         self._is_sent = True
+        self._whole: Any = None
 
     def conceal(self, value: Any, *, is_secret: bool = False, is_sent: bool = True) -> Any:
         """Return a redacted copy. `is_secret` marks a Secret or a patch of one, which need not name its kind.
@@ -64,6 +70,7 @@ class Values:
         Unless the value `is_sent` to the server, free text that no client has sent is kept: a replay generates it again.
         """
         self._is_sent = is_sent
+        self._whole = value
         try:
             return self._conceal(value, ROOT, is_secret=is_secret)
         except RecursionError:
@@ -93,6 +100,12 @@ class Values:
     def _conceal(self, value: Any, keys: Keys, *, is_item: bool = False, is_secret: bool = False) -> Any:
         if isinstance(value, dict):
             kind = "Secret" if is_secret else value.get("kind")
+            if (
+                value.keys() == {"name", "value"}
+                and credentials.NAME.search(str(value.get("name")))
+                and not LABELS.search(keys[1])
+            ):
+                keys = (keys[0], "env")  # a parameter such as {name: API_KEY, value: ...}
             return _map_members(value, lambda key, child: self._conceal_member(kind, keys, key, child))
         if isinstance(value, list):
             return [self._conceal(child, keys, is_item=True, is_secret=is_secret) for child in value]
@@ -125,7 +138,19 @@ class Values:
             return self._conceal_last_applied(text) if last == LAST_APPLIED else self.hide(text)
         if (last in PROSE and not LABELS.search(parent)) or parent == "auditAnnotations":
             return self.conceal_prose(text) if self._is_sent else self._prose.setdefault(text, text)
-        return text
+        if parent == "annotations" and not KNOWN_ANNOTATION.search(last):
+            return self._conceal_annotation(text, keys)
+        return credentials.replace_unmistakable(text, self.hide)
+
+    def _conceal_annotation(self, text: str, keys: Keys) -> str:
+        """Hide an annotation that has a credential, or a copy of a value of its object."""
+        if text not in self._annotations:
+            is_confidential = (
+                self._is_sent
+                and Concealer(known=collect_values([self._whole]), shows_annotations=True).conceal(text, keys) != text
+            )
+            self._annotations[text] = self._placeholders.replace(text) if is_confidential else text
+        return self._annotations[text]
 
     def _conceal_last_applied(self, text: str) -> str:
         """Conceal kubectl's copy of the object like the object, since a server-side apply reads and rewrites it."""

@@ -61,7 +61,7 @@ def explore(objects, *options):
     Path("new.json").write_text(json.dumps(objects))
     code, text = invoke("manifests", "new.json", "--nodes", "2", "--jobs", "1", "--event", "rollout", "--out", "out", *options)
     runs = [str(each) for each in Path().glob("out/*.ndjson")]
-    assert (code, invoke("replay", *runs)[0]) == (1, 1), text
+    assert (code, invoke("replay", *runs)[0]) == (1, 0), text
     return text
 
 

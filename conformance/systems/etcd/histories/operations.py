@@ -11,6 +11,8 @@ from collections.abc import Callable, Iterator
 
 from msgspec import Struct, field
 
+from kubeproof.conformance.systems.etcd.stored_objects import is_stored_object
+
 RANGE, PUT, DELETE = "range-operation", "put-operation", "delete-operation"
 """Types of operations in a transaction, and of events."""
 OTHERS = "others"
@@ -43,7 +45,7 @@ class Value(Struct, frozen=True, gc=False, rename="pascal"):
         return digest
 
     def __str__(self) -> str:
-        return f"#{self.hash}" if self.hash else repr(self.value)
+        return f"#{self._compute_hash()}" if self.hash or is_stored_object(self.value) else repr(self.value)
 
 
 NO_VALUE = Value()

@@ -18,7 +18,7 @@ from kubeproof.conformance.systems.kubernetes.inputs.documents import UNRENDERED
 from kubeproof.conformance.systems.kubernetes.inputs.fields import find_unknown_fields, parse_field_path
 from kubeproof.conformance.systems.kubernetes.inputs.files import Manifest
 from kubeproof.conformance.systems.kubernetes.inputs.ownership import has_pods
-from kubeproof.conformance.systems.kubernetes.objects.confidential import find_confidential
+from kubeproof.conformance.systems.kubernetes.objects.confidential import DATA, find_confidential
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref, make_ref
 from kubeproof.impl.apiserver.registry.horizontal_pod_autoscaler import HORIZONTAL_POD_AUTOSCALER
 from kubeproof.impl.apiserver.releases.dropping import drop_disabled_fields
@@ -131,7 +131,7 @@ class Decoder:
         except NotDecodable as error:
             problem = f"{error.path.removeprefix('.')}: {UNRENDERED}" if "{{" in str(error) else str(error)
             keys = parse_field_path(error.path, manifest.value)
-            if find_confidential([key for key in keys if isinstance(key, str)]):
+            if not DATA.isdisjoint(keys[:1]) or find_confidential([key for key in keys if isinstance(key, str)]):
                 problem = problem.partition(", found ")[0]
             raise manifest.invalid(problem, *keys) from None
         metadata = value["metadata"]

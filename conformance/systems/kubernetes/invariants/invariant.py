@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from fnmatch import fnmatchcase
@@ -24,6 +25,7 @@ from kubeproof.conformance.systems.kubernetes.invariants.expressions import (
 )
 from kubeproof.conformance.systems.kubernetes.invariants.fields import check_fields, make_list
 from kubeproof.conformance.systems.kubernetes.invariants.kinds import is_as_written, list_kinds_of_manifests, list_names
+from kubeproof.conformance.systems.kubernetes.objects.confidential import OMITTED
 from kubeproof.impl.apiserver import schema
 from kubeproof.impl.apiserver.cel import types
 from kubeproof.impl.apiserver.cel.programs import Budget, Program, checked
@@ -208,7 +210,8 @@ class Invariant:
 def explain_failure(error: EvaluationError) -> str:
     """Return the message for an expression that has no value."""
     hint = OPTIONAL_FIELD if "no such key" in str(error) else ""
-    return f"the expression fails: {error}{hint}"
+    problem = re.sub(r'(?s)".*"', OMITTED, str(error))  # A conversion quotes its argument, whose field is unknown here.
+    return f"the expression fails: {problem}{hint}"
 
 
 def _computes_key(node: Node) -> bool:

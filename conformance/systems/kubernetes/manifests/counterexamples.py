@@ -175,6 +175,7 @@ class _Replay:
             tuple(self._steps),
             (*self.narration.list_blocked(reconciling), *self._search.moves[self._stage].list_rejected(state)),
             loop,
+            digests=tuple(sorted(world.templates.digests.items())),
             webhooks=tuple(
                 [(ref, name) for ref, name, service in world.group.webhooks if world.endpoints.is_down(state, service)]
             ),

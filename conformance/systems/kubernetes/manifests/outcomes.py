@@ -10,7 +10,7 @@ reports from them.
 from __future__ import annotations
 
 from collections.abc import Iterable
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from typing import Literal, NamedTuple
 
 from kubeproof.conformance.run.decision import Account, decide
@@ -150,6 +150,8 @@ class Counterexample:
     """Whether the steps start from the fewest replicas that the autoscalers may leave."""
     webhooks: tuple[tuple[Ref, str], ...] = ()
     """The configuration and name of each webhook that no pod serves in the last state."""
+    digests: tuple[tuple[str, str], ...] = field(default=(), compare=False)
+    """The digests of the pod templates, from which the names in the steps derive."""
 
     @classmethod
     def from_violation(cls, event: str, violation: Violation) -> Counterexample:

@@ -76,6 +76,8 @@ class Problem:
     deployer: Deployer | None = None
     """Orders the release. Without one, all is applied concurrently, and hooks and CronJobs run only if a budget selects them."""
     has_invented_nodes: bool = False
+    digests: tuple[tuple[str, str], ...] = ()
+    """Those of a counterexample, to repeat it with objects whose confidential values are hidden."""
     former_invariants: tuple[Invariant, ...] | None = None
     """The invariants of the deployed version, if they differ."""
     written: tuple[Json, ...] = ()

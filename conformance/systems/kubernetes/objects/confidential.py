@@ -10,8 +10,10 @@ from __future__ import annotations
 import json
 import re
 from base64 import b64decode, b64encode
-from collections.abc import Callable, Hashable, Iterable, Sequence
+from collections.abc import Callable, Collection, Hashable, Iterable, Sequence
 from contextlib import suppress
+from functools import lru_cache
+from itertools import pairwise
 from typing import Any
 
 from kubeproof.conformance.systems.kubernetes.objects import credentials
@@ -28,8 +30,8 @@ KNOWN_ANNOTATION = re.compile(r"(?:^|\.)(?:(?:kubernetes|k8s|kubeproof|argoproj|
 """These have a documented meaning. Any other annotation may have a copy of a confidential value."""
 PROSE = frozenset({"message", "note", "warnings"})
 """The fields with free text."""
-BODIES = frozenset({"requestObject", "responseObject", "object", "oldObject"})
-"""The fields in which an audit event or a review has an object of another kind, or a patch."""
+BODIES = frozenset({"requestObject", "responseObject", "object", "oldObject", "items"})
+"""The fields in which an audit event, a review or a list has an object or a patch, which need not name its kind."""
 COPY_MIN = 6
 """The length from which a value is searched for in free text. Shorter ones, such as `true`, occur there by chance."""
 FLAG = re.compile(r"--?[a-z][a-z-]*")
@@ -87,7 +89,7 @@ class Placeholders(dict[Hashable, int]):
 
 
 class Concealer:
-    """Gives equal values equal placeholders, and remembers them, to find their copies in free text.
+    """Gives equal values equal placeholders. It also finds the `known` values of `collect_values` in free text.
 
     The fields for which `is_needed` returns true are kept. ConfigMaps and annotations are hidden, since they may have a copy of
     any value. A caller that has whole objects may show them: then only credentials and copies in their text are hidden.
@@ -97,27 +99,15 @@ class Concealer:
         self,
         is_needed: Callable[[Field], bool] = lambda _: False,
         *,
+        known: Collection[str] = (),
         shows_config_maps: bool = False,
         shows_annotations: bool = False,
     ) -> None:
         self._is_needed = is_needed
         self._kinds_with_data = {"", "Secret"} if shows_config_maps else {"", "Secret", "ConfigMap"}
         self._shows_annotations = shows_annotations
-        self._placeholders = Placeholders()
-        self._copies: set[str] = set()
-
-    def learn(self, objects: Iterable[Any]) -> Concealer:
-        """Remember the confidential values of objects, also in and out of base64, and return this concealer."""
-        names = set()
-        values = Concealer(shows_config_maps=True, shows_annotations=True)
-        for value in objects:
-            values.conceal(value)
-            match value:
-                case {"metadata": dict(metadata)}:
-                    names |= {str(metadata.get("name")), str(metadata.get("namespace"))}
-        forms = {form for value in values._placeholders for form in _list_forms(str(value))}
-        self._copies |= {form for form in forms - names if len(form) >= COPY_MIN and not FLAG.fullmatch(form)}
-        return self
+        self.placeholders = Placeholders()
+        self._known = known
 
     def conceal(self, value: Any, path: Iterable[str | int] = (), kind: str = "") -> Any:
         """Return a copy of a JSON value without what is confidential. A string without a path is a message.
@@ -139,13 +129,13 @@ class Concealer:
             return [self._conceal(item, keys, kind, is_item=True) for item in value]
         if value is None or value == "" or isinstance(value, bool):
             return value
-        if field := keys and self._find_field(keys, kind, is_item=is_item):
-            return value if self._is_needed(field) else self._replace(value)
+        if field := keys and _find_field(keys, hides_data=kind in self._kinds_with_data, is_item=is_item):
+            return value if self._is_needed(field) else self.hide(value)
         return self._conceal_text(value, keys) if isinstance(value, str) else value
 
     def _conceal_members(self, value: dict[Any, Any], keys: Field, kind: str) -> dict[Any, Any]:
         if isinstance(value.get("kind"), str) and DATA.isdisjoint(keys):
-            kind = value["kind"].removesuffix("List")
+            kind = value["kind"]
         paths = {key: (*keys, str(key).removeprefix("$deleteFromPrimitiveList/")) for key in value}
         match value:
             case {"op": str(), "path": str(pointer), "value": _}:  # an operation of a JSON Patch
@@ -153,16 +143,8 @@ class Concealer:
                 paths["value"] = tuple(step for step in steps if not step.isdecimal() and step != "-")
             case {"name": str(name), "value": _} if credentials.NAME.search(name) and FIELDS.isdisjoint(keys):
                 paths["value"] = (*keys, name)
-        return {key: self._conceal(child, paths[key], "" if key in BODIES else kind) for key, child in value.items()}
-
-    def _find_field(self, keys: Field, kind: str, *, is_item: bool) -> Field | None:
-        """Return the confidential field that holds the scalar at a path, if any."""
-        for parent, key in zip(("", *keys), keys, strict=False):
-            if key in DATA and not LABELS.search(parent) and (kind in self._kinds_with_data or key == "stringData"):
-                return (key,)
-        if field := find_confidential_value(keys, is_item=is_item):
-            return field
-        return find_confidential(keys[:-1]) if keys[-1] == "value" else None  # as in `password: {value: ...}`
+        inner = kind.removesuffix("List") if kind.endswith("List") else ""
+        return {key: self._conceal(child, paths[key], inner if key in BODIES else kind) for key, child in value.items()}
 
     def _conceal_text(self, text: str, keys: Field) -> str:
         """Hide the confidential parts of a string whose field is not confidential as such."""
@@ -171,20 +153,35 @@ class Concealer:
         if len(text) < COPY_MIN:
             return text
         if is_custom_annotation and not self._shows_annotations:
-            return self._replace(text)
+            return self.hide(text)
         is_message = not keys or last in PROSE
         concealed = conceal_rejection(text) if is_message else text
-        if is_message or is_custom_annotation or parent in DATA:
-            concealed = self._replace_copies(concealed)
-        concealed = credentials.replace_credentials(concealed, self._replace)
+        if is_message or is_custom_annotation or parent in DATA or "status" in keys:
+            concealed = self.hide_copies(concealed)
+        concealed = credentials.replace_credentials(concealed, self.hide)
         return text if concealed == text or (keys and self._is_needed(keys[-2:])) else concealed
 
-    def _replace_copies(self, text: str) -> str:
-        copies = sorted((copy for copy in self._copies if copy in text), key=len, reverse=True)
-        return re.sub("|".join(map(re.escape, copies)), lambda copy: self._replace(copy[0]), text) if copies else text
+    def hide_copies(self, text: str) -> str:
+        """Return a sentence of ours without the known values."""
+        copies = sorted((copy for copy in self._known if copy in text), key=len, reverse=True)
+        return re.sub("|".join(map(re.escape, copies)), lambda copy: self.hide(copy[0]), text) if copies else text
 
-    def _replace(self, value: Hashable) -> str:
-        return value if isinstance(value, str) and WHOLE_PLACEHOLDER.fullmatch(value) else self._placeholders.replace(value)
+    def hide(self, value: Hashable) -> str:
+        """Return the placeholder of a value, unless it is one."""
+        return value if isinstance(value, str) and WHOLE_PLACEHOLDER.fullmatch(value) else self.placeholders.replace(value)
+
+
+def collect_values(objects: Iterable[Any]) -> frozenset[str]:
+    """Return the confidential values of objects, in each form in which a text may have a copy."""
+    names = set()
+    concealer = Concealer(shows_config_maps=True, shows_annotations=True)
+    for value in objects:
+        concealer.conceal(value)
+        match value:
+            case {"metadata": dict(metadata)}:
+                names |= {str(metadata.get("name")), str(metadata.get("namespace"))}
+    forms = {form for value in concealer.placeholders for form in _list_forms(str(value))}
+    return frozenset(form for form in forms - names if len(form) >= COPY_MIN and not FLAG.fullmatch(form))
 
 
 def conceal(value: Any, path: Iterable[str | int] = (), kind: str = "") -> Any:
@@ -196,6 +193,17 @@ def conceal_both(one: Any, other: Any, path: Sequence[str | int] = (), kind: str
     """Conceal two values of a field, so that they still differ where they did."""
     concealer = Concealer()
     return concealer.conceal(one, path, kind), concealer.conceal(other, path, kind)
+
+
+@lru_cache(maxsize=4096)
+def _find_field(keys: Field, *, hides_data: bool, is_item: bool) -> Field | None:
+    """Return the confidential field that holds the scalar at a path, if any."""
+    for parent, key in pairwise(("", *keys)):
+        if key in DATA and not LABELS.search(parent) and (hides_data or key == "stringData"):
+            return (key,)
+    if field := find_confidential_value(keys, is_item=is_item):
+        return field
+    return find_confidential(keys[:-1]) if keys[-1] == "value" else None  # as in `password: {value: ...}`
 
 
 def _list_forms(value: str) -> list[str]:

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable
+from functools import partial
 
 _NAME = (
     r"(?i:pass(?:word|wd|phrase)|token|authorization|connection[-_]?string|key-data|tls\.key"
@@ -16,17 +17,22 @@ _NAME = (
 )
 NAME = re.compile(rf"{_NAME}$")
 """The end of a name such as `adminPassword`. `tokenPath`, `secretName` and `key` only refer to a credential."""
+_PRIVATE_KEY = r"PRIVATE KEY-----((?s:.+?))(?=-----END |\Z)"
+_PASSWORD_OF_URL = r"://[^\s/:@]*+:([^\s/@]++)(?=@)"
+UNMISTAKABLE = re.compile(f"{_PRIVATE_KEY}|{_PASSWORD_OF_URL}")
 _FORMS = (
-    r"PRIVATE KEY-----((?s:.+?))(?=-----END |\Z)",
+    UNMISTAKABLE.pattern,
     r"(?<![\w-])(eyJ[\w-]{8,}+\.[\w-]++\.[\w-]*)",  # a JSON Web Token
     r"\b(?:Bearer|Basic) ((?![a-z]+\b)[\w.~+/=-]{8,})",
-    r"://[^\s/:@]*+:([^\s/@]++)(?=@)",
-    rf"""{_NAME}(?:=|\\*+["']: ?)\\*+["']((?:[^"'\\]|\\++[^"'])++)""",
+    r"[?&]command=([^\s&]++)",  # the URL of `kubectl exec`
+    rf"""{_NAME}(?:=|\\*+["']: ?)\\*+["']((?>(?:[^"'\\]|\\++[^"'])+))""",
     rf"""{_NAME}=([^\s"'\\&]++)""",
     rf"(?m:^) *+[\w.-]{{0,60}}{_NAME} ?[:=] ++(\S++)(?m:$)",  # a line of a configuration file
 )
 CREDENTIAL = re.compile("|".join(_FORMS))
 """Each form ends with one group, which is the credential."""
+MAY_HAVE_CREDENTIAL = re.compile(r"[ =]|:\D|eyJ")
+"""Names, ids and times, which most strings of an object are, need no closer look."""
 PRINTED_FIELD = re.compile(
     r"""\b(?i:env|args|command|httpHeaders|data|stringData)(?:\\*+["'])?:\s*+(?=[\[{]|map\[|- )"""
     r"""|(?m:^)[-+]?[^\S\n]*+(?:"?Value"?: |(?:env|data|stringData):\n)|\n@@ -"""
@@ -36,13 +42,21 @@ PRINTED_FIELD = re.compile(
 
 def replace_credentials(text: str, replace: Callable[[str], str]) -> str:
     """Return a text with each credential replaced, and all that follows the start of a printed confidential field."""
-
-    def replace_group(found: re.Match[str]) -> str:
-        assert found.lastindex
-        credential = found[found.lastindex]
-        return found[0] if credential.startswith("<") else found[0].removesuffix(credential) + replace(credential)
-
+    if not MAY_HAVE_CREDENTIAL.search(text):
+        return text
     # The end of the field cannot be found, since Go prints strings without quotes.
     field = PRINTED_FIELD.search(text)
     end = field.end() if field else len(text)
-    return CREDENTIAL.sub(replace_group, text[:end]) + (text[end:] and replace(text[end:]))
+    return CREDENTIAL.sub(partial(_replace_group, replace), text[:end]) + (text[end:] and replace(text[end:]))
+
+
+def replace_unmistakable(text: str, replace: Callable[[str], str]) -> str:
+    """Replace only private keys and the passwords of URLs, in a text that may be an expression which a replay evaluates."""
+    return UNMISTAKABLE.sub(partial(_replace_group, replace), text) if "@" in text or "KEY" in text else text
+
+
+def _replace_group(replace: Callable[[str], str], found: re.Match[str]) -> str:
+    assert found.lastindex
+    credential = found[found.lastindex]
+    is_placeholder = credential.startswith("<")
+    return found[0] if is_placeholder else found[0].removesuffix(credential) + replace(credential)

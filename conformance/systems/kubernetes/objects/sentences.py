@@ -13,7 +13,7 @@ from functools import cache
 from itertools import groupby
 from typing import Any, NamedTuple
 
-from kubeproof.conformance.systems.kubernetes.objects.confidential import Concealer, conceal
+from kubeproof.conformance.systems.kubernetes.objects.confidential import Concealer, collect_values, conceal
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.client.requests import Object, collection_of
 
@@ -85,8 +85,13 @@ def describe_write_request(request: Request, response: Response | None = None, b
     return clause._replace(rejection=_explain_rejection(response)) if response and is_rejected else clause
 
 
-def describe_object_change(before: Object | None, after: Object | None, kind: str = "") -> Clause:
-    """Describe the write that has turned `before` into `after`. None stands for an absent object."""
+def describe_object_change(
+    before: Object | None, after: Object | None, kind: str = "", known: frozenset[str] = frozenset()
+) -> Clause:
+    """Describe the write that has turned `before` into `after`. None stands for an absent object.
+
+    Confidential values are hidden, and so are copies of the `known` ones of other objects.
+    """
     value = after or before or {}
     kind = kind or value.get("kind", "object")
     target = format_object_name(kind, _get_name(value), _get_field(value, "metadata", "namespace") or "")
@@ -95,7 +100,7 @@ def describe_object_change(before: Object | None, after: Object | None, kind: st
     if after is None:
         return Clause("remove" if _get_field(before, "metadata", "deletionTimestamp") else "delete", target)
     # What a controller writes into a ConfigMap or an annotation is often the finding.
-    concealer = Concealer(shows_config_maps=True, shows_annotations=True).learn((before, after))
+    concealer = Concealer(known=known | collect_values((before, after)), shows_config_maps=True, shows_annotations=True)
     changes = [*_diff(concealer.conceal(before, kind=kind), concealer.conceal(after, kind=kind), "")]
     for write, explained in _find_idioms(kind, target, before, after):
         others = [change for change in changes if not change[0].startswith(explained)]

@@ -34,6 +34,7 @@ class ResponseMismatch(Mismatch):
     ) -> None:
         field, *values = difference
         concealer = Concealer(shows_config_maps=True, shows_annotations=True)
+        request = concealer.conceal(request)
         kind = "ConfigMap" if "/configmaps" in request else ""
         expected, seen = (
             value if isinstance(value, Described) else concealer.conceal(value, split_path(field), kind) for value in values

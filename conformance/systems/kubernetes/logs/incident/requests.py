@@ -23,7 +23,7 @@ from kubeproof.conformance.systems.kubernetes.logs.incident.wording import forma
 from kubeproof.conformance.systems.kubernetes.logs.incident.workloads import Workloads, format_name
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.errors import rate_error, shorten_error
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.times import is_plausible
-from kubeproof.conformance.systems.kubernetes.objects.confidential import Concealer
+from kubeproof.conformance.systems.kubernetes.objects.confidential import Concealer, collect_values
 
 MAX_FAILURES = 5
 """The most frequent kinds of failed request are drawn."""
@@ -133,7 +133,7 @@ class _Drawing:
         mark = TimelineMark(event.time, what, *event.place, "hint", severity=int(Severity.WARNING))
         mark.subject = self._name_process(event)
         mark.diff = self._workloads.diff_event(event)
-        mark.error = shorten_error(Concealer().learn([decode_body(event.request)]).conceal(event.error))
+        mark.error = shorten_error(Concealer(known=collect_values([decode_body(event.request)])).conceal(event.error))
         mark.depth = int(rate_error(event.error or status))
         self._add_to_process(event, mark)
         self._sentences.append(mark)

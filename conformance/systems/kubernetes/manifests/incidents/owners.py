@@ -23,6 +23,7 @@ from kubeproof.conformance.run.verdict import Result
 from kubeproof.conformance.systems.kubernetes.inputs.custom import AUTOSCALER, ROLLING, StandIn
 from kubeproof.conformance.systems.kubernetes.inputs.expressions import NotEvaluable, fill, is_true, trace
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.patches import describe_unexplored
+from kubeproof.conformance.systems.kubernetes.objects.confidential import conceal
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_object_name, join_with_and
 from kubeproof.impl.apiserver.patches.merge import merged
@@ -108,7 +109,8 @@ def _translate_fix(suggestion: Suggestion, stand_ins: Sequence[StandIn]) -> Sugg
         }
         for keys, value in _list_changes(patch["spec"], []):
             source = trace(stand_in.description.spec, keys)
-            if source is None:
+            # A whole list of containers would repeat their `env`, and with placeholders the patch would destroy it.
+            if source is None or conceal(value, keys) != value:
                 raise Inexpressible
             fields.append(".".join(source))
             inner = owner_patch

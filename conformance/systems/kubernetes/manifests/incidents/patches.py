@@ -1,8 +1,8 @@
 """Computes and combines the patches with which `kubeproof manifests` presents its suggested fixes.
 
 A fix is explored as whole objects, but the user should read only what changes. These are JSON merge patches (RFC 7386), in
-which None removes a field. Such a patch replaces a list as a whole, so a change to containers becomes a strategic merge patch
-instead (`derive_container_patch`).
+which None removes a field. Such a patch replaces a list as a whole, which would repeat each container's `env`. So a change to
+containers becomes a strategic merge patch instead (`derive_container_patch`).
 """
 
 from __future__ import annotations
@@ -11,7 +11,11 @@ from collections.abc import Mapping
 from typing import Any
 
 from kubeproof.conformance.run.details.manifests import Suggestion
+from kubeproof.conformance.systems.kubernetes.objects.fields import at
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref
+
+POD = ("spec", "template", "spec")
+CONTAINERS = ("containers", "initContainers")
 
 Changes = Mapping[Ref, Json | None]
 """Objects after a change, with None for a deleted one."""
@@ -44,20 +48,17 @@ def describe_unexplored(what: str) -> Suggestion:
 
 
 def derive_container_patch(old: Json, new: Json) -> Json:
-    """Return a strategic merge patch of a workload, which has only the name and the changes of each changed container."""
-    patch: Json = derive_patch(old, new)
-    pod = patch["spec"]["template"]["spec"]
-    for field in pod:
-        pairs = zip(old["spec"]["template"]["spec"][field], pod[field], strict=True)
-        pod[field] = [{"name": after["name"], **derive_patch(before, after)} for before, after in pairs if before != after]
-    return patch
+    """Return a strategic merge patch with only the name and the changes of each changed container. It is empty without any."""
+    pod = {}
+    for field in CONTAINERS:
+        pairs = zip(at(old, *POD, field) or (), at(new, *POD, field) or (), strict=True)
+        if changed := [{"name": after["name"], **derive_patch(before, after)} for before, after in pairs if before != after]:
+            pod[field] = changed
+    return {"spec": {"template": {"spec": pod}}} if pod else {}
 
 
-def changes_only_containers(old: Json, new: Json) -> bool:
-    """Return whether two versions of a workload differ in their containers, and in nothing else."""
-    patch = derive_patch(old, new)
-    for name in ("spec", "template", "spec"):
-        if patch.keys() != {name}:
-            return False
-        patch = patch[name]
-    return bool(patch.keys() <= {"containers", "initContainers"})
+def restore_containers(old: Json, new: Json) -> Json:
+    """Return the new version of a workload with the containers of the old one."""
+    pod = {field: containers for field in CONTAINERS if (containers := at(old, *POD, field))}
+    restored: Json = overlay(new, {"spec": {"template": {"spec": pod}}})
+    return restored

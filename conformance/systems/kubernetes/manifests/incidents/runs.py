@@ -14,7 +14,7 @@ from itertools import zip_longest
 from typing import Literal, NamedTuple, TypeVar
 
 import msgspec
-from msgspec import Struct, structs
+from msgspec import UNSET, Struct, UnsetType, structs
 
 from kubeproof.conformance.run.details.manifests import Place
 from kubeproof.conformance.run.difference import ReplayMismatch
@@ -34,7 +34,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.incidents.narratives imp
 )
 from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Counterexample, Placement, Write
 from kubeproof.conformance.systems.kubernetes.manifests.problem import Change, Problem, Scores
-from kubeproof.conformance.systems.kubernetes.objects.confidential import Concealer
+from kubeproof.conformance.systems.kubernetes.objects.confidential import Concealer, collect_values
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, make_ref
 from kubeproof.impl.apiserver.selectors import Selector
 from kubeproof.impl.release import MIXED, Release
@@ -78,6 +78,7 @@ class _Options(Struct, forbid_unknown_fields=True):
     change: Change = Change()
     release: Release = MIXED
     deployer: Deployer | None = None
+    digests: dict[str, str] | UnsetType = UNSET
 
 
 class _Metadata(Struct):
@@ -127,15 +128,18 @@ def write(file: LineSink, source: str, problem: Problem, counterexample: Counter
         problem.deployer,
     )
     concealer = Concealer(
-        lambda field: any(invariant.may_read(*field) for invariant in problem.invariants), shows_annotations=True
+        lambda field: any(invariant.may_read(*field) for invariant in problem.invariants),
+        known=collect_values([*(problem.old or ()), *problem.objects, *problem.written]),
+        shows_annotations=True,
     )
-    concealer.learn([*(problem.old or ()), *problem.objects, *problem.written])
     objects = [
         Event(action=action, actor="input", args={"object": concealer.conceal(value), SENTENCE: format_ref(make_ref(value))})
         for action, values in ((OLD_OBJECT, problem.old or ()), (OBJECT, problem.objects), (WRITTEN_OBJECT, problem.written))
         for value in values
         if value["kind"] != "Secret"
     ]
+    if concealer.placeholders:
+        options.digests = dict(counterexample.digests)
     header = Header(system=SYSTEM, source=source, options=msgspec.to_builtins(options))
     write_run(file, header, [*objects, *_generate_events(counterexample)])
 
@@ -201,6 +205,7 @@ def _rebuild_problem(options: _Options, objects: list[Json], old: list[Json], wr
         release=options.release,
         deployer=options.deployer,
         written=tuple(written),
+        digests=tuple((options.digests or {}).items()),
     )
 
 

@@ -33,10 +33,10 @@ from kubeproof.conformance.systems.kubernetes.manifests.incidents.job_remedies i
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.narratives import describe_ending, format_ref
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.patches import (
     Changes,
-    changes_only_containers,
     derive_container_patch,
     derive_patch,
     describe_unexplored,
+    restore_containers,
 )
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.remedies import BUDGET, Remedy, propose_remedies
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.traffic_remedies import propose_traffic_remedies
@@ -263,20 +263,21 @@ class Adviser:
             metadata = {"name": ref.name} | ({} if ref.namespace in ("", "default") else {"namespace": ref.namespace})
             head = {"apiVersion": (new or old or {})["apiVersion"], "kind": ref.kind, "metadata": metadata}
             where = " ".join(place_of(ref).split())
+            bodies: dict[str, Json]
             if new is None:
-                comment = f"delete {where}"
-                body = {"$patch": "delete"}
+                bodies = {f"delete {where}": {"$patch": "delete"}}
             elif old is None:
-                comment = "a new object"
-                body = {name: value for name, value in new.items() if name not in head}
-            elif ref not in self._stand_ins and changes_only_containers(old, new):  # Custom kinds have no strategic merge.
-                comment = f"merge into {where}, by the container's name (--type strategic)"
-                body = derive_container_patch(old, new)
+                bodies = {"a new object": {name: value for name, value in new.items() if name not in head}}
+            # Custom kinds have no strategic merge.
+            elif ref not in self._stand_ins and (containers := derive_container_patch(old, new)):
+                bodies = {f"merge into {where}, by the container's name (--type strategic)": containers}
+                if rest := derive_patch(old, restore_containers(old, new)):
+                    bodies[f"merge into {where}"] = rest
             else:
-                comment = f"merge into {where}"
-                body = derive_patch(old, new)
-            # Through JSON, shared values become copies, for which YAML needs no anchors.
-            yield f"# {comment}\n{yaml.safe_dump(json.loads(json.dumps(head | body)), sort_keys=False)}"
+                bodies = {f"merge into {where}": derive_patch(old, new)}
+            for comment, body in bodies.items():
+                # Through JSON, shared values become copies, for which YAML needs no anchors.
+                yield f"# {comment}\n{yaml.safe_dump(json.loads(json.dumps(head | body)), sort_keys=False)}"
 
 
 def _propose(counterexample: Counterexample, objects: Mapping[Ref, Json]) -> Iterator[Remedy]:

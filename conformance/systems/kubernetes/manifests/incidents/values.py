@@ -22,6 +22,7 @@ from kubeproof.conformance.systems.kubernetes.inputs.values import Key, read_key
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.patches import Changes, contains, derive_patch, overlay
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.remedies import BUDGET
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.selectors import find_selected
+from kubeproof.conformance.systems.kubernetes.objects.confidential import conceal
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, make_ref
 
 GUESSES_MAX = 4
@@ -105,6 +106,8 @@ class ValuesFinder:
         else:
             for path, patch, whole in _list_fields(derive_patch(old, new), new, ()):
                 keys = self._find_keys(ref, NAMES.get(path[-1], re.escape(path[-1].lower())))
+                if conceal(whole, path) != whole:  # The values are printed, and must work as they are.
+                    keys = []
                 guesses = [_nest(key, self._adapt(key, overlay(whole, patch))) for key in keys]
                 yield _Edit(guesses, partial(_has, ref, _nest(path, patch)))
 

@@ -137,7 +137,7 @@ class Controllers:
         value = given.build_version(version)
         if value is None:
             return ()
-        spec = value["spec"] | {"template": self._templates.abridge(value, version.number)}
+        spec = value["spec"] | {"template": self._templates.abridge(value, version)}
         if objects and version.number == 1 and given.reset is not None:
             spec["replicas"] = given.reset
         elif objects and given.limits and "replicas" in spec and not (version.number == 1 and given.sets_replicas):

@@ -26,6 +26,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.cluster.obstacles import
     find_obstacles,
 )
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.workloads import NEVER_READY, get_pod_template
+from kubeproof.conformance.systems.kubernetes.manifests.events import Version
 from kubeproof.conformance.systems.kubernetes.manifests.state import (
     AVAILABLE,
     COMPLETED,
@@ -104,6 +105,8 @@ class Templates:
         self._numbers: dict[tuple[int, str], int] = {}
         self._stuck: dict[tuple[int, int], int] = {}
         self._sources: dict[str, tuple[Json, int]] = {}
+        self.digests = dict(inventory.problem.digests)
+        """The digest of each version of each workload, from which the names of its pods derive."""
         self.object = cache(self._build_object)
 
     def get(self, pod: int) -> Template:
@@ -114,13 +117,14 @@ class Templates:
         """Return what keeps a pod from running in a state."""
         return self.get(pod).obstacles if state.is_pruned else NO_OBSTACLES
 
-    def abridge(self, value: Json, revision: int) -> Json:
+    def abridge(self, value: Json, version: Version) -> Json:
         """Return a workload's pod template with a digest, as the container's name, in place of what its controller only
         copies.
         """
         template = get_pod_template(value)
         digest = sha256(json.dumps([make_ref(value), template], sort_keys=True).encode()).hexdigest()[:16]
-        self._sources.setdefault(digest, (template, revision))
+        digest = self.digests.setdefault("/".join(map(str, (*make_ref(value), *version))), digest)
+        self._sources.setdefault(digest, (template, version.number))
         spec = {name: template["spec"][name] for name in READ_BY_CONTROLLER.get(value["kind"], ()) if name in template["spec"]}
         return {
             "metadata": {"labels": template["metadata"].get("labels") or {}},

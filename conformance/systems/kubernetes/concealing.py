@@ -1,0 +1,53 @@
+"""Hides the confidential values in the events of a Run, before they are printed, exported or drawn.
+
+A Run may hold such values, as that of `kubeproof serve --keep-values` does. Only the Runs of Kubernetes and of its store are
+changed: in any other system, a field called `command` or `token` is what the reader wants to see.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Sequence
+from contextlib import suppress
+from typing import Any
+
+from msgspec import structs
+
+from kubeproof.conformance.run.run import Event
+from kubeproof.conformance.systems.etcd.stored_objects import replace_stored_objects
+from kubeproof.conformance.systems.kubernetes.objects.confidential import Concealer, collect_values
+
+SYSTEMS = ("apiserver", "kubernetes", "manifests", "failover")
+STORES = ("etcd",)
+
+
+def conceal_events(system: str, events: Sequence[Event]) -> list[Event]:
+    """Return the events of a Run of this system without confidential values."""
+    if system in STORES:
+        hide = Concealer().hide
+        return [structs.replace(event, args=replace_stored_objects(event.args, hide)) for event in events]
+    if system not in SYSTEMS:
+        return [*events]
+    concealer = Concealer(known=collect_values(event.args for event in events), shows_config_maps=True, shows_annotations=True)
+    return [
+        structs.replace(event, args=event.args and {name: _conceal(name, value, concealer) for name, value in event.args.items()})
+        for event in events
+    ]
+
+
+def _conceal(name: str, value: Any, concealer: Concealer) -> Any:
+    """Conceal an argument. A body that is no JSON is hidden as a whole, like the response of a webhook with its encoded patch."""
+    match name, value:
+        case _, "":
+            return value
+        case "body", {"base64": str(encoded)}:
+            return concealer.hide(encoded)
+        case "body", str():
+            with suppress(ValueError, RecursionError):
+                decoded = json.loads(value)
+                concealed = concealer.conceal(decoded)
+                return value if concealed == decoded else json.dumps(concealed)
+            return concealer.hide(value)
+        case "text", str():
+            return concealer.hide(value)
+    return concealer.conceal(value, (name,))
