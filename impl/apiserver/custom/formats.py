@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Callable, Mapping
 from datetime import date
+from functools import partial
 from ipaddress import ip_address, ip_interface
 from string import digits
 from unicodedata import category
@@ -111,7 +112,7 @@ def _is_card(text: str) -> bool:
 
 
 CHECKS: Mapping[str, Callable[[str], object]] = {
-    **{name: re.compile(pattern).fullmatch for name, pattern in PATTERNS.items()},
+    **{name: partial(re.fullmatch, pattern) for name, pattern in PATTERNS.items()},
     "cidr": _is_range,
     "creditcard": _is_card,
     "date": _is_date,

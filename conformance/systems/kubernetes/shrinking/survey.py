@@ -17,9 +17,6 @@ from typing import Any, NamedTuple
 
 import msgspec
 
-from kubeproof.conformance.explore.judge import Broken
-from kubeproof.conformance.explore.liveness import NotReached
-from kubeproof.conformance.explore.whole import WholeExploration
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.systems.kubernetes.model.failover import model
 from kubeproof.conformance.systems.kubernetes.model.failover.faults import PAUSE, read_faults
@@ -106,6 +103,11 @@ def read_saved() -> dict[str, dict[str, dict[str, Sequence[str]]]]:
 @lru_cache(1 << 10)
 def search_briefly(arguments: str, fault: str, release: Release, most: int) -> Sequence[str]:
     """Return the hazards of a model that a search reaches within about so many states."""
+    # Most surveys are saved, and need neither the explorer nor numpy.
+    from kubeproof.conformance.explore.judge import Broken
+    from kubeproof.conformance.explore.liveness import NotReached
+    from kubeproof.conformance.explore.whole import WholeExploration
+
     searched = model(**json.loads(arguments), fault=fault, release=release)
     wanted = {hazard.id for hazard in searched.observable}
     if PAUSE not in read_faults(fault):

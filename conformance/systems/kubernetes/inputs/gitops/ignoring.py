@@ -12,8 +12,6 @@ from contextlib import suppress
 from fnmatch import fnmatchcase
 from pathlib import Path
 
-from pathspec import GitIgnoreSpec
-
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.ndjson import read_text
 
@@ -50,6 +48,8 @@ def _read_listing(file: Path) -> str:
 
 def _match(patterns: str, path: Path) -> Iterator[bool]:
     """Yield for each pattern that matches a file, or a folder above it, whether it ignores that."""
+    from pathspec import GitIgnoreSpec  # It is slow to import, and only Flux needs it.
+
     for line in patterns.splitlines():
         with suppress(ValueError):  # A malformed pattern matches nothing.
             if any(map(GitIgnoreSpec.from_lines([line.removeprefix("!")]).match_file, [path, *path.parents[:-1]])):

@@ -10,7 +10,7 @@ from __future__ import annotations
 import re
 from collections import defaultdict
 from collections.abc import Collection, Iterator, Mapping, Sequence
-from http.client import responses
+from http import HTTPStatus
 from typing import NamedTuple
 
 from msgspec import structs
@@ -25,6 +25,7 @@ from kubeproof.conformance.systems.kubernetes.logs.readers.components.errors imp
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.times import is_plausible
 from kubeproof.conformance.systems.kubernetes.objects.confidential import Concealer, collect_values
 
+PHRASES = {status.value: status.phrase for status in HTTPStatus}
 MAX_FAILURES = 5
 """The most frequent kinds of failed request are drawn."""
 _FAILED = re.compile(rb'"code": ?(?:401|403|429|5\d\d)\b')
@@ -122,7 +123,7 @@ class _Drawing:
     def draw_failures(self, failures: Failures, *, is_of_start: bool) -> None:
         """Mark the first of some failed requests. Those of a start get no sentence."""
         event = failures.first
-        status = f"{event.code} {responses.get(event.code, '')}".strip()
+        status = f"{event.code} {PHRASES.get(event.code, '')}".strip()
         target = f"{event.target.resource} {format_name(event.target)}".strip()
         what = f"{_name_sender(event)} cannot {event.verb} {target}: {status}"
         if failures.total > 1:

@@ -40,7 +40,6 @@ from kubeproof.conformance.systems.kubernetes.model.failover.workloads import (
     Workload,
     build_workload,
 )
-from kubeproof.conformance.systems.kubernetes.model.model import KNOWN_BUGS
 from kubeproof.conformance.systems.kubernetes.model.programs import LAG
 from kubeproof.impl.client.bugs import Bugs as ClientBugs
 from kubeproof.impl.controllers.fixes import KNOWN_FIXES
@@ -152,6 +151,8 @@ def model(
 
     A workload that is `given` takes the place of a built-in one. `invariants` have the form of the configuration.
     """
+    from kubeproof.conformance.systems.kubernetes.model.model import KNOWN_BUGS  # It loads all other models of Kubernetes.
+
     require_known("bugs", bugs, KNOWN_BUGS)
     kinds = of_faults.read_faults(fault)
     fixed = fixes.split(",") if fixes else []
