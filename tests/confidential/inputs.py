@@ -203,7 +203,7 @@ def write_repository(markers):
     save("chart/values.yaml", {"deployment": put(markers.draw_deployment(), ("spec", "strategy"), {"type": "Recreate"})})
     patch = {"patch": json.dumps(markers.draw_plain_secret() | {"metadata": None})}
     save("overlay/kustomization.yaml", {"resources": ["web.yaml"], "patches": [patch]})
-    yield f"verify --base HEAD --jobs 1 --out {Path.cwd()}/out/runs --summary out/summary.md", VIOLATED | INVALID
+    yield "verify --base HEAD --jobs 1 --out out/runs --summary out/summary.md", VIOLATED | INVALID
 
 
 @declare

@@ -9,8 +9,9 @@ from __future__ import annotations
 
 import os
 import re
+import tempfile
 from collections.abc import Iterator
-from contextlib import contextmanager, suppress
+from contextlib import chdir, contextmanager, suppress
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import NamedTuple
@@ -143,3 +144,15 @@ def _find_root(folder: Path) -> Path | None:
 def _run_git(folder: Path, *arguments: str, **variables: str) -> str:
     command = ["git", "-C", str(folder), "-c", "core.fsmonitor=", *arguments]
     return os.fsdecode(run_program(command, Limits(), variables)).removesuffix("\n")
+
+
+@contextmanager
+def enter_checkout(folder: Path) -> Iterator[None]:
+    """Work in another checkout. Temporary files stay where they are, although `--out` may name that by a relative path."""
+    temporary = tempfile.tempdir
+    tempfile.tempdir = str(Path(tempfile.gettempdir()).absolute())
+    try:
+        with chdir(folder):
+            yield
+    finally:
+        tempfile.tempdir = temporary

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import os
 from collections.abc import Iterable, Iterator, Sequence
-from contextlib import chdir, suppress
+from contextlib import suppress
 from dataclasses import replace
 from difflib import SequenceMatcher
 from pathlib import Path
@@ -25,7 +25,7 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput, Result
 from kubeproof.conformance.systems.kubernetes.inputs.applications import Application
 from kubeproof.conformance.systems.kubernetes.inputs.charts import ChartStore
-from kubeproof.conformance.systems.kubernetes.inputs.checkouts import find_checkout
+from kubeproof.conformance.systems.kubernetes.inputs.checkouts import enter_checkout, find_checkout
 from kubeproof.conformance.systems.kubernetes.inputs.deployers import Refusal
 from kubeproof.conformance.systems.kubernetes.inputs.digests import digest_files
 from kubeproof.conformance.systems.kubernetes.inputs.fields import walk
@@ -223,7 +223,7 @@ class Base:
         """Return both versions of a chart with the values that its base lacks, or that it lacks if it is new."""
         if old is None:
             return fill_placeholders(application, new.application, {}), None
-        with chdir(self.folder):
+        with enter_checkout(self.folder):
             values = read_values(old.application.chart)
             filled = render_application(fill_placeholders(old.application, old.application, {}), settings, limits)
         return fill_placeholders(application, old.application, values), filled.application
@@ -240,7 +240,7 @@ class Base:
         key = repr(settings)
         if key not in self._rendered:
             found = []
-            with chdir(self.folder), suppress(InvalidInput):
+            with enter_checkout(self.folder), suppress(InvalidInput):
                 entry = msgspec.structs.replace(
                     settings, files=self._translate(settings.files), values=self._translate(settings.values)
                 )
