@@ -253,7 +253,7 @@ def write_wrong_type(markers):
 def write_wrong_file(markers):
     word = markers.draw_word()
     secret = json.dumps({"stringData": {"a": word}, "kind": "Secret"})
-    texts = (f"PASSWORD={word}\n", secret, secret[:-25], f"[{secret}]", f"stringData:\n  a: !{word}\n", f"token: {word}\n")
+    texts = (f"PASSWORD={word}\n", secret, secret[:-25], f"[{secret}]", f"stringData:\n  a: !{word}\n", f"password: {word}\n")
     Path("wrong").write_text(texts[markers.number % len(texts)])
     for command in ("check", "manifests", "failover", "replay", "show", "explore", "interaction"):
         yield f"{command} wrong", INVALID

@@ -117,6 +117,8 @@ class Concealer:
         """
         steps = [f"[{step}]" if isinstance(step, int) else step for step in path]
         keys = tuple(step for step in steps if not step.startswith("["))
+        if keys[-1:] == ("value",) and {"taints", "tolerations", *DATA}.isdisjoint(keys):
+            keys = ("env", "value")  # The name that belongs to it is unknown, and may be that of a password.
         try:
             return self._conceal(value, keys, kind, is_item=bool(steps) and steps[-1].startswith("["))
         except RecursionError:

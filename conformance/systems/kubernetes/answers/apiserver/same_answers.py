@@ -33,7 +33,7 @@ class ResponseMismatch(Mismatch):
         self, line: int, request: str, difference: Difference, excluded_by: Sequence[RecordedRequest] | None = None
     ) -> None:
         field, *values = difference
-        concealer = Concealer(shows_config_maps=True, shows_annotations=True)
+        concealer = Concealer(shows_config_maps=True)
         request = concealer.conceal(request)
         kind = "ConfigMap" if "/configmaps" in request else ""
         expected, seen = (
