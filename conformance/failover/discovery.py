@@ -46,7 +46,7 @@ NO_OBJECT = re.compile(r"v1alpha1$|(kubeadm|audit|\w+\.config)\.k8s\.io/")
 """The documents of Talos and the configurations of components have kinds, but no API server takes them."""
 EMBEDDED = {"kubeadm-config": "ClusterConfiguration", "kubelet-config": "kubelet"}
 """The ConfigMaps in which kubeadm keeps configurations, with their keys."""
-TELLING_DATA = re.compile(r"^\s*server\s.*:6443\b|^\s*vrrp_instance\s", re.MULTILINE)
+TELLING_DATA = re.compile(r"(?:^|\r)[ \t]*(?:server\s[^\r\n]*:6443\b|vrrp_instance\s)", re.MULTILINE)
 
 
 def open_text(path: str, limits: Limits) -> Text:
@@ -222,7 +222,7 @@ class _Discovery:
         masked = text.mask()
         # An expression on a line of its own generates keys.
         generated = [number for number, line in enumerate(masked.lines, 1) if re.fullmatch(r"\s*(\$\d+\s*)+", line)]
-        masked = replace(masked, content=re.sub(r"(?m)^ *(\$\d+ *)+\r?$", "", masked.content))
+        masked = replace(masked, content=re.sub(r"(?m)^ *(\$\d+ *)+$", "", masked.content))
         documents = []
         with suppress(InvalidInput):
             documents = parse_documents(masked, self._limits)

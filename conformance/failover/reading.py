@@ -180,7 +180,7 @@ def _list_harmless(given: Description, plane: Plane) -> Iterator[str]:
 def _detach(tree: Tree, facts: Facts, workloads: Sequence[str], *, needs_objects: bool) -> Tree:
     """Return a long form that can be stored anywhere. It has the gaps, and refers only to the files of the workloads."""
     files = [*dict.fromkeys(manifest.origin.file for manifest in facts.objects)] if needs_objects else []
-    gaps = dict(facts.gaps)
+    gaps = {name: [*texts] for name, texts in facts.gaps.items()}
     if not all(map(os.path.isfile, files)):
         gaps["workloads"] = ["the objects that came from a pipe (store them in a file, and name it in `from`)"]
     replaced = {

@@ -110,8 +110,9 @@ def _choose(facts: Facts, providers: Sequence[Provider], *, is_virtual: bool) ->
         )
 
     wanted = {address.text for address in facts.api_addresses}
-    for provider in providers[1:]:
-        if summarize(provider) != summarize(providers[0]):
+    summaries = [*map(summarize, providers)]
+    for provider, summary in zip(providers, summaries, strict=True):
+        if summary != summaries[0]:
             facts.add_gap("endpoints", f"different settings for the endpoint, at {providers[0].source} and {provider.source}")
     return min(providers, key=lambda provider: wanted.isdisjoint(provider.addresses), default=None)
 

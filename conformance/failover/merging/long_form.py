@@ -62,7 +62,7 @@ def build_long_form(given: Description, written: Field, facts: Facts, release: s
     }
     _hoist_common(tree)
     for name, texts in given.unread.items():
-        facts.gaps.setdefault(name, texts)
+        facts.gaps.setdefault(name, dict.fromkeys(texts))
     return tree
 
 

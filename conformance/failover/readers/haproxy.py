@@ -6,12 +6,14 @@ Defaults and inheritance follow HAProxy's doc/configuration.txt.
 from __future__ import annotations
 
 import re
+from collections import defaultdict
 from dataclasses import dataclass, field
+from functools import cached_property
 from itertools import pairwise
 
 from kubeproof.conformance.failover.readers.addresses import LOCALHOST, parse_host
 from kubeproof.conformance.failover.readers.facts import ENDPOINT_TIMERS, Facts, Machine, Provider, Tree, Value
-from kubeproof.conformance.failover.readers.texts import LOOP, Text
+from kubeproof.conformance.failover.readers.texts import LOOP, Text, reject
 from kubeproof.conformance.failover.records import Setting, Source
 
 PROXY = re.compile(r"^[ \t]*(frontend|backend|listen)[ \t]+[^\s=:][^;\n]*$", re.MULTILINE)
@@ -23,6 +25,9 @@ API_NAME = re.compile(r"api[-_]?server|kube|k8s|k3s|rke|master|control", re.IGNO
 OTHER_PORTS = re.compile(r"22|80|2379|8132|9345|22623|5000[01]|3[012]\d\d\d")
 """SSH, HTTP, etcd, konnectivity, the supervisor of RKE2, the installers of OpenShift and Talos, and NodePorts."""
 CHECKS = ("option httpchk", "option ssl-hello-chk", "option tcp-check", "option external-check")
+MAX_CHARACTERS = 4_000_000
+MAX_INHERITED = 500
+"""The most settings that a section takes from its defaults, or a server from `default-server`. They are copied for each."""
 Options = dict[str, Setting]
 
 
@@ -51,6 +56,23 @@ class _Section:
         """Return the last value of some keywords."""
         return next(reversed(self.list_values(*keywords)), None)
 
+    # A frontend may have thousands of backends, each of which needs the following.
+
+    @cached_property
+    def binds(self) -> set[tuple[str, str]]:
+        """The hosts and ports on which it listens."""
+        return {_split(address) for bind in self.list_values("bind") for address in bind.text.partition(" ")[0].split(",")}
+
+    @cached_property
+    def ports(self) -> set[str]:
+        """The ports on which it listens."""
+        return {port for _, port in self.binds}
+
+    @cached_property
+    def client_timeout(self) -> Setting | None:
+        """How long a client may be idle."""
+        return self.get("timeout client", "clitimeout")
+
 
 @dataclass
 class _Server:
@@ -63,17 +85,19 @@ def read(facts: Facts, text: Text) -> bool:
     """Read a text if it is such a file. Raises InvalidInput."""
     if not PROXY.search(text.content):
         return False
-    sections = _parse(text)
-    backends = [section for section in sections if section.kind in ("backend", "listen")]
-    ranks = [_rank(backend, _list_frontends(backend, sections)) for backend in backends]
-    if not any(ranks):
+    if len(text.content) > MAX_CHARACTERS:
+        raise reject(text.locate(), f"expected a haproxy.cfg of at most {MAX_CHARACTERS:,} characters")
+    backends = _pair_backends(_parse(text))
+    ranks = [_rank(backend, frontends) for backend, frontends in backends]
+    best = max(ranks, default=0)
+    if not best:
         advice = "none has the port 6443 or a name such as kube-apiserver; write `endpoint`"
         facts.add_gap("haproxy", f"which backend of HAProxy at {text.locate()} has the API servers ({advice})")
         return True
     others = []
-    for backend, rank in zip(backends, ranks, strict=True):
-        if rank == max(ranks):
-            facts.balancers.append(_read_backend(facts, backend, _list_frontends(backend, sections)))
+    for (backend, frontends), rank in zip(backends, ranks, strict=True):
+        if rank == best:
+            facts.balancers.append(_read_backend(facts, backend, frontends))
         else:
             others.append(backend.name)
     if others:
@@ -83,41 +107,41 @@ def read(facts: Facts, text: Text) -> bool:
 
 def _parse(text: Text) -> list[_Section]:
     sections = [_Section("defaults", "", text.locate())]
+    defaults: dict[str | None, _Section] = {None: sections[0]}  # The latest has the key None, too.
     statements = text.list_statements()
     for number, line in enumerate(text.mask().lines, 1):
         source = text.locate(number)
         words = re.sub(r"[\"']|(?<!\\)#.*", "", line).split() or [""]
         if number in statements or words[0] == ".if" or words[0].startswith("$"):
             sections[-1].statements.append(Setting(statements.get(number, ""), source))
+        if not words[0]:
+            continue
         if words[0] not in SECTIONS:
             sections[-1].lines.append(Setting(" ".join(words), source))
             continue
         section = _Section(words[0], "".join(words[1:2]), source)
-        defaults = [other for other in sections if other.kind == "defaults"]
-        if "from" in words:
-            defaults = [other for other in defaults if other.name == words[-1]]
-        if defaults and (section.kind != "defaults" or "from" in words):
-            section.lines += defaults[-1].lines
-            section.statements += defaults[-1].statements
+        inherited = defaults.get(words[-1] if "from" in words else None)
+        if inherited and (section.kind != "defaults" or "from" in words):
+            if max(len(inherited.lines), len(inherited.statements)) > MAX_INHERITED:
+                raise reject(inherited.source, f"defaults: expected at most {MAX_INHERITED} settings")
+            section.lines += inherited.lines
+            section.statements += inherited.statements
+        if section.kind == "defaults":
+            defaults[None] = defaults[section.name] = section
         if len(words) == 3:  # Before 1.6, the address could follow the name.
             section.lines.append(Setting(f"bind {words[2]}", source))
         sections.append(section)
     return sections
 
 
-def _list_frontends(backend: _Section, sections: list[_Section]) -> list[_Section]:
-    if backend.kind == "listen":
-        return [backend]
-    return [
-        section
-        for section in sections
-        if any(use.text.partition(" ")[0] == backend.name for use in section.list_values("default_backend", "use_backend"))
-    ]
-
-
-def _list_binds(frontends: list[_Section]) -> list[tuple[str, str]]:
-    binds = [bind.text.partition(" ")[0] for frontend in frontends for bind in frontend.list_values("bind")]
-    return [_split(address) for bind in binds for address in bind.split(",")]
+def _pair_backends(sections: list[_Section]) -> list[tuple[_Section, list[_Section]]]:
+    """Return each backend with the frontends that use it."""
+    frontends: dict[str, list[_Section]] = defaultdict(list)
+    for section in sections:
+        for name in {use.text.partition(" ")[0] for use in section.list_values("default_backend", "use_backend")}:
+            frontends[name].append(section)
+    backends = [section for section in sections if section.kind in ("backend", "listen")]
+    return [(backend, [backend] if backend.kind == "listen" else frontends[backend.name]) for backend in backends]
 
 
 def _split(address: str) -> tuple[str, str]:
@@ -129,7 +153,7 @@ def _split(address: str) -> tuple[str, str]:
 def _rank(backend: _Section, frontends: list[_Section]) -> int:
     """Return how clearly a backend has the API servers: by a port, or only by its name or its check. 0 means not at all."""
     ports = {server.port for server in _list_servers(backend)}
-    if API_PORT in ports or any(port == API_PORT for _, port in _list_binds(frontends)):
+    if API_PORT in ports or any(API_PORT in frontend.ports for frontend in frontends):
         return 4 if frontends else 3
     names = " ".join(section.name for section in (backend, *frontends))
     if any(map(OTHER_PORTS.fullmatch, ports)) or re.search("ingress|stats|dashboard|worker|etcd", names):
@@ -146,6 +170,8 @@ def _list_servers(backend: _Section) -> list[_Server]:
         match text.split():
             case ["default-server", *words]:
                 defaults = _read_options(words, source, defaults)
+                if len(defaults) > MAX_INHERITED:
+                    raise reject(source, f"default-server: expected at most {MAX_INHERITED} options and values")
             case ["server", name, address, *words] | ["server-template", name, _, address, *words]:
                 host, port = _split(address)
                 servers.append(_Server(Machine(name, source, addresses=[host]), port, _read_options(words, source, defaults)))
@@ -171,7 +197,7 @@ def _list_active(servers: list[_Server]) -> list[_Server]:
 
 def _read_backend(facts: Facts, backend: _Section, frontends: list[_Section]) -> Provider:
     servers = _list_active(_list_servers(backend))
-    binds = _list_binds(frontends)
+    binds = {bind for frontend in frontends for bind in frontend.binds}
     hosts = {host for host, _ in binds}
     is_local = hosts == {LOCALHOST} and any(server.machine.addresses != [LOCALHOST] for server in servers)
     provider = Provider(backend.source, {"kind": Value("local" if is_local else "balancer", backend.source)}, sorted(hosts))
@@ -240,7 +266,7 @@ def _read_path(facts: Facts, backend: _Section, options: Options) -> Value:
 
 
 def _read_idle_timeout(facts: Facts, backend: _Section, frontends: list[_Section]) -> Value | None:
-    settings = [frontend.get("timeout client", "clitimeout") for frontend in frontends]
+    settings = [frontend.client_timeout for frontend in frontends]
     settings.append(backend.get("timeout server", "srvtimeout"))
     if tunnel := backend.get("timeout tunnel"):
         settings = [tunnel]

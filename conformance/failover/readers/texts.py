@@ -7,9 +7,11 @@ addresses, which decide no time. So a template is read, and only a variable in a
 from __future__ import annotations
 
 import re
+from bisect import bisect_right
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property
+from itertools import accumulate
 from typing import Any
 
 from kubeproof.conformance.failover.records import Setting, Source
@@ -19,7 +21,7 @@ from kubeproof.conformance.systems.kubernetes.inputs.documents import Document, 
 WITH_DEFAULT = re.compile(r"\$\{\w+:?[-=]([^${}\n]*)\}")
 EXPRESSION = re.compile(r"\{\{.{0,500}?\}\}|#\{.{0,500}?\}#|\$\{[^{}\n]*\}|<%=.{0,500}?%>|<[A-Za-z][\w .-]{0,60}>")
 STATEMENT = re.compile(
-    r"\{%(?s:.{0,500}?)%\}|#%.{0,500}?%#|(?:^|(?<=\s))%\{~? *(?:for|if|else|end)[^}\n]*\}|<%[^=].{0,500}?%>"
+    r"\{%(?s:.{0,500}?)%\}|#%.{0,500}?%#|(?:^|(?<=\s))%\{~? *(?:for|if|else|end)[^}\n]{0,500}\}|<%[^=].{0,500}?%>"
     r"|\{\{-? *(?:if|else|end|range|with|define)\b.{0,500}?\}\}|^ *\{\{-.*\}\} *$",
     re.MULTILINE,
 )
@@ -37,13 +39,16 @@ def has_variable(text: str) -> bool:
 
 @dataclass(frozen=True)
 class Text:
-    """The content of a file, or of a field that holds one."""
+    """The content of a file, or of a field that holds one. Any line end becomes LF."""
 
     file: str
     content: str
     first_line: int = 1
     is_quoted: bool = False
     """Whether its line breaks are escapes, so that all of it counts as written on its first line."""
+
+    def __post_init__(self) -> None:
+        object.__setattr__(self, "content", re.sub(r"\r\n?", "\n", self.content))
 
     @cached_property
     def lines(self) -> list[str]:
@@ -56,7 +61,8 @@ class Text:
 
     def list_statements(self) -> dict[int, str]:
         """Return the conditions and loops of a template, by their lines."""
-        return {self.content.count("\n", 0, found.start()) + 1: found[0] for found in STATEMENT.finditer(self.content)}
+        starts = [*accumulate((len(line) + 1 for line in self.lines), initial=0)]
+        return {bisect_right(starts, found.start()): found[0] for found in STATEMENT.finditer(self.content)}
 
     def mask(self) -> Text:
         """Return a template with the same lines, without statements, and with a word such as `$1` for each expression."""
