@@ -15,6 +15,7 @@ import re
 import select
 import sys
 import time
+from collections import deque
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from functools import lru_cache
@@ -75,15 +76,25 @@ def read_text(path: str, limits: Limits | None = None) -> bytes:
 
 def join_chunks(path: str, chunks: Iterator[bytes]) -> bytes:
     """Return the whole text of an opened file. Raises InvalidInput if it is too large."""
-    too_large = InvalidInput(path, None, f"expected at most {MAX_TEXT_BYTES} bytes of text")
-    if path != "-" and os.path.isfile(path) and os.path.getsize(path) > MAX_TEXT_BYTES:
-        raise too_large
-    text = bytearray()
-    for block in chunks:
-        text += block
-        if len(text) > MAX_TEXT_BYTES:
-            raise too_large
-    return bytes(text)
+    if path != "-" and os.path.isfile(path):
+        _require_size(path, os.path.getsize(path))
+    return b"".join(read_ahead(path, chunks))
+
+
+def read_ahead(path: str, chunks: Iterator[bytes]) -> Iterator[bytes]:
+    """Read all chunks now, and return them. Raises InvalidInput if the text is too large."""
+    kept: deque[bytes] = deque()
+    size = 0
+    for chunk in chunks:
+        size += len(chunk)
+        _require_size(path, size)
+        kept.append(chunk)
+    return (kept.popleft() for _ in range(len(kept)))
+
+
+def _require_size(path: str, size: int) -> None:
+    if size > MAX_TEXT_BYTES:
+        raise InvalidInput(path, None, f"expected at most {MAX_TEXT_BYTES} bytes of text")
 
 
 class SeveralFiles(InvalidInput):

@@ -17,6 +17,7 @@ from kubeproof.conformance.run.collector import pause_collector
 from kubeproof.conformance.run.decision import Account
 from kubeproof.conformance.run.format import CheckedTrace, Recording
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.ndjson import read_ahead
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.logs.absences import find_absences
 from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Listing, Malformed, Sighting
@@ -31,7 +32,7 @@ from kubeproof.conformance.systems.kubernetes.logs.readers.sources import Source
 from kubeproof.conformance.systems.kubernetes.logs.readers.watches import ListReader, StreamReader, WatchReader
 from kubeproof.conformance.systems.kubernetes.logs.rules.controllers import select_rules_for_logs
 from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Rule, Shared
-from kubeproof.conformance.systems.kubernetes.logs.snapshots.detection import is_snapshot
+from kubeproof.conformance.systems.kubernetes.logs.snapshots.detection import is_snapshot, may_be_watch
 from kubeproof.conformance.systems.kubernetes.logs.snapshots.recorded import Recorded
 from kubeproof.conformance.systems.kubernetes.logs.verdicts import build_log_result, list_findings
 from kubeproof.conformance.systems.kubernetes.rules.rule import Rule as OfCluster
@@ -129,9 +130,13 @@ def _open_all(
     for path, chunks in recordings:
         start = next(chunks, b"")
         if is_snapshot(start):
-            # A bundle may have thousands, and reading on closes a small file. Standard input may be a live watch.
-            ahead = [] if path == "-" else [*islice(chunks, 1)]
-            dumps.append(Recording(path, chain([start], ahead, chunks)))
+            if may_be_watch(start):
+                # A bundle may have thousands, and reading on closes a small file. Standard input may be live.
+                ahead = [] if path == "-" else [*islice(chunks, 1)]
+                dumps.append(Recording(path, chain([start], ahead, chunks)))
+            else:
+                # Only this tells the size of a compressed file, before the logs or a parser take minutes.
+                dumps.append(Recording(path, read_ahead(path, chain([start], chunks))))
         elif found := open_source(path, chain([start], chunks), components, limits):
             sources.append(found)
     has_audit_log = any(source.reader is AuditReader for source in sources)

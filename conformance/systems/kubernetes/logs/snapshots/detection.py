@@ -34,3 +34,8 @@ def _has_only_events(start: bytes) -> bool:
 def is_yaml(start: bytes) -> bool:
     """Whether a file starts with an object in YAML."""
     return bool(_YAML.match(start))
+
+
+def may_be_watch(start: bytes) -> bool:
+    """Whether a dump starts with a single object, as `kubectl get --watch -o yaml` does. That has no limit of size."""
+    return is_yaml(start) and not re.search(rb"(?m)^items:", start)

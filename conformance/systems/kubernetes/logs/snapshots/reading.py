@@ -22,8 +22,10 @@ from kubeproof.conformance.systems.kubernetes.inputs.yaml_dumps import UnusualYa
 from kubeproof.conformance.systems.kubernetes.logs.facts.facts import REDUCED
 from kubeproof.conformance.systems.kubernetes.logs.facts.objects import guess_resource
 from kubeproof.conformance.systems.kubernetes.logs.snapshots.detection import is_yaml
+from kubeproof.conformance.systems.kubernetes.logs.snapshots.quoting import find_quoted
 from kubeproof.conformance.systems.kubernetes.logs.snapshots.recorded import RecordedList
 from kubeproof.conformance.systems.kubernetes.objects.fields import at
+from kubeproof.impl.apiserver.schema import type_of
 from kubeproof.impl.client.requests import Object, Resource
 from kubeproof.impl.client.times import seconds
 from kubeproof.impl.client.view import Key, key_of
@@ -111,6 +113,9 @@ def _split(path: str, document: Any) -> Iterator[ObjectList]:
     reached = read_revision(document)
     for index, item in enumerate(items):
         if not (revision := read_revision(item)):
+            if isinstance(at(item, "metadata", "resourceVersion"), int | float):
+                problem = "metadata.resourceVersion: expected a number in quotes"
+                raise InvalidInput(path, None, f"items[{index}].{problem}" if is_list else problem)
             continue
         value = _normalize(item, document.get("apiVersion"), str(document.get("kind", "")).removesuffix("List"))
         if value["kind"] not in UNUSED:
@@ -132,7 +137,7 @@ def _normalize(item: Object, api_version: object, kind: str) -> Object:
 
 
 def _find_problem(value: Object) -> str:
-    """Return what an object lacks to be identified, or "". The engine validates the rest if it cannot read that."""
+    """Return what an object lacks to be identified, a wrongly quoted value, or "". The engine validates the rest if needed."""
     for path in (("apiVersion",), ("kind",), ("metadata", "name"), ("metadata", "uid"), ("metadata", "creationTimestamp")):
         text = at(value, *path)
         if not text or not isinstance(text, str):
@@ -143,7 +148,8 @@ def _find_problem(value: Object) -> str:
         seconds(value["metadata"]["creationTimestamp"])
     except ValueError:
         return "metadata.creationTimestamp: expected a time"
-    return ""
+    type_ = type_of(value["apiVersion"], value["kind"]) if (value["apiVersion"], value["kind"]) in BY_NAME else None
+    return find_quoted(value, type_).removeprefix(".") if type_ else ""
 
 
 @lru_cache
