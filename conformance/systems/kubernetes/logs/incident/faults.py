@@ -15,7 +15,7 @@ from kubeproof.conformance.systems.kubernetes.logs.incident.timeline import Seve
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.entries import SIMULTANEOUS_S, Entry, Log
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.errors import Depth
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.members import LEASE_KINDS
-from kubeproof.conformance.systems.kubernetes.logs.readers.components.messages import APPLIES_SLOWLY, Kind
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.messages import APPLIES_SLOWLY, QUERIES_SLOWLY, Kind
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.temporary import find_temporary
 
 CRASH_LOOP_S = 600.0
@@ -48,7 +48,7 @@ def draw_faults(logs: Iterable[Log], names: Mapping[Entry, str], wrong: Collecti
                 )
             elif entry.kind is Kind.STOPS and not has_role and entry not in temporary:
                 timeline.add(name, make_mark(entry, Weight.FAULT, f"{name} is shut down", Severity.WARNING, depth=Depth.STOP))
-            elif entry.hint == APPLIES_SLOWLY and entry not in temporary:
+            elif entry.hint in (APPLIES_SLOWLY, QUERIES_SLOWLY) and entry not in temporary:
                 applies[name].append(entry)
             elif entry.kind is Kind.HINT and entry not in temporary:
                 what = f"{name} {_describe_hint(entry)}"
@@ -63,7 +63,7 @@ def draw_faults(logs: Iterable[Log], names: Mapping[Entry, str], wrong: Collecti
 
 
 def _draw_applies(name: str, run: Sequence[Entry], timeline: Timeline) -> None:
-    """Draw slow applies. Brief ones are no incident, but may be the sign of another event's cause."""
+    """Draw slow applies or queries. Brief ones are no incident, but may be the sign of another event's cause."""
     slowest = max(run, key=lambda entry: entry.duration_s)
     for entry in run:
         mark = make_mark(entry, Weight.DRAWN, f"{name} {_describe_hint(entry)}", depth=Depth.SYMPTOM)

@@ -352,3 +352,34 @@ def test_a_denial_during_a_start_is_no_incident(tmp_path, requests, is_incident)
 def test_a_warning_affects_only_those_with_its_error(tmp_path):
     logs = {"a": [(1, FORBIDDEN)], "b": [(2, FORBIDDEN)], "c": [(300, FORBIDDEN.replace("ann", "bob"))]}
     assert CheckPresenter(saved(tmp_path, logs, klog), has_timeline=True).format_text()[1] == "This affects a and b."
+
+
+@pytest.mark.parametrize(
+    "message",
+    [
+        '"Slow SQL (started: 2025-12-31 23:59:31.1 +0000 UTC m=+9.1) (total time: 2.41s): SELECT id FROM kine : [hunter2]"',
+        """"Slow SQL: SELECT id FROM kine WHERE name = 'hunter2'" duration=2.41s started=2025-12-31T23:59:31Z""",
+    ],
+    ids=["older", "newer"],
+)
+def test_slow_queries_of_k3s_are_the_sign_of_a_lost_lease(tmp_path, message):
+    def log(time, text):
+        return f'time="{iso(time)}" level=info msg={text}' if text == message else klog(time, text)
+
+    report = CheckPresenter(
+        saved(tmp_path, {"k3s": [(1, message), (15, message), (20, TIMES_OUT)]}, log), has_timeline=True
+    ).format_text()
+    assert "23:59:45 k3s waits for a slow SQL query of its datastore (2.4s)" in report[2]
+    assert "hunter2" not in str(report)
+
+
+@pytest.mark.parametrize("sign", ["X", "❌ "])
+def test_a_failed_start_of_minikube_has_its_reason(tmp_path, sign):
+    reason = "wait 6m0s for node: wait for apiserver proc: apiserver process never appeared"
+    line = f"W0330 20:11:15.626279    5773 out.go:241] {sign} Exiting due to K8S_APISERVER_MISSING: {reason}"
+    (tmp_path / "logs.txt").write_text(f"==> Audit <==\n\n==> Last Start <==\n{line}\n")
+    assert CheckPresenter(check_file(str(tmp_path / "logs.txt"), None, Limits()), has_timeline=True).format_text()[:3] == [
+        "At 20:11:15 UTC, minikube start exits with a fatal error: K8S_APISERVER_MISSING.",
+        "This affects minikube start.",
+        f'The logs state the cause "{reason}".',
+    ]

@@ -35,7 +35,7 @@ class Kind(Enum):
     CORRUPT = auto()  # other: the message, as for the next three
     LOG_LOST = auto()
     DAMAGED = auto()
-    CRASHES = auto()
+    CRASHES = auto()  # perhaps error: its cause
     KNOWS = auto()  # member, term, other: the leader
     LOSES = auto()  # member, term, other: the leader
     NO_QUORUM = auto()
@@ -128,6 +128,7 @@ _NO_HEARTBEAT = "cannot renew its heartbeat"
 FAILED = "fails"
 """The hint of a campaign that is known to have failed."""
 APPLIES_SLOWLY = "applies a request slowly"
+QUERIES_SLOWLY = "waits for a slow SQL query of its datastore"
 LOSES_EVENTS = "loses audit events, since its audit backend fails"
 
 # A keyword lacks its first letter if some versions write that as a capital, as older ones of hashicorp/raft do.
@@ -135,6 +136,10 @@ PATTERNS = (
     _pattern(Kind.HEADING, "==> ", r"^(?:\* )?==> (?P<other>.{1,1024}) <==$"),  # head, tail and minikube
     _pattern(Kind.HEADING, "==== START logs", r"^==== START logs for container \S+ of pod \S{1,63}/(?P<other>\S+)"),  # kubectl
     _pattern(Kind.HINT, "Error in audit plugin", "", LOSES_EVENTS),
+    # These quote other messages, or stored objects. The first is from minikube, and the others from kine, the store of k3s.
+    _pattern(Kind.CRASHES, "Exiting due to ", r"Exiting due to (?P<other>[A-Z][A-Z\d_]{2,64}): (?P<error>.*)", _FATAL),
+    _pattern(Kind.HINT, "Slow SQL", rf"Slow SQL \(started: (?:.{{0,128}}?\(total time: {_DURATION})?", QUERIES_SLOWLY),
+    _pattern(Kind.HINT, "Slow SQL", rf"Slow SQL: {_GAP}?\bkine\b(?:.{{0,4096}} duration={_DURATION})?", QUERIES_SLOWLY),
     _pattern(Kind.TEMPORARY, "Starting temporary etcd"),
     _pattern(Kind.TEMPORARY, "starting an etcd server", r"data-dir\W{1,4}\S{0,255}/etcd-tmp\b"),
     _pattern(Kind.TEMPORARY, "embed: data dir = ", r"data dir = \S{0,255}/etcd-tmp\b"),

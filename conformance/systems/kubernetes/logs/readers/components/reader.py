@@ -21,7 +21,7 @@ from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.dates import complete_dates
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.documents import Record
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.entries import SIMULTANEOUS_S, Entry, Log
-from kubeproof.conformance.systems.kubernetes.logs.readers.components.errors import quote_error, quote_known_error
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.errors import quote_error, quote_known_error, shorten_error
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.headers import Message, read_line, read_record
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.headings import Heading
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.messages import Kind, MessageMatch
@@ -43,6 +43,8 @@ _FAILURES = (Kind.CRASHES, Kind.LOG_LOST, Kind.DAMAGED)
 _UNCLEAR = (Kind.SOME_LEASE, Kind.SOME_TERM, Kind.OTHER_RAFT)
 _SIGNS = (b"leaderelection.go", b" at term ")
 """Ordinary lines about leaders have these words, and audit events hardly ever."""
+_WRITERS = {"Last Start": "minikube start"}
+"""The sections of `minikube logs` that are not named after the program that has written them."""
 _LOGGER = re.compile(r"(?<![\w.])([\w.]{0,64}raft): ")
 
 
@@ -117,7 +119,8 @@ class ComponentLogs:
             messages = read_line(record) if isinstance(record, str) else read_record(record)
             for found, time, origin in messages:
                 if found and found.pattern.kind is Kind.HEADING:
-                    file.heading = Origin(file=found.groups["other"] or "")
+                    title = found.groups["other"] or ""
+                    file.heading = Origin(file=_WRITERS.get(title, title))
                     file.is_by_hand = False
                     continue
                 if time is not None:
@@ -181,7 +184,9 @@ def _make_entry(log: Log, line: int, found: MessageMatch, time: Time, pid: str) 
         hint = logger[1] if logger else "raft"
         other = other.lower()
     entry = Entry(log, line, pattern.kind, *time, pid, groups.get("member") or "", int(term) if term else None, other, hint)
-    if pattern.kind in _WITH_ERROR:
+    if error := groups.get("error"):
+        entry.error = shorten_error(error.strip())
+    elif pattern.kind in _WITH_ERROR:
         entry.error = quote_error(found.text, found.end)
     elif pattern.kind in (*_FAILURES, Kind.CORRUPT):
         entry.error = quote_error(found.text, len(found.text)) or other.strip()
