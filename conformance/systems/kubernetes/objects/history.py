@@ -23,7 +23,15 @@ from msgspec import ValidationError
 from kubeproof.conformance.systems.kubernetes.objects.amounts import Amounts
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, controller, name, namespace, taints, uid
 from kubeproof.conformance.systems.kubernetes.objects.quotas import reduce_headroom
-from kubeproof.conformance.systems.kubernetes.objects.states import OF, Objects, Store, Unrecorded, Version, iter_version_chain
+from kubeproof.conformance.systems.kubernetes.objects.states import (
+    OF,
+    Key,
+    Objects,
+    Store,
+    Unrecorded,
+    Version,
+    iter_version_chain,
+)
 from kubeproof.conformance.systems.kubernetes.objects.writes import WORKLOADS, Write
 
 if TYPE_CHECKING:
@@ -170,9 +178,13 @@ class History:
         if key is None:
             self.store.require_absence(kind)
             return []
+        return [value for value in self.list_namesakes(kind, key) if uid(value) == its_uid]
+
+    def list_namesakes(self, kind: str, key: Key) -> list[Object]:
+        """Return the known versions that a cache may have under a name, the oldest first. In a log, none proves no absence."""
         self.store.require_object(kind, key)
-        values = [version.write.new for version in self._iter_cached(self.store.latest[kind][key])]
-        return [value for value in reversed(values) if value and uid(value) == its_uid]
+        values = [version.write.new for version in self._iter_cached(self.store.latest[kind].get(key))]
+        return [value for value in reversed(values) if value]
 
     def is_from_slow_sync(self, write: Write) -> bool:
         """Whether a workload's controller may have based the latest write on a state that has been discarded.

@@ -273,9 +273,9 @@ class Objects:
         pods = self._read("pods", self._store.index.get(("pods", UNSETTLED, job), ()))
         return [pod for pod in pods if controller(pod) == job and _is_unsettled("pods", pod)]
 
-    def list_dependents(self, owner: str) -> list[Object]:
-        """Return the objects of all kinds that name the owner with a UID."""
-        values = [value for kind in self._list_kinds(OF, owner) for value in self._select(kind, OF, owner)]
+    def list_dependents(self, owner: str, *kinds: str) -> list[Object]:
+        """Return the objects of some kinds, or of all, that name the owner with a UID."""
+        values = [value for kind in kinds or self.list_kinds(OF, owner) for value in self._select(kind, OF, owner)]
         return [value for value in values if any(reference["uid"] == owner for reference in owners(value))]
 
     def list_on_node(self, kind: str, node: str) -> list[Object]:
@@ -325,7 +325,11 @@ class Objects:
 
     def list_in_namespace(self, its_namespace: str) -> list[Object]:
         """Return the objects of all kinds in a namespace."""
-        return [value for kind in self._list_kinds(IN, its_namespace) for value in self.all(kind, its_namespace)]
+        return [value for kind in self.list_kinds(IN, its_namespace) for value in self.all(kind, its_namespace)]
+
+    def list_kinds(self, index: str, value: str) -> list[str]:
+        """Return the kinds of which an index may have objects under a value."""
+        return [kind for kind in self._store.latest if (kind, index, value) in self._store.index]
 
     def list_everything(self) -> list[Object]:
         """Return the objects of all kinds."""
@@ -349,9 +353,6 @@ class Objects:
 
     def _overlay(self, kind: str, changes: Mapping[Key, Object | None]) -> Objects:
         return Objects({**self._changes, kind: {**self._changes.get(kind, {}), **changes}}, self._store, self.number)
-
-    def _list_kinds(self, index: str, value: str) -> list[str]:
-        return [kind for kind in self._store.latest if (kind, index, value) in self._store.index]
 
     def _look_up(self, kind: str, key: Key) -> Object | None:
         if self._changes and key in self._changes.get(kind, ()):

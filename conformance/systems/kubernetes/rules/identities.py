@@ -9,6 +9,7 @@ accept the write if it passes for any version that the cache could hold (`any_of
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from functools import partial
 
 from kubeproof.conformance.systems.kubernetes.objects.fields import (
@@ -40,7 +41,7 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import (
 )
 from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.objects.quotas import may_reject_claims, may_reject_pod
-from kubeproof.conformance.systems.kubernetes.objects.states import Objects
+from kubeproof.conformance.systems.kubernetes.objects.states import Objects, Unrecorded, make_object_key
 from kubeproof.conformance.systems.kubernetes.objects.writes import CREATES, DELETES, UPDATES, WORKLOADS, Write
 from kubeproof.conformance.systems.kubernetes.rules.replicas import (
     check_status,
@@ -56,10 +57,12 @@ from kubeproof.conformance.systems.kubernetes.rules.rule import (
     SCRIPT,
     Check,
     Mismatch,
+    all_of,
     any_of,
     converged,
     each_of,
     expect,
+    for_all,
     on,
 )
 
@@ -156,6 +159,16 @@ def ordinals_start_in_order(write: Write, history: History) -> Check:
             return Mismatch(f"one of {len(wanted)} ordinals from {wanted.start} on", ordinal, stateful_set)
         if ordinal == wanted.start or not _is_ordered(stateful_set):
             return True
+        try:
+            return check_predecessors(stateful_set, wanted)
+        except Unrecorded:
+            for other in range(wanted.start, ordinal):
+                versions = history.list_namesakes("pods", (namespace(stateful_set), f"{name(stateful_set)}-{other}"))
+                if versions and not any(is_available(pod, stateful_set, now) for pod in versions):
+                    return Mismatch("available predecessors", f"the unavailable ordinals {[other]}", stateful_set)
+            raise
+
+    def check_predecessors(stateful_set: Object, wanted: range) -> Check:
         available = {
             _parse_ordinal(pod) for pod in history.list_controlled_versions("pods", owner) if is_available(pod, stateful_set, now)
         }
@@ -173,60 +186,80 @@ def ordinals_start_in_order(write: Write, history: History) -> Check:
 def ordinals_end_in_order(write: Write, history: History) -> Check:
     """A StatefulSet deletes a running pod only to scale down or to update it: from the highest ordinal down to the partition,
     and no more at a time than it may have unavailable. Otherwise its members lose their quorum."""
-    owner = controller(write.value)
-    ordinal = _parse_ordinal(write.value)
-    if any(_parse_ordinal(pod) == ordinal and has_ended(pod) for pod in history.list_controlled_versions("pods", owner)):
+    pod = write.value
+    owner = controller(pod)
+    ordinal = _parse_ordinal(pod)
+    if any(map(has_ended, history.list_namesakes("pods", make_object_key(pod)))):
         return None
-    deleted = find_own_deletions(write, history)
 
-    def check(stateful_set: Object, cache: list[Object]) -> Check:
+    def iter_caches() -> Iterator[dict[int, Object]]:
         # A state from before the controller's own deletions justifies nothing.
-        pods = {_parse_ordinal(pod): known for pod in cache if (known := deleted.get(uid(pod), pod))}
-        wanted = _get_desired_ordinals(stateful_set)
-        now = history.now + history.skew_s
-        unavailable = {other for other in wanted if not is_available(pods.get(other), stateful_set, now)}
-        if ordinal in wanted:
-            return _check_update(stateful_set, pods, unavailable, write.value, history)
-        blocking = unavailable | {other for other in pods.keys() - wanted if other > ordinal}
-        if not is_available(pods.get(ordinal), stateful_set, now):
-            blocking |= {other for other, pod in pods.items() if other != ordinal and not is_healthy(pod)}
-        expected = "no higher surplus pod, and no unavailable one"
-        return expect(not blocking or not _is_ordered(stateful_set), expected, f"the ordinals {sorted(blocking)}", stateful_set)
+        deleted = find_own_deletions(write, history)
+        for cache in history.iter_recent_controlled("pods", owner):
+            yield {_parse_ordinal(other): known for other in cache if (known := deleted.get(uid(other), other))}
 
-    versions = reversed(history.list_cached_versions("statefulsets", owner))
-    return any_of(
-        check(stateful_set, cache) for stateful_set in versions for cache in history.iter_recent_controlled("pods", owner)
-    )
+    def check(stateful_set: Object) -> Check:
+        if ordinal not in _get_desired_ordinals(stateful_set):
+            if not _is_ordered(stateful_set):
+                return True
+            return any_of(_check_scale_down(stateful_set, pods, ordinal, history) for pods in iter_caches())
+        if not has_rolling_strategy(stateful_set):
+            return Mismatch("no update with the strategy OnDelete", "one", stateful_set)
+        if ordinal not in (updatable := _get_updatable_ordinals(stateful_set)):
+            return Mismatch(f"an update from the ordinal {updatable.start} on", ordinal, stateful_set)
+        return all_of(
+            lambda: expect(_is_old(pod, stateful_set, history), "a pod of an old revision", get_revision(pod), stateful_set),
+            lambda: any_of(_check_update(stateful_set, pods, pod, history) for pods in iter_caches()),
+        )
+
+    return any_of(map(check, reversed(history.list_cached_versions("statefulsets", owner))))
 
 
-def _check_update(stateful_set: Object, pods: dict[int, Object], unavailable: set[int], pod: Object, history: History) -> Check:
-    """Expect that a pod is the next one of a StatefulSet's rolling update."""
+def _is_old(pod: Object, workload: Object, history: History) -> bool:
+    return get_revision(pod) not in _find_latest_revisions(workload, history)
+
+
+def _find_unavailable(stateful_set: Object, pods: dict[int, Object], history: History) -> set[int]:
+    now = history.now + history.skew_s
+    return {ordinal for ordinal in _get_desired_ordinals(stateful_set) if not is_available(pods.get(ordinal), stateful_set, now)}
+
+
+def _check_scale_down(stateful_set: Object, pods: dict[int, Object], ordinal: int, history: History) -> Check:
+    """Expect that a surplus pod is the next one that an ordered StatefulSet deletes."""
+    surplus = pods.keys() - _get_desired_ordinals(stateful_set)
+    blocking = _find_unavailable(stateful_set, pods, history) | {other for other in surplus if other > ordinal}
+    if not is_available(pods.get(ordinal), stateful_set, history.now + history.skew_s):
+        blocking |= {other for other, pod in pods.items() if other != ordinal and not is_healthy(pod)}
+    return expect(not blocking, "no higher surplus pod, and no unavailable one", f"the ordinals {sorted(blocking)}", stateful_set)
+
+
+def _check_update(stateful_set: Object, pods: dict[int, Object], pod: Object, history: History) -> Check:
+    """Expect that an old pod is the next one of a StatefulSet's rolling update."""
     ordinal = _parse_ordinal(pod)
     wanted = _get_desired_ordinals(stateful_set)
-    latest = _find_latest_revisions(stateful_set, history)
-    if not has_rolling_strategy(stateful_set):
-        return Mismatch("no update with the strategy OnDelete", "one", stateful_set)
-    if ordinal not in _get_updatable_ordinals(stateful_set):
-        return Mismatch(f"an update from the ordinal {_get_updatable_ordinals(stateful_set).start} on", ordinal, stateful_set)
-    if get_revision(pod) in latest:
-        return Mismatch("a pod of an old revision", get_revision(pod), stateful_set)
+    unavailable = _find_unavailable(stateful_set, pods, history)
     limit = _get_rolling_update(stateful_set).get("maxUnavailable")
     higher = range(ordinal + 1, wanted.stop)
     # Without `rollingUpdate`, a server has no place for the default limit, which its controller may still apply.
     may_have_limit = limit or not _get_rolling_update(stateful_set)
     if may_have_limit and ordinal in unavailable and not _is_ordered(stateful_set):
         return True  # a broken pod does not wait for its turn (kubernetes#137666)
-    blocking = {other for other in higher if other in pods and is_active(pods[other]) and get_revision(pods[other]) not in latest}
-    if _is_ordered(stateful_set):
-        blocking |= pods.keys() - wanted
+    revisions = {other: get_revision(pods[other]) for other in higher if other in pods and is_active(pods[other])}
+    blocking = {other for other, revision in revisions.items() if revision == get_revision(pod)}
+    awaited: set[int] = set()
     # A controller without the feature gate MaxUnavailableStatefulSet ignores the limit.
     if not limit or len(unavailable) >= max(1, resolve_pod_limit(limit, len(wanted), rounds_up=False)):
-        blocking |= unavailable.intersection(wanted if _is_ordered(stateful_set) else higher)
+        awaited = unavailable.intersection(wanted if _is_ordered(stateful_set) else higher)
+    if _is_ordered(stateful_set):
+        blocking |= awaited | (pods.keys() - wanted)
+    blocking |= {other for other in awaited if not is_healthy(pods.get(other))}
+    if not blocking:
+        latest = _find_latest_revisions(stateful_set, history)
+        blocking = {other for other, revision in revisions.items() if revision not in latest}
     # Before 1.34, a Parallel update does not wait for minReadySeconds (stateful_set_control.go, isHealthy).
-    are_ready = all(is_healthy(pods.get(other)) and get_revision(pods[other]) in latest for other in blocking)
-    if blocking and are_ready and not _is_ordered(stateful_set) and not _are_nodes_since(history, (1, 34)):
+    if not blocking and not (awaited and _are_nodes_since(history, (1, 34))):
         return True
-    return expect(not blocking, "no pod that the update must wait for", f"the ordinals {sorted(blocking)}", stateful_set)
+    return Mismatch("no pod that the update must wait for", f"the ordinals {sorted(blocking | awaited)}", stateful_set)
 
 
 def _are_nodes_since(history: History, release: tuple[int, int]) -> bool:
@@ -238,18 +271,19 @@ def ordinals_keep_their_identity(write: Write, history: History) -> Check:
     """The pod of an ordinal has a host name of its own, and claims of its own that last. It has the present template, or below
     the partition that of the current revision. Otherwise a member returns as another, or without its data."""
     pod = write.value
-    revisions = {*map(name, history.objects.list_controlled(REVISIONS, controller(write.value)))}
 
     def lasts(claim: Object | None, stateful_set: Object) -> bool:
         # As in Kubernetes, the policy Retain is believed.
         is_owned_by_pod = any((owner["kind"], owner["name"]) == ("Pod", name(pod)) for owner in owners(claim))
         return not is_deleted(claim) and not (is_owned_by_pod and _deletes_claims(stateful_set, "whenScaled"))
 
-    def check(stateful_set: Object) -> Check:
-        for claim in _list_claim_names(stateful_set, pod):
-            cached = (state.get(CLAIMS, claim, namespace(pod)) for state in history.iter_recent_states(CLAIMS))
-            if claim not in list_claim_names(pod) or not any(lasts(version, stateful_set) for version in cached):
-                return Mismatch(f"the claim {claim} to exist, to last and to be used", f"a pod with {list_claim_names(pod)}")
+    def check_claim(stateful_set: Object, claim: str) -> Check:
+        cached = (state.get(CLAIMS, claim, namespace(pod)) for state in history.iter_recent_states(CLAIMS))
+        is_kept = claim in list_claim_names(pod) and any(lasts(version, stateful_set) for version in cached)
+        return expect(is_kept, f"the claim {claim} to exist, to last and to be used", f"a pod with {list_claim_names(pod)}")
+
+    def check_revision(stateful_set: Object) -> Check:
+        revisions = {*map(name, history.objects.list_controlled(REVISIONS, controller(pod)))}
         allowed = _find_latest_revisions(stateful_set, history)
         current = at(stateful_set, "status", "currentRevision")
         if current in revisions and _parse_ordinal(pod) not in _get_updatable_ordinals(stateful_set):
@@ -258,6 +292,12 @@ def ordinals_keep_their_identity(write: Write, history: History) -> Check:
             allowed.add(current)  # without a partition, Kubernetes goes by status.currentReplicas
         return expect(
             get_revision(pod) in allowed, f"the revision {' or '.join(sorted(allowed))}", get_revision(pod), stateful_set
+        )
+
+    def check(stateful_set: Object) -> Check:
+        return all_of(
+            lambda: for_all(_list_claim_names(stateful_set, pod), partial(check_claim, stateful_set)),
+            lambda: check_revision(stateful_set),
         )
 
     if pod["spec"].get("hostname") != name(pod):
@@ -436,6 +476,7 @@ def claims_follow_the_policy(history: History) -> Check:
     by=(STATEFUL_SET_CONTROLLER, DAEMON_SET_CONTROLLER),
     when=DELETES,
     reads=("pods", "statefulsets", "daemonsets"),
+    monotone="pods",
     source=PAGE,
 )
 def used_revisions_stay(write: Write, history: History) -> Check:
@@ -443,19 +484,26 @@ def used_revisions_stay(write: Write, history: History) -> Check:
     old ones as revisionHistoryLimit says. Otherwise a pod cannot come back with its template, or a rollback is impossible."""
     owner = controller(write.value)
     revision = get_revision(write.value) or name(write.value)
-    versions = history.list_cached_versions(WORKLOADS[write.actor], owner)
-    if {at(workload, "status", "currentRevision") for workload in versions} == {revision}:
-        return Mismatch("an unused revision", "the current one")
-    deleted = {uid(write.value), *find_own_deletions(write, history)}
-    kept = {
-        uid(other): other["data"] for other in history.list_controlled_versions(REVISIONS, owner) if uid(other) not in deleted
-    }
-    least = min((workload["spec"].get("revisionHistoryLimit", 10) for workload in versions), default=-1)
-    if len(kept) <= least and write.value["data"] not in kept.values():
-        return Mismatch(f"the latest and {least} old revisions to stay", len(kept), versions[-1])
-    caches = history.iter_recent_controlled("pods", owner)
-    users = ([name(pod) for pod in pods if get_revision(pod) == revision and not has_ended(pod)] for pods in caches)
-    return any_of(expect(not names, "an unused revision", f"that of {', '.join(names)}") for names in users)
+
+    def check_history() -> Check:
+        versions = history.list_cached_versions(WORKLOADS[write.actor], owner)
+        if {at(workload, "status", "currentRevision") for workload in versions} == {revision}:
+            return Mismatch("an unused revision", "the current one")
+        deleted = {uid(write.value), *find_own_deletions(write, history)}
+        kept = {
+            uid(other): other["data"] for other in history.list_controlled_versions(REVISIONS, owner) if uid(other) not in deleted
+        }
+        least = min((workload["spec"].get("revisionHistoryLimit", 10) for workload in versions), default=-1)
+        if len(kept) <= least and write.value["data"] not in kept.values():
+            return Mismatch(f"the latest and {least} old revisions to stay", len(kept), versions[-1])
+        return True
+
+    def check_pods() -> Check:
+        caches = history.iter_recent_controlled("pods", owner)
+        users = ([name(pod) for pod in pods if get_revision(pod) == revision and not has_ended(pod)] for pods in caches)
+        return any_of(expect(not names, "an unused revision", f"that of {', '.join(names)}") for names in users)
+
+    return all_of(check_history, check_pods)
 
 
 # ---- DaemonSets
@@ -519,8 +567,13 @@ def one_daemon_per_node(write: Write, history: History) -> Check:
         return None
 
     def check(daemon_set: Object, state: Objects) -> Check:
-        if not _is_eligible(state.get("nodes", get_target_node(pod), ""), daemon_set):
-            return Mismatch("a node that it selects and tolerates", get_target_node(pod), daemon_set)
+        return all_of(lambda: check_node(daemon_set, state), lambda: check_twins(daemon_set, state))
+
+    def check_node(daemon_set: Object, state: Objects) -> Check:
+        is_eligible = _is_eligible(state.get("nodes", get_target_node(pod), ""), daemon_set)
+        return expect(is_eligible, "a node that it selects and tolerates", get_target_node(pod), daemon_set)
+
+    def check_twins(daemon_set: Object, state: Objects) -> Check:
         rivals = [
             other
             for other in twins
@@ -539,9 +592,9 @@ def one_daemon_per_node(write: Write, history: History) -> Check:
             if get_revision(other) != get_revision(pod) and uid(other) not in recently_unavailable
         }
         surging &= {get_target_node(other) for other in new if not is_available(other, daemon_set, now + history.skew_s)}
-        most = resolve_pod_limit(
-            _get_rolling_update(daemon_set)["maxSurge"], len(_find_eligible_nodes(state, daemon_set)), rounds_up=True
-        )
+        most = _get_rolling_update(daemon_set)["maxSurge"]
+        if not isinstance(most, int):
+            most = resolve_pod_limit(most, len(_find_eligible_nodes(state, daemon_set)), rounds_up=True)
         return expect(
             get_target_node(pod) not in surging or len(surging) <= most,
             f"at most {most} nodes with two pods",
@@ -567,14 +620,16 @@ def daemons_stay_available(write: Write, history: History) -> Check:
         if has_ended(pod) or not was_always_available or not _may_stay(pod, daemon_set, state):
             return True
         served = {get_target_node(other) for other in others if is_available(other, daemon_set, history.now + history.skew_s)}
-        latest = _find_latest_revisions(daemon_set, history)
         # With a surge an old pod waits for the new one. Of other twins the older stays, whether it is available or not.
-        if get_target_node(pod) in served or any(
-            not _has_surge(daemon_set) or _are_alike(pod, twin, latest) for twin in _find_twins(pod, others)
-        ):
+        if get_target_node(pod) in served or _is_duplicate(pod, _find_twins(pod, others), daemon_set, history):
             return True
-        if not has_rolling_strategy(daemon_set) or get_revision(pod) in latest:
-            return Mismatch("a rolling update of an old pod", f"an available pod of {get_revision(pod)}", daemon_set)
+        return all_of(lambda: check_update(daemon_set), lambda: check_limit(daemon_set, state, served))
+
+    def check_update(daemon_set: Object) -> Check:
+        is_update = has_rolling_strategy(daemon_set) and _is_old(pod, daemon_set, history)
+        return expect(is_update, "a rolling update of an old pod", f"an available pod of {get_revision(pod)}", daemon_set)
+
+    def check_limit(daemon_set: Object, state: Objects, served: set[str]) -> Check:
         nodes = _find_eligible_nodes(state, daemon_set)
         missing = len(nodes - served) if get_target_node(pod) in nodes else len(nodes) - len(served)
         most = resolve_pod_limit(_get_rolling_update(daemon_set).get("maxUnavailable", 1), len(nodes), rounds_up=True)
@@ -584,9 +639,11 @@ def daemons_stay_available(write: Write, history: History) -> Check:
     return any_of(check(daemon_set, state) for state in history.iter_recent_states("nodes") for daemon_set in versions)
 
 
-def _are_alike(pod: Object, other: Object, latest: set[str]) -> bool:
-    """Whether two pods are both old or both new."""
-    return (get_revision(pod) in latest) == (get_revision(other) in latest)
+def _is_duplicate(pod: Object, twins: list[Object], daemon_set: Object, history: History) -> bool:
+    """Whether a pod has a twin that no surge accounts for. In a surge, one is old and the other new."""
+    if not _has_surge(daemon_set):
+        return bool(twins)
+    return any(_is_old(pod, daemon_set, history) == _is_old(twin, daemon_set, history) for twin in twins)
 
 
 @on_daemon(when=DELETES)
@@ -600,8 +657,7 @@ def new_daemons_stay(write: Write, history: History) -> Check:
     twins = _find_twins(pod, find_remaining_pods(write, history))
 
     def check(daemon_set: Object) -> Check:
-        latest = _find_latest_revisions(daemon_set, history)
-        if get_revision(pod) not in latest or any(not _has_surge(daemon_set) or _are_alike(pod, twin, latest) for twin in twins):
+        if _is_duplicate(pod, twins, daemon_set, history) or _is_old(pod, daemon_set, history):
             return True
         is_misplaced = not all(_may_stay(pod, daemon_set, state) for state in history.iter_recent_states("nodes"))
         return expect(is_misplaced, f"its pod on {get_target_node(pod)} to stay", "a deletion", daemon_set)

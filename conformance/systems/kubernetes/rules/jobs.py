@@ -43,6 +43,7 @@ from kubeproof.conformance.systems.kubernetes.rules.rule import (
     converged,
     each_of,
     expect,
+    for_all,
     on,
 )
 
@@ -313,16 +314,17 @@ def jobs_end_as_counted(write: Write, history: History) -> Check:
     elif all(_count(job, end) == _count(old, end) for end in ("succeeded", "failed")):
         return None
     done = _parse_indexes(at(job, "status", "completedIndexes"))
-    for end in "succeeded", "failed":
+
+    def check(end: str) -> Check:
         pods = [
             history.objects.get_by_uid("pods", pod_uid)
             for pod_uid in _get_uncounted_uids(job, end) - _get_uncounted_uids(old, end)
         ]
         ended = sum(is_deleted(pod) or at(pod, "status", "phase") == end.title() for pod in pods)
         total = done.bit_count() if end == "succeeded" and _is_indexed(job) else _count(old, end) + ended
-        if _count(job, end) != total:
-            return Mismatch(f"{total} {end} pods", _count(job, end))
-    return True
+        return expect(_count(job, end) == total, f"{total} {end} pods", _count(job, end))
+
+    return for_all(("succeeded", "failed"), check)
 
 
 @on_status(source=PAGE + "#terminal-job-conditions")

@@ -29,7 +29,7 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import (
     uid,
 )
 from kubeproof.conformance.systems.kubernetes.objects.history import History
-from kubeproof.conformance.systems.kubernetes.objects.states import Objects
+from kubeproof.conformance.systems.kubernetes.objects.states import IN, OF, Objects
 from kubeproof.conformance.systems.kubernetes.objects.writes import CREATES, DELETES, REMOVES, UPDATES, WORKLOADS, Write
 from kubeproof.conformance.systems.kubernetes.rules.rule import (
     REFERENCE,
@@ -39,6 +39,7 @@ from kubeproof.conformance.systems.kubernetes.rules.rule import (
     Mismatch,
     converged,
     expect,
+    for_all,
     on,
 )
 
@@ -83,10 +84,10 @@ def _blocks(dependent: Object | None, owner: str) -> bool:
     return any(reference["uid"] == owner and reference.get("blockOwnerDeletion") for reference in owners(dependent))
 
 
-def _find_known_dependents(history: History, owner: str, *, must_block: bool = False) -> list[Object]:
+def _find_known_dependents(history: History, owner: str, *kinds: str, must_block: bool = False) -> list[Object]:
     """Return the dependents that all caches have. The garbage collector overlooks one that it has not observed yet."""
     observed, present = (
-        {uid(value): value for value in state.list_dependents(owner) if not must_block or _blocks(value, owner)}
+        {uid(value): value for value in state.list_dependents(owner, *kinds) if not must_block or _blocks(value, owner)}
         for state in (history.oldest, history.objects)
     )
     return [value for dependent_uid, value in present.items() if dependent_uid in observed]
@@ -97,10 +98,13 @@ def owned_objects_stay(write: Write, history: History) -> Check:
     """The garbage collector deletes an object only if it has owners, all of which are removed, or in foreground deletion.
     Otherwise objects that are in use are lost."""
     value = write.old or {}
-    references = owners(write.old)
-    present = [reference for reference in references if history.before.find_owner(value, reference)]
-    live_owners = [reference for reference in present if not _has_waited(history, value, reference)]
-    return expect(references and not live_owners, "only removed or waiting owners", _name_all(live_owners) or "no owner")
+    expected = "only removed or waiting owners"
+
+    def check(reference: Object) -> Check:
+        is_live = history.before.find_owner(value, reference) and not _has_waited(history, value, reference)
+        return expect(not is_live, expected, _name_all([reference]))
+
+    return for_all(owners(value), check) if owners(value) else Mismatch(expected, "no owner")
 
 
 @on_collection(when=UPDATES)
@@ -109,8 +113,12 @@ def references_stay(write: Write, history: History) -> Check:
     outlives its owner."""
     kept = [reference["uid"] for reference in owners(write.new)]
     lost = [reference for reference in owners(write.old) if reference["uid"] not in kept]
-    live_owners = [reference for reference in lost if not is_deleted(history.before.find_owner(write.value, reference))]
-    return expect(not live_owners, "to lose only deleted owners", _name_all(live_owners)) if lost else None
+
+    def check(reference: Object) -> Check:
+        owner = history.before.find_owner(write.value, reference)
+        return expect(is_deleted(owner), "to lose only deleted owners", _name_all([reference]))
+
+    return for_all(lost, check)
 
 
 @on_collection(when=(UPDATES, REMOVES), monotone=("pods", *WORKLOADS.values()))
@@ -120,8 +128,13 @@ def owners_wait_for_dependents(write: Write, history: History) -> Check:
     removed = {*finalizers(write.old)} - {*finalizers(write.new)}
     if not removed & {ORPHAN, FOREGROUND} or write.request.method == "DELETE":
         return None
-    left = _find_known_dependents(history, uid(write.value), must_block=ORPHAN not in removed)
-    return expect(not left, "no dependent to wait for", _name_all(left))
+
+    def check(kind: str) -> Check:
+        left = _find_known_dependents(history, uid(write.value), kind, must_block=ORPHAN not in removed)
+        return expect(not left, "no dependent to wait for", _name_all(left))
+
+    kinds = history.objects.list_kinds(OF, uid(write.value))
+    return for_all(kinds, check) if kinds else True
 
 
 @on_collection(when=(DELETES, UPDATES))
@@ -200,9 +213,14 @@ def namespaces_end_empty(write: Write, history: History) -> Check:
     inherits the objects."""
     if write.new and items(write.old, "spec", "finalizers") == items(write.new, "spec", "finalizers"):
         return None
-    # Events expire without a request.
-    left = [value for value in history.objects.list_in_namespace(name(write.value)) if value.get("kind") != "Event"]
-    return expect(not left, "no objects in it", _name_all(left))
+
+    def check(kind: str) -> Check:
+        # Events expire without a request.
+        left = [value for value in history.objects.all(kind, name(write.value)) if value.get("kind") != "Event"]
+        return expect(not left, "no objects in it", _name_all(left))
+
+    kinds = history.objects.list_kinds(IN, name(write.value))
+    return for_all(kinds, check) if kinds else True
 
 
 @on("namespaces", by=NAMESPACES, when=UPDATES, reads="pods", needs=REFERENCE, source=EMPTYING)

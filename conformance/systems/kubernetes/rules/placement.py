@@ -53,7 +53,16 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import (
 from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.objects.states import Objects
 from kubeproof.conformance.systems.kubernetes.objects.writes import BINDS, DELETES, SCHEDULER, Write
-from kubeproof.conformance.systems.kubernetes.rules.rule import SCRIPT, Check, Mismatch, Rule, converged, expect, on
+from kubeproof.conformance.systems.kubernetes.rules.rule import (
+    SCRIPT,
+    Check,
+    Mismatch,
+    Rule,
+    converged,
+    expect,
+    for_all,
+    on,
+)
 from kubeproof.conformance.systems.kubernetes.rules.volumes import ATTACHMENTS, CLAIMS, VOLUMES, get_bound_volume
 
 SCHEDULING = "concepts/scheduling-eviction/"
@@ -70,13 +79,13 @@ class SchedulerCache(NamedTuple):
     """Bounds on what the scheduler knew when it chose a node.
 
     It knew the `pods` for certain, and the `objects` of other kinds. It may also have counted the `possible` versions of bound
-    pods, and may have assumed the `pending` pods on any node.
+    pods, and may have assumed the pods of `list_pending` on any node.
     """
 
     objects: Objects
     pods: Objects
     possible: Sequence[Object] = ()
-    pending: Sequence[Object] = ()
+    list_pending: Callable[[], Sequence[Object]] = tuple
 
     def find_node(self, pod: Object) -> Object | None:
         """Return the node of a pod."""
@@ -170,15 +179,18 @@ def _estimate_cache(pod: Object, history: History, *, is_mutual: bool) -> Schedu
             is_unknown = (labels(old), old["spec"]) != (labels(new), new["spec"]) if old else bool(node_of(new))
         if is_unknown:
             unknown.append(new)
-    bound = {uid(version) for version in versions if node_of(version)}
-    candidates = []
-    if history.skew_s and not is_mutual:
-        terms = items(pod, "spec", "affinity", "podAffinity", REQUIRED) + items(pod, "spec", "topologySpreadConstraints")
-        candidates = [other for term in terms for other in _list_candidates(term, pod, history.objects)] + versions
-    pending = [
-        other for other in candidates if not node_of(other) and uid(other) not in bound and is_for_scheduler(other, history)
-    ]
+    pending = partial(_list_pending, pod, versions, history)
     return SchedulerCache(history.objects, history.objects.exclude("pods", unknown), _select_placed(versions, pod), pending)
+
+
+def _list_pending(pod: Object, versions: list[Object], history: History) -> list[Object]:
+    """Return the peers of a pod whose bindings may be in flight. `versions` are those of recently written pods."""
+    if not history.skew_s:
+        return []
+    bound = {uid(version) for version in versions if node_of(version)}
+    terms = items(pod, "spec", "affinity", "podAffinity", REQUIRED) + items(pod, "spec", "topologySpreadConstraints")
+    candidates = [other for term in terms for other in _list_candidates(term, pod, history.objects)] + versions
+    return [other for other in candidates if not node_of(other) and uid(other) not in bound and is_for_scheduler(other, history)]
 
 
 # ---- the node alone
@@ -322,15 +334,16 @@ def _find_conflict_candidates(pod: Object, node: Object, cache: SchedulerCache) 
 def anti_affinity_is_kept(pod: Object, node: Object, cache: SchedulerCache) -> Check:
     """No two pods are in the same topology domain if the required anti-affinity of either forbids it.
     Otherwise the failure of one domain takes both."""
-    applies = bool(at(pod, "spec", "affinity", "podAntiAffinity", REQUIRED))
-    for other in _find_conflict_candidates(pod, node, cache):
-        for key in sorted(
-            find_anti_affinity_keys(pod, other, cache.objects) | find_anti_affinity_keys(other, pod, cache.objects)
-        ):
+
+    def check(other: Object) -> Check:
+        keys = find_anti_affinity_keys(pod, other, cache.objects) | find_anti_affinity_keys(other, pod, cache.objects)
+        for key in sorted(keys):
             if share_a_domain(key, node, cache.find_node(other)):
                 return Mismatch(f"another {key} than that of {namespace(other)}/{name(other)}", labels(node)[key])
-            applies = True
-    return applies or None
+        return True if keys else None
+
+    result = for_all(_find_conflict_candidates(pod, node, cache), check)
+    return True if result is None and at(pod, "spec", "affinity", "podAntiAffinity", REQUIRED) else result
 
 
 @_filter(f"{ASSIGNMENT}#inter-pod-affinity-and-anti-affinity")
@@ -344,15 +357,17 @@ def affinity_is_kept(pod: Object, node: Object, cache: SchedulerCache) -> Check:
         return [other for other in pods if all(_matches(term, pod, other, cache.objects) for term in terms)]
 
     keys = dict.fromkeys(term["topologyKey"] for term in terms)
+    if missing := keys.keys() - labels(node).keys():
+        return Mismatch(f"a {min(missing)} with a pod that its affinity selects", f"{name(node)} without one")
     certain = [cache.find_node(other) for other in keep_matching(cache.find_peers(pod, terms[0]))]
     possible = certain + [cache.find_node(other) for other in keep_matching(cache.possible)]
     has_peers = any(key in labels(other) for other in certain for key in keys)
     # A pod in flight may be anywhere, unless the same affinity ties it to these peers.
-    loose = [other for other in cache.pending if not has_peers or other["spec"].get("affinity") != pod["spec"]["affinity"]]
+    loose = [other for other in cache.list_pending() if not has_peers or other["spec"].get("affinity") != pod["spec"]["affinity"]]
     may_go_anywhere = keep_matching(loose if has_peers else [pod, *loose])
     for key in keys:
-        if key not in labels(node) or not (may_go_anywhere or any(share_a_domain(key, node, other) for other in possible)):
-            return Mismatch(f"a {key} with a pod that its affinity selects", labels(node).get(key, f"{name(node)} without one"))
+        if not (may_go_anywhere or any(share_a_domain(key, node, other) for other in possible)):
+            return Mismatch(f"a {key} with a pod that its affinity selects", labels(node)[key])
     return True
 
 
@@ -401,7 +416,7 @@ def skew_is_kept(pod: Object, node: Object, cache: SchedulerCache) -> Check:
         has_too_few_domains = len(sizes) < constraint.get("minDomains", 1)
         # The other domains lack this many pods for the skew to hold. The scheduler may have assumed pending pods there.
         shortfall = sum(max(0, own - skew - size) for size in sizes)
-        if has_too_few_domains or shortfall > _count(constraint, pod, cache.pending, {}).total():
+        if has_too_few_domains or shortfall > _count(constraint, pod, cache.list_pending(), {}).total():
             least = 0 if has_too_few_domains else min(sizes)
             return Mismatch(f"at most {least + skew} matching pods in the {key} {labels(node)[key]}", own)
     return True
@@ -446,7 +461,8 @@ def volumes_are_usable(pod: Object, node: Object, cache: SchedulerCache) -> Chec
                 if ours["iqn"] == theirs["iqn"] and not (ours.get("readOnly") and theirs.get("readOnly")):
                     return Mismatch(f"a node on which no other pod has {ours['iqn']}", f"{name(node)} with {name(other)}")
     ephemeral = [f"{name(pod)}-{volume['name']}" for volume in items(pod, "spec", "volumes") if "ephemeral" in volume]
-    for claim_name in list_claim_names(pod):
+
+    def check(claim_name: str) -> Check:
         claim = cache.objects.get(CLAIMS, claim_name, namespace(pod))
         if not claim or is_deleted(claim) or (claim_name in ephemeral and controller(claim) != uid(pod)):
             return Mismatch(f"its claim {claim_name}", "one that is deleted or of another pod" if claim else "none")
@@ -462,7 +478,9 @@ def volumes_are_usable(pod: Object, node: Object, cache: SchedulerCache) -> Chec
             for other in _select_placed(cache.pods.list_naming("pods", claim), pod):
                 if claim_name in list_claim_names(other) and cache.find_node(other):
                     return Mismatch("one pod", f"{name(other)} and {name(pod)}", claim)
-    return True if list_claim_names(pod) else None
+        return True
+
+    return for_all(list_claim_names(pod), check)
 
 
 @_filter("concepts/storage/storage-limits/", CLAIMS, VOLUMES, "csinodes", ATTACHMENTS, is_mutual=True)

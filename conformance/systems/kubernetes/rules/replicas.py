@@ -37,6 +37,7 @@ from kubeproof.conformance.systems.kubernetes.rules.rule import (
     SCRIPT,
     Check,
     Mismatch,
+    all_of,
     any_of,
     converged,
     each_of,
@@ -370,12 +371,20 @@ def recreated_after_the_end(write: Write, history: History) -> Check:
 def history_is_cleaned_up_safely(write: Write, history: History) -> Check:
     """A Deployment deletes only ReplicaSets without pods, and keeps as many old ones as revisionHistoryLimit says. Otherwise
     pods are lost, or a rollback is impossible."""
+    if replicas := min(map(get_spec_replicas, history.list_cached_versions("replicasets", uid(write.value))), default=0):
+        return Mismatch("a ReplicaSet without replicas", replicas)
     if not (versions := history.list_cached_versions("deployments", controller(write.value))):
         return None
-    known = {uid(pod) for pod in _list_unfinished_pods(history.oldest, [write.value])}
-    pods = sum(is_active(pod) and uid(pod) in known for pod in _list_unfinished_pods(history.objects, [write.value]))
-    if replicas := max(pods, min(map(get_spec_replicas, history.list_cached_versions("replicasets", uid(write.value))))):
-        return Mismatch("a ReplicaSet without replicas", replicas)
+    return all_of(lambda: _check_emptiness(write.value, history), lambda: _check_history_limit(write, versions, history))
+
+
+def _check_emptiness(replica_set: Object, history: History) -> Check:
+    known = {uid(pod) for pod in _list_unfinished_pods(history.oldest, [replica_set])}
+    pods = sum(is_active(pod) and uid(pod) in known for pod in _list_unfinished_pods(history.objects, [replica_set]))
+    return expect(not pods, "a ReplicaSet without replicas", pods)
+
+
+def _check_history_limit(write: Write, versions: list[Object], history: History) -> Check:
     deleted = {uid(write.value), *find_own_deletions(write, history)}
 
     def check(deployment: Object, cache: list[Object]) -> Check:
@@ -408,9 +417,10 @@ def new_pods_wait_as_specified(write: Write, history: History) -> Check:
         return None
     versions = _find_deployment_versions(write, history)
     got = write.value["spec"].get("minReadySeconds", 0)
-    replica_sets = history.objects.list_controlled("replicasets", controller(write.value))
-    if not write.creates and any(find_new_replica_set(version, replica_sets) is not write.new for version in versions):
-        return None
+    if not write.creates:
+        replica_sets = history.objects.list_controlled("replicasets", controller(write.value))
+        if any(find_new_replica_set(version, replica_sets) is not write.new for version in versions):
+            return None
     waits = [(version["spec"].get("minReadySeconds", 0), version) for version in versions]
     return any_of(expect(got == wait_s, f"minReadySeconds {wait_s}", got, version) for wait_s, version in waits)
 

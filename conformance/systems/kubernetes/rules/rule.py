@@ -6,15 +6,20 @@ controllers have nothing left to do. The function's name is the rule's id, and i
 
 A rule returns a `Check`: True if it holds, a `Mismatch` if not, and None if it does not apply. A rule about the converged
 state may instead yield a check for each object. Commands turn each mismatch into a finding, so that none hides another.
+
+In a log, a query for missing objects ends a rule. So a rule reads objects only when they can change its result, and joins
+independent demands with `all_of` or `for_all`.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
-from typing import Any, Literal, NamedTuple
+from operator import call
+from typing import Any, Literal, NamedTuple, TypeVar
 
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object
 from kubeproof.conformance.systems.kubernetes.objects.history import History
+from kubeproof.conformance.systems.kubernetes.objects.states import Unrecorded
 from kubeproof.impl.apiserver.messages import Request
 
 # ---- what a rule is checked on, besides the writes of single kinds
@@ -50,6 +55,7 @@ CONFORM = "conform"
 """A test of `kubeproof conform`, which knows when a component rests, has the hazards of releases, and can allocate devices."""
 
 DOCS = "https://kubernetes.io/docs/"
+_Value = TypeVar("_Value")
 
 
 class Outcome(NamedTuple):
@@ -112,6 +118,29 @@ def each_of(results: Iterable[Check]) -> Check:
     if mismatches:
         return mismatches[0]._replace(others=mismatches[1:])
     return combined
+
+
+def for_all(values: Iterable[_Value], check: Callable[[_Value], Check]) -> Check:
+    """Return the first mismatch among some values, even if logs lack the objects for others. Raises Unrecorded without one."""
+    combined: Check = None
+    missing = None
+    for value in values:
+        try:
+            result = check(value)
+        except Unrecorded as error:
+            missing = missing or error
+            continue
+        if isinstance(result, Mismatch):
+            return result
+        combined = combined or result
+    if missing:
+        raise missing
+    return combined
+
+
+def all_of(*demands: Callable[[], Check]) -> Check:
+    """Check independent demands in the manner of `for_all`."""
+    return for_all(demands, call)
 
 
 def list_mismatches(result: Check) -> list[Mismatch]:

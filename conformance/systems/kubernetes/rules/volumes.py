@@ -118,11 +118,13 @@ def volumes_keep_their_claim(write: Write, history: History) -> Check:
     if not old:
         is_suited = any(_may_bind(claim, write.old) for claim in history.list_cached_versions(CLAIMS, new))
         return expect(is_suited, "a claim that it satisfies", at(write.new, "spec", "claimRef", "name"))
+    if new:
+        return Mismatch(f"the claim with the UID {old}", new)
     has_another = any(
         at(claim, "spec", "volumeName") not in (None, name(write.old)) for claim in history.list_cached_versions(CLAIMS, old)
     )
     is_recycled = _get_reclaim_policy(write.old) == "Recycle" and not history.objects.get_by_uid(CLAIMS, old)
-    return expect(not new and (has_another or is_recycled), f"the claim with the UID {old}", new or "none")
+    return expect(has_another or is_recycled, f"the claim with the UID {old}", "none")
 
 
 @on_binding(CLAIMS, by=BINDER, reads=VOLUMES)

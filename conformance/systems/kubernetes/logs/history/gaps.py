@@ -15,6 +15,7 @@ from collections import defaultdict, deque
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from math import inf
+from typing import NoReturn
 
 from msgspec import Struct
 
@@ -55,6 +56,8 @@ class Reading(Struct, gc=False):
     """An object of which the logs may lack a version."""
     partial: str = ""
     """A kind of which the logs may lack objects, and in which the rule is monotone."""
+    missing: str = ""
+    """A kind of which a query has failed. The rule may have continued with its other demands."""
     seeks_excuse: bool = False
     """Whether the write has broken the rule already, so that an assumption can only lead to a doubt."""
 
@@ -169,7 +172,7 @@ class RecordedStore(Store):
         reading.queries.append((kind, among))
         if not self._has_all(kind, index, value):
             if kind not in reading.monotone:
-                raise Unrecorded(kind)
+                self._fail_query()
             reading.partial = kind
         if reading.doubt is None and (uncertain := self._uncertain[kind]):
             doubted = [key for key in uncertain.keys() & among.keys() if uncertain[key] > reading.observed]
@@ -177,10 +180,12 @@ class RecordedStore(Store):
                 reading.doubt = kind, min(doubted)
 
     def require_object(self, kind: str, key: Key) -> None:
-        self.reading.queries.append((kind, (key,)))
-        if self._uncertain[kind].get(key, 0) > self.reading.observed:
+        is_uncertain = self._uncertain[kind].get(key, 0) > self.reading.observed
+        if is_uncertain or key in self.latest[kind]:  # Otherwise it is a query of absence.
+            self.reading.queries.append((kind, (key,)))
+        if is_uncertain:
             if key not in self.latest[kind]:
-                raise Unrecorded(kind)
+                self._fail_query()
             self.reading.doubt = kind, key
 
     def require_previous(self, write: Write, number: int) -> None:
@@ -196,8 +201,13 @@ class RecordedStore(Store):
         if self._has_all(kind, IN, key[0]) if key else self._has_all(kind, "", ""):
             return
         if key is None or kind != "nodes" or not self.reading.seeks_excuse or (ON, key[1]) not in self._created:
-            raise Unrecorded(kind)
+            self._fail_query()
         self.reading.doubt = kind, ("", key[1])  # The state precedes the node's creation.
+
+    def _fail_query(self) -> NoReturn:
+        """Withdraw the latest query, since no result rests on it."""
+        self.reading.missing, _ = self.reading.queries.pop()
+        raise Unrecorded(self.reading.missing)
 
     def list_read(self, reading: Reading) -> list[Version]:
         """Return the latest versions of the objects that a rule has read."""

@@ -231,14 +231,19 @@ class Tallies:
             if write.old is not None:
                 self._store.require_previous(write, self._cluster.count)
             finding = rule.holds(write, self._cluster)
-        except Unrecorded as missing:
-            tally.skipped[_describe_missing(str(missing))] += 1
+        except Unrecorded as error:
+            tally.skipped[_describe_missing(str(error))] += 1
             return
         if isinstance(finding, Mismatch):
             if (rule.actors and not known_actor) or not (write.time or write.change == BINDS):
                 tally.skipped["no audit log tells who has written, and when"] += 1
                 return
-            if (doubt := self._reconsider(rule, write)) is not None:
+            missing = reading.missing
+            doubt = self._reconsider(rule, write)
+            if missing and doubt != "":  # A part of a rule can only prove a violation.
+                tally.skipped[_describe_missing(missing)] += 1
+                return
+            if doubt is not None:
                 self._add_suspect(rule, finding, write, place, doubt)
         if lacking := reading.doubt[0] if reading.doubt else reading.partial:
             tally.skipped[_describe_missing(lacking)] += 1
