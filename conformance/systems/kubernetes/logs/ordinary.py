@@ -95,7 +95,7 @@ def add_ordinary_logs(
         # Where audit logs tell whether two processes have written, what these have believed is no violation.
         audited_span = (audited[0].first.time, audited[-1].last.time) if audited and ONE_LEADER in account.checked else None
         check_lease(beliefs, outcomes, audited_span)
-        leases.draw_beliefs(beliefs, timeline, {entry for entry, _ in outcomes.violations}, is_audited=bool(audited))
+        leases.draw_beliefs(beliefs, timeline, {entry for entry, _ in outcomes.violations})
     campaigns.draw_lease_errors(logs, by_lease, of_starts, timeline)
     if not needs and not found.events and not outcomes.checked:
         kinds = {entry.kind for log in logs for entry in log.entries}

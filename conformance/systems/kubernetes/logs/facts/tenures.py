@@ -7,6 +7,7 @@ them on the timeline.
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
@@ -31,6 +32,10 @@ class Tenure:
     holder: str
     first: Line
     last: Line
+    is_anonymous: bool = False
+    """Whether the updates have no bodies. The holder is then their sender's address, which successive processes may share."""
+    pauses: Sequence[tuple[Line, Line]] = ()
+    """The anonymous renewals between which others are missing."""
 
 
 @dataclass(slots=True)

@@ -67,6 +67,8 @@ class Event(NamedTuple):
     subresource: str
     code: int
     error: str
+    causes: list[str]
+    """The reasons in the details of the error, such as NamespaceTerminating."""
     is_denied: bool
     """Whether authorization has rejected it. Admission answers with 403, too."""
     request: bytes
@@ -89,10 +91,19 @@ class _User(Struct, frozen=True):
     username: str = ""
 
 
+class _Cause(Struct, frozen=True):
+    reason: str = ""
+
+
+class _Details(Struct, frozen=True):
+    causes: list[_Cause] | None = None
+
+
 class _Status(Struct, frozen=True):
     code: int = 0
     reason: str = ""
     message: str = ""
+    details: _Details | None = None
 
 
 class _Annotations(Struct, frozen=True):
@@ -184,6 +195,7 @@ def _decode_event(place: Place, text: bytes) -> Event:
         subresource=reference.subresource,
         code=status.code,
         error=status.message or status.reason,
+        causes=[cause.reason for cause in (status.details or _Details()).causes or ()],
         is_denied=line.annotations is not None and line.annotations.decision == "forbid",
         request=bytes(line.request_object),
         content=content,

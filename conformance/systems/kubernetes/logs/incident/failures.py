@@ -46,6 +46,9 @@ class FailedRequests:
         # A disruption budget rejects evictions with 429 by design, and a probe of /readyz fails at each start.
         if not _has_failed(event) or not event.target.resource or event.subresource == "eviction":
             return
+        # Controllers try to replace what the deletion of a namespace removes, and expect this response.
+        if "NamespaceTerminating" in event.causes:
+            return
         failure = Failures(event, event.time)
         if event.is_denied and event.user.startswith("system:") and not event.impersonator:
             runs = self._denials[_get_access(event)]

@@ -2,17 +2,19 @@
 
 There are two sources. A component's own log shows when it believed that it held the Lease (a `Belief`). An audit log shows who
 really held it (a `Tenure`), and what a former leader still wrote afterwards (`Unfenced`). ordinary.py draws the first, and
-verdicts.py the others.
+verdicts.py then adds the others.
 """
 
 from __future__ import annotations
 
 import re
 from bisect import bisect_left, bisect_right
-from collections.abc import Callable, Collection, Sequence
+from collections.abc import Callable, Collection, Iterator, Sequence
+from dataclasses import replace
 from itertools import pairwise
 from math import inf
 
+from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import CLOCKS_DIFFER_S
 from kubeproof.conformance.systems.kubernetes.logs.facts.tenures import Tenure, Unfenced
 from kubeproof.conformance.systems.kubernetes.logs.incident.timeline import (
     Band,
@@ -31,14 +33,13 @@ from kubeproof.conformance.systems.kubernetes.logs.readers.components.messages i
 
 RENEWING_S = 120.0
 """A failed request at most this long before a leader gives up is one of its last attempts to renew its Lease."""
+LEASE_S = 15.0
+"""The default duration of a Lease. A shorter pause of its renewals is only a warning."""
 _UUID = re.compile(r"_[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$")
 
 
-def draw_beliefs(beliefs: Sequence[Belief], timeline: Timeline, wrong: Collection[Entry], *, is_audited: bool) -> None:
-    """Add what the candidates for one Lease have logged. `wrong` are the lines that complete violations.
-
-    If the Lease `is_audited`, the audit log tells better who has acquired it.
-    """
+def draw_beliefs(beliefs: Sequence[Belief], timeline: Timeline, wrong: Collection[Entry]) -> None:
+    """Add what the candidates for one Lease have logged. `wrong` are the lines that complete violations."""
     lease = shorten_lease_name(beliefs[0].lease)
     subject = f"Lease {beliefs[0].lease}"
     overlapping = dict(find_overlapping_beliefs(beliefs))
@@ -54,15 +55,12 @@ def draw_beliefs(beliefs: Sequence[Belief], timeline: Timeline, wrong: Collectio
         if previous is not None and previous.is_given_up and previous.last.time < first.time:
             gap = f"at least {format_time_span(first.time - previous.last.time)} without a leader"
             what += f", after {gap}"
-            if not is_audited:
-                timeline.add(
-                    f"no holder of {lease}", Band(previous.last.time, first.time, "gap", gap, (first.log.path, first.line))
-                )
+            timeline.add(f"no holder of {lease}", Band(previous.last.time, first.time, "gap", gap, (first.log.path, first.line)))
         elif previous is not None and previous.last.time <= first.time and previous.name != name:
             what += ", whose log does not say when it gave the Lease up"
         if first.kind is Kind.ACQUIRES:
-            severity = Severity.FAILOVER if previous and not is_audited else Severity.NONE
-            timeline.add(name, make_mark(first, Weight.DRAWN if is_audited else Weight.LEADER, what, severity, subject))
+            severity = Severity.FAILOVER if previous else Severity.NONE
+            timeline.add(name, make_mark(first, Weight.LEADER, what, severity, subject))
         # A holder that has logged no end has held the Lease until its successor acquired it, at most.
         ends = []
         if belief.restart:
@@ -105,20 +103,46 @@ def _list_last_errors(belief: Belief) -> list[Entry]:
 
 
 def draw_tenures(tenures: Sequence[Tenure], timeline: Timeline, place: Callable[[int], Place]) -> None:
-    """Add the holders of one Lease, each from its first renewal to its last."""
+    """Add the holders of one Lease, and the times without a renewal."""
     lease = shorten_lease_name(tenures[0].lease)
-    for previous, tenure in pairwise([None, *[period for period in tenures if period.holder]]):
+    subject = f"Lease {tenures[0].lease}"
+    logged = sorted(timeline.failovers[subject])
+    for previous, tenure in pairwise([None, *_split_at_pauses(tenures)]):
         assert tenure is not None
         name = _name_lane(tenure.holder, lease)
         first = tenure.first
-        what = f"{name} holds Lease {lease}"
-        if previous is not None:
-            gap = f"{format_time_span(max(0.0, first.time - previous.last.time))} without a renewal"
-            timeline.add(f"no holder of {lease}", Band(previous.last.time, first.time, "gap", gap, place(previous.last.place)))
-            what = f"{name} acquires Lease {lease} from {_strip_uuid(previous.holder)}, after {gap}"
         timeline.add(name, Band(first.time, tenure.last.time, "leader", f"Lease {lease}", place(first.place)))
-        weight, severity = (Weight.LEADER, Severity.FAILOVER) if previous else (Weight.HINT, Severity.NONE)
-        timeline.add(name, Mark(first.time, weight, what, place(first.place), severity, f"Lease {tenure.lease}"))
+        mark = Mark(first.time, Weight.HINT, f"{name} holds Lease {lease}", place(first.place), subject=subject)
+        if previous is None:
+            timeline.add(name, mark)
+            continue
+        seconds = max(0.0, first.time - previous.last.time)
+        gap = f"{format_time_span(seconds)} without a renewal"
+        lane = f"no renewal of {lease}"
+        what = f"{name} updates Lease {lease}, after {gap}"
+        if bisect_left(logged, first.time - CLOCKS_DIFFER_S) < bisect_right(logged, first.time + CLOCKS_DIFFER_S):
+            severity = Severity.NONE  # The new leader's own log has this failover already.
+        elif tenure.is_anonymous and tenure.holder == previous.holder:
+            what += "; the audit log does not tell whether its holder has changed"
+            severity = Severity.FAILOVER if seconds >= LEASE_S else Severity.WARNING
+        else:
+            lane = f"no holder of {lease}"
+            what = f"{name} acquires Lease {lease} from {_strip_uuid(previous.holder)}, after {gap}"
+            severity = Severity.FAILOVER
+        weight = Weight.LEADER if severity is Severity.FAILOVER else Weight.HINT
+        timeline.add(lane, Band(previous.last.time, first.time, "gap", gap, place(previous.last.place)))
+        timeline.add(name, mark._replace(weight=weight, what=what, severity=severity))
+
+
+def _split_at_pauses(tenures: Sequence[Tenure]) -> Iterator[Tenure]:
+    """Yield the periods in which a holder has renewed its Lease without a pause."""
+    for tenure in tenures:
+        first = tenure.first
+        for before, after in tenure.pauses:
+            yield replace(tenure, first=first, last=before)
+            first = after
+        if tenure.holder:
+            yield replace(tenure, first=first)
 
 
 def draw_unfenced(unfenced: Unfenced, tenures: Sequence[Tenure], timeline: Timeline, place: Callable[[int], Place]) -> None:

@@ -101,6 +101,8 @@ class Timeline:
 
     def __init__(self) -> None:
         self._lanes: dict[str, list[Mark | Band]] = defaultdict(list)
+        self.failovers: dict[str, list[float]] = defaultdict(list)
+        """The times of the changes of leader, by their subject."""
 
     def add(self, lane: str, item: Mark | Band) -> None:
         """Add a mark or a band to a lane, unless its date is implausible."""
@@ -108,6 +110,8 @@ class Timeline:
             item = item._replace(subject=lane)
         if is_plausible(item[0]):
             self._lanes[lane].append(item)
+            if isinstance(item, Mark) and item.severity is Severity.FAILOVER:
+                self.failovers[item.subject].append(item.time)
 
     def build_incident(self, files: Sequence[str] = ()) -> Incident:
         """Return the field `incident` of a result. `files` are its audit logs and watches."""

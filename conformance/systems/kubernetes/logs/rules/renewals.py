@@ -10,8 +10,9 @@ from __future__ import annotations
 from bisect import bisect_right
 from collections import defaultdict
 from collections.abc import Iterable
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from functools import partial
+from statistics import median_low
 
 from kubeproof.conformance.systems.kubernetes.logs.facts import facts
 from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import Window, format_timestamp
@@ -27,6 +28,10 @@ from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Shared
 
 LONGEST_PAUSE_S = 60.0
 """Between two updates that are further apart, another process may have held the Lease through a server whose log is missing."""
+RETRY_PERIOD_S = 2.0
+"""The default time between two renewals (--leader-elect-retry-period)."""
+PAUSE_PERIODS = 3
+"""Renewals that are more than this many of their usual periods apart have a pause between them."""
 
 
 @dataclass(slots=True)
@@ -37,6 +42,28 @@ class _Updates:
     first: Request
     last: Request
     since: int = 0
+    count: int = 1
+    distant: list[tuple[Line, Line]] = field(default_factory=list)
+    """The successive updates that have a pause between them if the period is the default."""
+
+    def extend(self, request: Request) -> None:
+        """Add the next update."""
+        if self.last is self.first and request.expected > self.first.expected:
+            self.since = request.expected
+        if request.ended - self.last.ended > PAUSE_PERIODS * RETRY_PERIOD_S:
+            self.distant.append((_locate(self.last), _locate(request)))
+        self.last = request
+        self.count += 1
+
+    def list_pauses(self) -> list[tuple[Line, Line]]:
+        """Return the updates around each pause. The period may be longer than the default, such as 26 s on OpenShift."""
+        lengths = [after.time - before.time for before, after in self.distant]
+        period_s = median_low(lengths + [RETRY_PERIOD_S] * (self.count - len(lengths)))
+        return [(before, after) for before, after in self.distant if after.time - before.time > PAUSE_PERIODS * period_s]
+
+
+def _locate(request: Request) -> Line:
+    return Line(request.ended, request.place)
 
 
 class Renewals(Candidates):
@@ -60,15 +87,15 @@ class Renewals(Candidates):
             updates = self._updates[renewal.name]
             identity = self.processes.make_identity(request.actor)
             if updates and updates[-1].identity == identity and request.ended - updates[-1].last.ended < LONGEST_PAUSE_S:
-                if updates[-1].last is updates[-1].first and request.expected > updates[-1].first.expected:
-                    updates[-1].since = request.expected
-                updates[-1].last = request
+                updates[-1].extend(request)
             else:
                 updates.append(_Updates(identity, request, request))
         for lease, updates in self._updates.items():
             for period in updates:
-                lines = [Line(request.ended, request.place) for request in (period.first, period.last)]
-                self.tenures.append(Tenure(lease, self._name_process(period), *lines))
+                lines = _locate(period.first), _locate(period.last)
+                self.tenures.append(
+                    Tenure(lease, self._name_process(period), *lines, is_anonymous=True, pauses=period.list_pauses())
+                )
 
     def changed(self, version: Version, _known: Version | None) -> None:
         if version.write is not None and version.life.resource not in UNGUARDED:
