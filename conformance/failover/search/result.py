@@ -131,6 +131,9 @@ def explore_files(
     most = None if "replicas" in stated or limits.has_time_limit else STATES_MAX
     done = _run_searches(plan.searches, partial(_run_size, name, forbidden, limits, how), most)
     account = _merge_accounts(plan, done)
+    for invariant in expected.configured:
+        if invariant.written_kinds:
+            account.outside[invariant.name] = f"it reads {invariant.written_kinds[0].plural}, which only `manifests` has"
     looked_for = {hazard.id for searched in done for hazard in searched.details.observable or ()}
     for hazard in forbidden:
         if hazard not in looked_for and not any(hazard in searched.scenario.forbid for searched in done):

@@ -8,7 +8,7 @@ from dataclasses import dataclass, replace
 from fnmatch import fnmatchcase
 from typing import Any
 
-from kubeproof.conformance.run.names import explain_unknown_value
+from kubeproof.conformance.run.names import explain_unknown_value, suggest_similar
 from kubeproof.conformance.run.verdict import InvalidInput, shortened
 from kubeproof.conformance.systems.kubernetes.host.libraries import LIBRARIES
 from kubeproof.conformance.systems.kubernetes.inputs.decoding import find_pod_template
@@ -136,7 +136,11 @@ class Invariant:
         by_name = {name: kind for kind in sorted(known, key=lambda kind: not kind.group) for name in list_names(kind)}
 
         def find_kind(name: str, where: str) -> Kind:
-            if not (kind := by_name.get(name.lower())):
+            kind = by_name.get(name.lower())
+            if kind is None and kinds is None:
+                hint = suggest_similar(name, dict.fromkeys(other.plural for other in known))
+                raise self.make_error(f"{where}: expected a kind of manifests, or a custom NAME.GROUP, got {name!r}{hint}")
+            if kind is None:
                 raise self.make_error(f"{where}: {explain_unknown_value(name, dict.fromkeys(kind.plural for kind in known))}")
             # Strategies have functions, which another process cannot receive.
             return Kind(*kind[:4], namespaced=kind.namespaced)
