@@ -295,13 +295,14 @@ BLOCKS = {
     "headless": ([web(), service()], [web(), change(service(), clusterIP="None")]),
     "job": [[web(), yaml.safe_load(make_job(image).strip("-\n"))] for image in "ab"],
     "stateful": [[change(b.workload("db", 1, "StatefulSet"), serviceName=name)] for name in "ab"],
+    "large": ([web()], [web(replicas=10_001)]),
     "gap": ([web()], [GATED]),
     "selector": ([web(), service()], relabel([web(), service()])),
     "claim": ([web(pod=MOUNTS_CLAIM), change(claim(), volumeName="a")], [web(pod=MOUNTS_CLAIM), change(claim(), volumeName="b")]),
 }
 
 
-@pytest.mark.parametrize("name", list_cases(BLOCKS, "violation", "selector"))
+@pytest.mark.parametrize("name", list_cases(BLOCKS, "large", "violation", "selector"))
 def test_each_block_prints_the_entry_that_accepts_it(name):
     propose(*BLOCKS[name])
     write(configure(events='"rollout", "drain"'))

@@ -188,6 +188,7 @@ def _add_outcome(first: Outcome, other: Outcome) -> Outcome:
         first.seconds + other.seconds,
         tuple(dict.fromkeys([*first.losses, *other.losses])),
         first.is_blocked or other.is_blocked,
+        (*first.undecided, *other.undecided),
     )
 
 
@@ -333,19 +334,24 @@ class _Plan:
         violated = {found.violation.property for found in counterexamples}
         names = violated.union(*[result.checked for result in apart.values()])
         checked = tuple([name for name in dict.fromkeys([*PROPERTIES, *sorted(names)]) if name in names])
+        gaps = dict(self._list_gaps(apart, checked))
+        undecided = [
+            (gap, self._list_refs(task)) for gap, tasks in gaps.items() for task in tasks if gap.kind is not GapKind.FAILED_WORK
+        ]
         return Outcome(
             event,
             checked,
             tuple(sorted(counterexamples, key=lambda found: checked.index(found.violation.property))),
-            tuple(self._list_gaps(apart, checked)),
+            tuple(gaps),
             tuple(dict.fromkeys([ref for result in apart.values() for ref in result.outages])),
             sum(result.states for result in everything),
             sum(result.seconds for result in everything),
             tuple(dict.fromkeys(losses)),
             is_blocked="upgrade" in event and "drain_ends" in violated and len(apart) > 1,
+            undecided=tuple(undecided),
         )
 
-    def _list_gaps(self, apart: Mapping[Task, Examination], checked: Sequence[str]) -> Iterator[Gap]:
+    def _list_gaps(self, apart: Mapping[Task, Examination], checked: Sequence[str]) -> Iterator[tuple[Gap, list[Task]]]:
         """Yield the gaps of an event's tasks. Those with the same cause share one."""
         causes: dict[tuple[GapKind, str], list[Task]] = {}
         for task, examination in apart.items():
@@ -359,11 +365,13 @@ class _Plan:
             undecided = {name for task in tasks for name in apart[task].unfinished | apart[task].crowded}
             is_entangled = any(apart[task].is_entangled for task in tasks)
             names = tuple([name for name in checked if is_entangled or name in undecided])
-            yield Gap(kind, template.replace("{}", self._name_workloads(tasks)), names)
+            yield Gap(kind, template.replace("{}", self._name_workloads(tasks)), names), tasks
+
+    def _list_refs(self, task: Task) -> tuple[Ref, ...]:
+        return tuple([self._workloads[number].ref for number in task.workloads if not self._workloads[number].is_load])
 
     def _name_workloads(self, tasks: Sequence[Task]) -> str:
-        workloads = [self._workloads[number] for task in tasks for number in task.workloads]
-        names = [str(workload.ref) for workload in workloads if not workload.is_load]
+        names = [str(ref) for task in tasks for ref in self._list_refs(task)]
         return join_with_and(
             names if len(names) <= NAMES_MAX + 1 else [*names[:NAMES_MAX], f"{len(names) - NAMES_MAX} other workloads"]
         )

@@ -203,6 +203,8 @@ class Outcome:
     """Unless the problem is strict, `properties` only say whether anything worse can happen."""
     is_blocked: bool = False
     """Whether one group blocks an upgrade that was explored without it for the others. They may then converge otherwise."""
+    undecided: tuple[tuple[Gap, tuple[Ref, ...]], ...] = ()
+    """The workloads of each search that was too large, with its gap."""
 
     @property
     def properties(self) -> dict[str, Verdict]:

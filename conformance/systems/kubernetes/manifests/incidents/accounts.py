@@ -39,7 +39,9 @@ UNFINISHED = "the search of the deployed version did not finish, and needs a lon
 
 def build_account(outcome: Outcome, inputs: Inputs, inheritance: Inheritance, *, only_new: bool) -> Account:
     """Return the account of an event. With `only_new`, the risks and omissions of the deployed version are no gaps."""
-    account = Account([*outcome.checked], gaps=[*inputs.gaps, *outcome.gaps], outside=dict(_list_outside(outcome)))
+    account = Account([*outcome.checked], gaps=[*inputs.gaps], outside=dict(_list_outside(outcome)))
+    for gap in outcome.gaps:
+        account.extend(_account_for_search(outcome, inputs, gap) if only_new else Account(gaps=[gap]))
     inherited = inputs.inherited if only_new else ()
     account.extend(_account_for_facts(outcome, inputs, inherited))
     if not outcome.checked:
@@ -59,7 +61,8 @@ def build_account(outcome: Outcome, inputs: Inputs, inheritance: Inheritance, *,
         if not inexact.isdisjoint(example.workloads):
             account.outside[name] = "it fails for an owner of pods that is only roughly modelled"
         elif example.identity in inheritance.undecided:
-            account.gaps.append(Gap(GapKind.UNSETTLED, f"{violation.message}, which may not be new: {UNFINISHED}", (name,)))
+            doubt = f"{violation.message}, which may not be new: {UNFINISHED}"
+            account.gaps.append(Gap(GapKind.UNSETTLED, f"{doubt}. {advise_acceptance(name, example.subject)}", (name,)))
         elif not violation.excuse and (
             guessed := [ref for ref in (*list_concerned(example), *example.group) if ref in inputs.guessed]
         ):
@@ -72,6 +75,17 @@ def build_account(outcome: Outcome, inputs: Inputs, inheritance: Inheritance, *,
             if violation.excuse:
                 account.outside[name] = f"its violation is accepted: {violation.excuse.effect}"
     return account
+
+
+def _account_for_search(outcome: Outcome, inputs: Inputs, gap: Gap) -> Account:
+    """Return a gap of the search, unless the user accepts by name that a workload of each of its groups is left out."""
+    groups = [refs for other, refs in outcome.undecided if other == gap]
+    if not (groups and all(groups)):
+        return Account(gaps=[gap])
+    for refs in groups:
+        if not any(entry.name and entry.covers(LEFT_OUT, outcome.event, refs) for entry in inputs.accepted):
+            return Account(gaps=[gap._replace(reason=f"{gap.reason}. {advise_acceptance(LEFT_OUT, refs[0])}")])
+    return Account([RENDERED], outside=dict.fromkeys(gap.properties or (), f"it is accepted that {gap.reason}"))
 
 
 def _select_reported(outcome: Outcome, inheritance: Inheritance) -> Iterator[Counterexample]:
