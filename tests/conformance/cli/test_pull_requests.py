@@ -203,11 +203,12 @@ def test_searches_that_use_all_their_time_leave_some_for_the_base_and_for_other_
 
     def explore_until_limit(problem, events, limits, **options):
         exploration = explore(problem, events, limits, **options)
-        now[0] += limits.check_time() + 1
+        if problem.old:
+            now[0] += limits.check_time() + 1
         return exploration
 
     monkeypatch.setattr("kubeproof.conformance.commands.verify.job.Limits", partial(Limits, clock=lambda: now[0]))
-    monkeypatch.setattr("kubeproof.conformance.systems.kubernetes.manifests.incidents.results.explore", explore_until_limit)
+    monkeypatch.setattr("kubeproof.conformance.systems.kubernetes.manifests.explorer.explore", explore_until_limit)
     commit({"a/web.yaml": SINGLE, "b/web.yaml": BOTH})
     write({"a/web.yaml": SINGLE.replace("image: ", "image: other-"), "b/web.yaml": BOTH.replace("image: ", "image: other-")})
     assert verify("--base HEAD --time-limit 10000") == {"a": "holds", "b": "holds"}
@@ -265,7 +266,7 @@ def test_each_side_has_its_own_values():
     commit(CHART | {"live.yaml": "tag: a\nreplicas: 2"} | configure(entry % "live.yaml"))
     write({"live.yaml": "tag: b\nreplicas: 1"})
     assert [*verify("--base HEAD --sarif out.sarif").values()] == ["violated"]
-    assert annotated_places() == [("live.yaml", 2)]
+    assert annotated_places() == [("live.yaml", 2), ("charts/web/templates/web.yaml", 2)]  # The second warns of one replica.
     write(configure(entry % "charts/web/values-small.yaml"))
     assert [*verify().values()] == ["violated"]
 
