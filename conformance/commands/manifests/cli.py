@@ -7,8 +7,6 @@ systems/kubernetes/manifests/checking.py.
 
 from __future__ import annotations
 
-import time
-from collections.abc import Callable
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -25,13 +23,11 @@ from kubeproof.conformance.commands.manifests.job import check_manifests, collec
 from kubeproof.conformance.commands.manifests.options import ManifestsOptions
 from kubeproof.conformance.commands.manifests.text import format_closing_notes, format_patches
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.progress import is_progress_shown, show_progress
 from kubeproof.conformance.run.verdict import Result
 
 if TYPE_CHECKING:
     from kubeproof.conformance.workers.cluster import Cluster
 
-PROGRESS_PERIOD_S = 15
 COUNT = click.IntRange(min=1)
 
 
@@ -107,26 +103,10 @@ def manifests(out: Path | None, jobs: int | None, cluster: Cluster | None, repor
         if project := read_project(HERE):
             options.kinds = project.kinds
             options.release = options.release or project.release
-        return check_manifests(options, execution, invariants, accepted, limits, progress=_make_counter())
+        return check_manifests(options, execution, invariants, accepted, limits)
 
     found = collect_results(options.subject, explore_events, report.make_limits())
     presenters = [report.print(job.run(Limits()), job.present) for job in generate_event_jobs(found, options.subject)]
     results = [presenter.result for presenter in presenters]
     report.print_lines(format_closing_notes(results))
     return report.end(presenters, format_patches(results))
-
-
-def _make_counter() -> Callable[[int, int], None]:
-    """Return a function that shows how many searches have finished: on a terminal all the time, and in a log now and then."""
-    due = time.monotonic() + PROGRESS_PERIOD_S
-
-    def count(done: int, total: int) -> None:
-        nonlocal due
-        text = f"{done:,} of {total:,} searches have finished"
-        if is_progress_shown():
-            show_progress(text)
-        elif time.monotonic() > due:
-            click.echo(text, err=True)
-            due = time.monotonic() + PROGRESS_PERIOD_S
-
-    return count

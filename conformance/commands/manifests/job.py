@@ -17,12 +17,15 @@ from kubeproof.conformance.run.decision import report_gap
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.internal_errors import report_internal_error
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.progress import is_progress_shown, show_progress
 from kubeproof.conformance.run.verdict import InvalidInput, Result
 
 if TYPE_CHECKING:
     from kubeproof.conformance.systems.kubernetes.invariants import Invariant
     from kubeproof.conformance.systems.kubernetes.manifests.accepted import Acceptance
     from kubeproof.conformance.systems.kubernetes.manifests.base import Base
+
+PROGRESS_PERIOD_S = 15
 
 
 def check_manifests(
@@ -32,7 +35,6 @@ def check_manifests(
     accepted: Sequence[Acceptance],
     limits: Limits,
     *,
-    progress: Callable[[int, int], None] | None = None,
     base: Base | None = None,
     is_last: bool = True,
 ) -> list[Result]:
@@ -46,7 +48,7 @@ def check_manifests(
         accepted,
         out=str(execution.out) if execution.out else None,
         executor=execution.make_executor(),
-        progress=progress,
+        progress=_make_counter(execution),
         suggest=not options.no_suggestions,
         base=base,
         is_last=is_last,
@@ -79,3 +81,21 @@ def generate_event_jobs(results: Sequence[Result], subject: str | None) -> Itera
     for result in results:
         present = partial(ManifestsPresenter, is_named=result.subject != subject, causes=causes, obstacles=obstacles)
         yield Job("manifests", result.subject, partial(lambda known, *_: known, result), present)
+
+
+def _make_counter(execution: Execution) -> Callable[[int, int], None]:
+    """Return a function that shows how many searches have finished: on a terminal all the time, and in a log now and then."""
+    due = time.monotonic() + PROGRESS_PERIOD_S
+    finished = 0
+
+    def count(done: int, total: int) -> None:
+        nonlocal due, finished
+        finished += 1  # Each exploration counts only its own.
+        text = f"{finished:,} of {finished + total - done:,} searches have finished"
+        if is_progress_shown():
+            show_progress(text)
+        elif time.monotonic() > due:
+            execution.tell(text)
+            due = time.monotonic() + PROGRESS_PERIOD_S
+
+    return count

@@ -395,3 +395,11 @@ def test_only_a_single_pod_may_get_another_kind_of_workload(text, label, verdict
     commit(configure(events='"rollout"') | {"web.yaml": text + service})
     write({"web.yaml": text.replace("Deployment", "StatefulSet").replace("app: web", f"app: {label}") + service})
     assert verify() == {".": verdict}
+
+
+def test_a_log_gets_the_progress_of_both_sides(monkeypatch):
+    monkeypatch.setattr("kubeproof.conformance.commands.manifests.job.PROGRESS_PERIOD_S", -1)
+    commit({"web.yaml": SINGLE})
+    write({"web.yaml": SINGLE.replace("image: ", "image: other-")})
+    done = CliRunner().invoke(cli, ["verify", "--base", "HEAD", "--json"])
+    assert done.stderr.splitlines() == ["1 of 1 searches have finished", "2 of 2 searches have finished"]
