@@ -16,13 +16,13 @@ from shlex import quote
 from typing import Any, BinaryIO, NamedTuple
 
 import msgspec
-from jinja2 import Environment, FileSystemLoader, StrictUndefined
 
 from kubeproof.conformance.interactive.page import ASSETS
 from kubeproof.conformance.report.lines import list_brief
 from kubeproof.conformance.report.opening import get_field_label
 from kubeproof.conformance.report.pictures import Picture
 from kubeproof.conformance.report.presenter import AnyPresenter
+from kubeproof.conformance.report.templates import build_environment
 from kubeproof.conformance.run.details.evidence import Evidence
 from kubeproof.conformance.run.details.manifests import ManifestViolation
 from kubeproof.conformance.run.properties import format_property_counts, list_unchecked
@@ -57,9 +57,7 @@ def write_page(file: BinaryIO, presenters: Sequence[AnyPresenter]) -> None:
 @cache
 def _load_template() -> Any:
     """Return page.html, with the functions that the templates call."""
-    environment = Environment(
-        loader=FileSystemLoader([FOLDER, ASSETS, FOLDER.parent]), autoescape=True, undefined=StrictUndefined, trim_blocks=True
-    )
+    environment = build_environment([FOLDER, ASSETS, FOLDER.parent])
     environment.globals |= {
         "as_json": _embed_json,
         "brief": list_brief,
