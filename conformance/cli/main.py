@@ -28,7 +28,7 @@ from kubeproof.conformance.cli.output import INTERNAL_ERROR
 from kubeproof.conformance.cli.progress import open_command_progress
 from kubeproof.conformance.cli.table import print_text
 from kubeproof.conformance.report.results import COLOURED, make_printable
-from kubeproof.conformance.run.collector import pause_collector
+from kubeproof.conformance.run.collector import pause_collector, throttle_collector
 from kubeproof.conformance.run.internal_errors import report_internal_error
 from kubeproof.conformance.run.terminal import escape_standard_streams
 from kubeproof.conformance.run.verdict import InvalidInput
@@ -94,8 +94,8 @@ def main() -> None:
     register_shells()
     if _is_only_describing(sys.argv[1:]):
         gc.disable()
-        atexit.register(gc.freeze)  # Otherwise Python takes all modules apart before it exits.
-    with escape_standard_streams(trusted=COLOURED.values()):
+    atexit.register(gc.freeze)  # Otherwise Python takes all modules apart before it exits.
+    with throttle_collector(), escape_standard_streams(trusted=COLOURED.values()):
         sys.exit(_run())
 
 

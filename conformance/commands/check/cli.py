@@ -5,8 +5,6 @@
 
 from __future__ import annotations
 
-import atexit
-import gc
 from collections.abc import Callable
 from contextlib import ExitStack
 from dataclasses import replace
@@ -121,7 +119,6 @@ def check(jobs: int | None, cluster: Cluster | None, report: Report, **values: A
       kubeproof check trace.ndjson --spec commit.py
       kubectl get pods -A -w -o json | kubeproof check -
     """
-    atexit.register(gc.freeze)  # Otherwise Python traverses and frees the whole history before it exits.
     return report.run_all(*make_jobs(fill_options(CheckOptions, values), report.make_execution(jobs, cluster)))
 
 
@@ -142,7 +139,6 @@ def report(out: str | None, jobs: int | None, cluster: Cluster | None, report: R
     from kubeproof.conformance.report import require_extra, write_report
 
     require_extra("kubeproof report")
-    atexit.register(gc.freeze)  # Otherwise Python traverses and frees the whole history before it exits.
     page = click.get_current_context().params["page"]
     with ExitStack() as stack:
         if out or not page:

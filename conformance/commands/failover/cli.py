@@ -5,8 +5,6 @@ Programs get one result for each failure. People get one table for each cluster.
 
 from __future__ import annotations
 
-import atexit
-import gc
 from contextlib import ExitStack
 from typing import Any
 
@@ -20,7 +18,6 @@ from kubeproof.conformance.commands.failover.job import describe_cluster, list_c
 from kubeproof.conformance.commands.failover.options import DEFAULTS, FailoverOptions
 from kubeproof.conformance.commands.failover.outages import format_cluster, tabulate_outages
 from kubeproof.conformance.commands.job import split_job
-from kubeproof.conformance.run.collector import throttle_collector
 from kubeproof.conformance.run.decision import report_gap
 from kubeproof.conformance.run.details.failover import FailoverDetails
 from kubeproof.conformance.run.gaps import Gap, GapKind
@@ -42,7 +39,6 @@ from kubeproof.conformance.run.progress import is_progress_shown
 @click.option("--release", metavar="VERSION", help="Your version of Kubernetes. Default: that of the files, or 1.36.")
 @click.option("--describe", is_flag=True, help="Only print what was understood, and from where, as a file for this command.")
 @add_engine_options
-@throttle_collector()
 def failover(describe: bool, report: Report, **values: Any) -> int:
     """What each failure does to your control plane, and for how long.
 
@@ -55,7 +51,6 @@ def failover(describe: bool, report: Report, **values: Any) -> int:
       kubeproof failover examples/cluster.yaml
       kubectl get nodes,pods,deploy,sts,ds,pvc,pv,sc -A -o yaml | kubeproof failover - kubeadm.yaml
     """
-    atexit.register(gc.freeze)  # Otherwise Python frees all simulated clusters before it exits.
     options = fill_options(FailoverOptions, values)
     if describe:
         return _describe(options, report)
