@@ -18,7 +18,7 @@ inputs:
     default: "false"
   upload-counterexamples:
     description: >-
-      With `true`, a failed run also uploads its counterexamples. They contain confidential values, such as those of `env`.
+      With `true`, a failed run also uploads its counterexamples. They can hold confidential values.
     default: "true"
   arguments:
     description: Further arguments of `kubeproof verify`, separated by white space, such as `--time-limit 600`.
@@ -233,7 +233,7 @@ runs:
         done < <(find "$EVIDENCE" -type f -print0)
         if [[ $HAS_COUNTEREXAMPLES == true && $count != 0 ]]; then
           echo "::warning title=Confidential values::The artifact will contain counterexamples (files: $count)." \
-            "They keep confidential values of your objects, such as those of env and args," \
+            "They can hold confidential values, such as the fields that your invariants read (kubeproof help confidential-values.md)," \
             "and every reader of the repository can download them. To omit them, set upload-counterexamples: false."
           echo "folder=$EVIDENCE" >> "$GITHUB_OUTPUT"
         else
