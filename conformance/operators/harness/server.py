@@ -63,6 +63,7 @@ class _LeaderChanged(ApiError, StoreError):
         self.message = self.text
         self.continue_ = ""
         self.retry_after = 0
+        self.denied_verb = ""
         self.details = {}
 
 
