@@ -1,4 +1,4 @@
-// Draws each incident on one time axis (report/time_axis.py has its data). Text from logs is only ever set as textContent.
+// Draws each incident on one time axis (commands/check/time_axis.py has its data). Text from logs is only ever set as textContent.
 for (const root of document.querySelectorAll(".time-axis")) {
   const { lanes, sentences, texts } = JSON.parse(root.querySelector("script").textContent);
   const make = (parent, tag, className = "", textContent = "") =>

@@ -1,4 +1,4 @@
-"""Words the entries of a shrunk violation as steps between clients and servers, which report/apiserver.py draws in lanes.
+"""Words the entries of a shrunk violation as steps between clients and servers, which the presenter draws in lanes.
 
 A request and its response are two steps, because what happens between them is usually the point.
 """

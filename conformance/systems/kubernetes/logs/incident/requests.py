@@ -2,7 +2,7 @@
 
 A cited write is drawn with its diff in the lane of its process, and in that of its workload after the earlier writes. Requests
 that fail with Forbidden or an error of the server are drawn with that error. This reads the logs again, so only a report asks
-for it (report/time_axis.py).
+for it (commands/check/time_axis.py).
 """
 
 from __future__ import annotations
