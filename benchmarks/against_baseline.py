@@ -1,5 +1,7 @@
 """The processor time of each engine, as a ratio to another installation: `against_baseline.py PYTHON [NAME...]`.
 
+In place of a name, give any arguments as one word, such as "check /logs/audit.log /logs/snapshot.yaml --jobs 1".
+
 Both run a command at the same time, so that a machine whose speed varies affects them equally. A figure is the median of the
 rounds after the first, which compiles and fills caches. Wanted: no ratio over 1.05.
 """
@@ -51,7 +53,7 @@ def measure_ratio(baseline: str, command: str) -> float:
 def main(baseline: str, chosen: Collection[str]) -> None:
     """Print the ratios of the chosen commands, or of all."""
     for name in chosen or COMMANDS:
-        _, *ratios = (measure_ratio(baseline, COMMANDS[name]) for _ in range(1 + ROUNDS))
+        _, *ratios = (measure_ratio(baseline, COMMANDS.get(name, name)) for _ in range(1 + ROUNDS))
         print(f"{name}: {median(ratios):.2f} ({min(ratios):.2f} to {max(ratios):.2f})", flush=True)
 
 
