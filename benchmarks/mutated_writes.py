@@ -1,8 +1,7 @@
 """How many wrong writes of controllers `kubeproof check` notices in a real audit log: mutated_writes LOG [COUNT [SEED]].
 
 It prints a table for the log's own levels and for those of EKS, with `--snapshot` also with that file. `--from-line` drops the
-start of the log. Wanted at these two levels: 95 % and 70 % in a log that starts with its cluster; in one that lacks the creation
-of nodes and workloads, 90 % and 75 % with a snapshot, and 60 % and 45 % without.
+start of the log. Wanted in a log that lacks the creation of nodes and workloads: 75 % `violated` with a snapshot, 45 % without.
 
 Each mutation alters a value that an accepted write has set, or aims a deletion at an object that stayed. It is flagged if the
 result names its line as a violation, as unconfirmed or as unexplained, and does not for the unedited log. To save time, mutations
@@ -45,7 +44,6 @@ from kubeproof.conformance.systems.kubernetes.explain.omissions import Roster
 from kubeproof.conformance.systems.kubernetes.explain.store import Store
 from kubeproof.conformance.systems.kubernetes.explain.subject import Subject
 from kubeproof.conformance.systems.kubernetes.logs import explanations
-from kubeproof.conformance.systems.kubernetes.logs.snapshots import explaining
 from kubeproof.conformance.systems.kubernetes.objects.writes import SCHEDULER
 from kubeproof.conformance.workers.processes import map_in_order
 from kubeproof.impl.client.requests import Object
@@ -270,25 +268,21 @@ class _ShortExplainer(Explainer):
 
 @contextmanager
 def explain_only(events: list[Object]) -> Iterator[None]:
-    """Skip the independent groups of writes that have none of some events, and the search for missing writes.
-
-    Nor is it decided whether a snapshot proves a violation, since the write is flagged either way.
-    """
+    """Skip the independent groups of writes that have none of some events, and the search for missing writes."""
     times = {round(datetime.fromisoformat(event["stageTimestamp"]).timestamp(), 4) for event in events}
 
-    def make_explainer(subject: Subject, store: Store, calls: list[Call], budget: Budget) -> Explainer:
+    def make_explainer(subject: Subject, store: Store, calls: list[Call], budget: Budget, hinted: Store | None) -> Explainer:
         mutated = [call for call in calls if round(call.ended, 4) in times]
         keys = {key for call in mutated if call.body is not None for key in subject.find_keys(call, store)}
         if mutated and subject.name == SCHEDULER:  # Its group has all namespaces, but each pod is explained by itself.
             calls = [call for call in calls if call in mutated or not keys.isdisjoint(subject.find_keys(call, store))]
-        explainer = _ShortExplainer(subject, store, calls if mutated else [], budget)
+        explainer = _ShortExplainer(subject, store, calls if mutated else [], budget, hinted)
         explainer.last_began = max((call.began for call in mutated), default=0)
         return explainer
 
     with (
         patch.object(engine, "Explainer", make_explainer),
         patch.object(Roster, "find_omissions", lambda *_: ()),
-        patch.object(explaining, "list_suspects", lambda _: set()),
     ):
         yield
 
@@ -303,7 +297,7 @@ def check_batch(events: list[Object], batch: list[Mutation], is_eks: bool, snaps
 
 
 def measure(events: list[Object], batches: list[list[Mutation]], is_eks: bool, snapshot: Path | None) -> str:
-    """Print each mutation that is not flagged, and return a row of the table."""
+    """Print each mutation that is not violated, and return a row of the table."""
     result = check_log(events, is_eks, snapshot)
     unedited = list_outcomes(result)
     totals: Counter[str] = Counter()
@@ -313,10 +307,9 @@ def measure(events: list[Object], batches: list[list[Mutation]], is_eks: bool, s
             line = mutation.position + 1
             outcome = "flagged anyway" if unedited.get(line) in FLAGGED else outcomes[line]
             totals[outcome] += 1
-            if outcome not in FLAGGED:
+            if outcome != "violated":
                 event = events[mutation.position]
                 print(f"  {outcome}: line {line}: {event['verb']} {event['requestURI']}: {mutation.what}", flush=True)
-    flagged = sum(totals[outcome] for outcome in FLAGGED)
     counts = (result.get_details(CheckDetails).writes or {}).values()
     explained = sum(count.explained for count in counts)
     unexplained = sum(count.unexplained for count in counts)
@@ -324,7 +317,8 @@ def measure(events: list[Object], batches: list[list[Mutation]], is_eks: bool, s
     cells = (
         "EKS" if is_eks else "as logged",
         "with" if snapshot else "without",
-        format_share(flagged, totals.total()),
+        format_share(totals["violated"], totals.total()),
+        format_share(totals["unconfirmed"] + totals["unexplained"], totals.total()),
         format_share(explained, compared),
         unexplained,
         result.verdict,
@@ -358,8 +352,10 @@ def main() -> None:
     cells = [(is_eks, snapshot) for snapshot in snapshots for is_eks in (False, True)]
     results = map_in_order(lambda index: measure(events, batches, *cells[index]), range(len(cells)), arguments.jobs, lambda: None)
     rows = [row for _, row in results]
-    print("| levels | snapshot | mutated writes flagged | unedited writes explained | unexplained | unedited log |")
-    print("|---|---|---|---|---|---|", *rows, sep="\n")
+    print(
+        "| levels | snapshot | mutated writes `violated` | `unknown` | unedited writes explained | unexplained | unedited log |"
+    )
+    print("|---|---|---|---|---|---|---|", *rows, sep="\n")
 
 
 if __name__ == "__main__":

@@ -4,13 +4,14 @@
 |---|---|
 | audit.log | the whole log |
 | running.log | the log without the part in which the nodes and the first workloads were created |
-| start.yaml, middle.yaml, end.yaml | `kubectl get -o yaml` just before running.log, halfway through it, and at its end |
+| start.txt, middle.txt, end.txt | snapshots from just before running.log, halfway through it, and at its end |
 | recording.json | the version, the seed, the number of steps, and the `line` of audit.log with which running.log starts |
 """
 
 from __future__ import annotations
 
 import json
+import os
 import subprocess
 from collections.abc import Sequence
 from contextlib import ExitStack
@@ -19,16 +20,12 @@ from pathlib import Path
 from random import Random
 
 from benchmarks.real_logs.cluster import NODE_NAMES, TURN_S, RealCluster
-from benchmarks.real_logs.plans import WATCHED, ObjectCache, RunningPlan
+from benchmarks.real_logs.plans import ObjectCache, RunningPlan
 from kubeproof.conformance.conform.generated.grammar import Family
 from kubeproof.conformance.conform.generated.plan import NODE_LABELS
+from kubeproof.conformance.systems.kubernetes.logs.snapshots.detection import COMMAND
 
-SNAPSHOTS = ("start.yaml", "middle.yaml", "end.yaml")
-LISTED = (
-    *(resource.plural for resource in WATCHED),
-    *("namespaces", "serviceaccounts", "leases", "limitranges", "priorityclasses", "runtimeclasses", "clusterroles"),
-    *("storageclasses", "csinodes", "csidrivers", "csistoragecapacities", "volumeattachments"),
-)
+SNAPSHOTS = ("start.txt", "middle.txt", "end.txt")
 ROUND_S = 10
 """In this time, each plan takes one step."""
 REST_S = 15
@@ -78,10 +75,10 @@ def record(folder: Path, families: Sequence[Family], seed: int, plan_count: int,
 
 
 def _take_snapshot(cluster: RealCluster, path: Path) -> None:
-    connection = [f"--kubeconfig={cluster.kubeconfig}", f"--cache-dir={cluster.kubeconfig.with_name('cache')}"]
-    command = ["kubectl", *connection, "get", ",".join(LISTED), "--all-namespaces", "--output=yaml"]
-    with path.open("wb") as output, subprocess.Popen(command, stdout=output, stderr=subprocess.DEVNULL) as kubectl:
+    environment = os.environ | {"KUBECONFIG": str(cluster.kubeconfig)}
+    with subprocess.Popen(COMMAND, shell=True, cwd=path.parent, env=environment, stderr=subprocess.DEVNULL) as kubectl:
         while kubectl.poll() is None:
             cluster.run_for(TURN_S)
     if kubectl.returncode:
-        raise subprocess.CalledProcessError(kubectl.returncode, command)
+        raise subprocess.CalledProcessError(kubectl.returncode, COMMAND)
+    path.with_name("snapshot.txt").rename(path)

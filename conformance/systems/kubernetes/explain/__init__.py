@@ -11,7 +11,8 @@ The way of one write. Say that the ReplicaSet controller has created a pod:
 - search.py tries caches (caches.py), the newest first. On each, syncs.py runs the reference, and comparison.py compares the
   requests. If the cache lacks a pod that the ReplicaSet needs, the write is explained.
 - Otherwise explainer.py reports the nearest write of the reference, and whether the recording proves that the write is wrong.
-- If the sync has read something that the recording lacks, dependence.py finds the fields that this cannot change.
+- If the sync has read something that the recording lacks, fields/ may still prove that the image is not that of the template.
+  Failing that, dependence.py tries values for the unknowns, to tell a probable mistake from an undecided write.
 
 omissions.py looks for the opposite: a write of the reference that never came. screening.py removes invalid objects, and
 accounts.py defines the output.

@@ -27,6 +27,13 @@ class Status(StrEnum):
     """The reference has no such controller, or users have declared it their own."""
 
 
+@dataclass(frozen=True)
+class Bound:
+    """Stands for the reference's value where only a condition on it is known, such as "at most 6"."""
+
+    text: str
+
+
 class Difference(NamedTuple):
     """A field in which a logged write differs from that of the reference. A value is None where the field is absent."""
 
@@ -50,6 +57,7 @@ class Deviation(NamedTuple):
     """If only one side writes the object, the other has its stored values."""
     gap: Gap | None = None
     """Why this proves no violation, or None if it does."""
+    has_body: bool = True
 
 
 @dataclass

@@ -12,7 +12,7 @@ from math import inf
 from operator import attrgetter
 
 from kubeproof.conformance.systems.kubernetes.explain.calls import Call
-from kubeproof.conformance.systems.kubernetes.explain.store import UNKNOWN, Digest, Store
+from kubeproof.conformance.systems.kubernetes.explain.store import UNKNOWN, UNKNOWN_OLD, Digest, Store
 from kubeproof.conformance.systems.kubernetes.explain.versions import Version
 from kubeproof.impl.client.requests import (
     CONTROLLER_REVISIONS,
@@ -51,6 +51,8 @@ class Cache(View):
         self.since = since
         self.until = until
         self.lack = ""
+        self.presumes = False
+        """Whether a sync has relied on a snapshot that may omit objects."""
         self.updated: set[tuple[Resource, Key]] = set()
         """The objects that the logged writes replace."""
         self.stalls: Mapping[Resource, float] = {}
@@ -103,7 +105,7 @@ class Cache(View):
         keys = self._selected.get((resource, index, value))
         if keys is None:
             keys = self._selected[resource, index, value] = self.store.select_keys(resource, index, value, self.since, self.until)
-            self._check_selection(resource, index, value)
+            self.check_selection(resource, index, value)
             if resource == PODS and keys and not self.store.has_kubelets:
                 self._note_unknown("the logs lack the kubelets' writes of pods/status")
         return [found for key in keys if (found := self._get_cached(resource, key)) and value in index(found)]
@@ -148,7 +150,13 @@ class Cache(View):
 
     def _has_all(self, resource: Resource, namespace: str) -> bool:
         store = self.store
-        return store.is_listed(resource, namespace, self.since) or (store.has_any(resource) and store.has_start(namespace))
+        return (store.has_any(resource) and store.has_start(namespace)) or self._rely_on_snapshot(resource, namespace)
+
+    def _rely_on_snapshot(self, resource: Resource, namespace: str) -> bool:
+        """Return whether a snapshot rules out unknown objects, and note if that is only presumed."""
+        is_listed = self.store.is_listed(resource, namespace, self.since)
+        self.presumes |= is_listed and (resource, namespace) in self.store.settings.presumed
+        return is_listed
 
     def _get_cached(self, resource: Resource, key: Key) -> Object | None:
         recent = self._recent.get((resource, key))
@@ -169,7 +177,7 @@ class Cache(View):
     def _read_version(self, _key: Key, version: Version) -> Object | None:
         return version.value
 
-    def _check_selection(self, resource: Resource, index: Index, value: Hashable) -> None:
+    def check_selection(self, resource: Resource, index: Index, value: Hashable) -> None:
         """Note if an index may have more objects under a value than the recording shows."""
         # Orphans and dependents matter when they are written, and a write of an unknown object is a lack of its own.
         if index is by_owner or resource == DEFINITIONS or (index is by_controller and isinstance(value, tuple)):
@@ -178,18 +186,21 @@ class Cache(View):
         namespace = self.namespace if index in (by_controller, by_label) else ""
         if index is by_namespace:
             namespace = str(value)
-        is_listed = store.is_listed(resource, namespace, self.since)
+        has_start = store.has_start(value if index is by_controller else namespace)
+        is_omitted = resource in ESSENTIAL and not store.has_any(resource)
+        is_listed = (is_omitted or not has_start) and self._rely_on_snapshot(resource, namespace)
         may_have_left = index in (by_controller, by_label) and store.has_unknown_owners(namespace, self.since)
-        if not is_listed and not store.has_start(value if index is by_controller else namespace):
+        if not is_listed and not has_start:
             self._note_unknown(f"the logs lack the {resource.plural} from before their start")
-        elif not is_listed and resource in ESSENTIAL and not store.has_any(resource):
+        elif not is_listed and is_omitted:
             self._note_unknown(f"the logs lack all {resource.plural}")
         elif may_have_left and not store.has_start(value):
             self._note_unknown(f"the logs lack the earlier labels and owners of {resource.plural}")
-        for key in store.select_keys(resource, index, (UNKNOWN, namespace), self.since, self.until):
-            if self._noted:
-                break
-            self.list_recent(resource, key, self.until)
+        for marker in (UNKNOWN, UNKNOWN_OLD) if is_listed else (UNKNOWN,):
+            for key in store.select_keys(resource, index, (marker, namespace), self.since, self.until):
+                if self._noted:
+                    return
+                self.list_recent(resource, key, self.until)
 
 
 def _index_all(_value: Object) -> Iterable[Hashable]:

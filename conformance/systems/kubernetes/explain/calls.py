@@ -75,6 +75,8 @@ class Settings(NamedTuple):
     """How far it may lag after a disturbance."""
     disturbances: Sequence[float] = ()
     """The times at which a server or a leader was restarted, paused or cut off."""
+    takeovers: Sequence[tuple[float, float]] = ()
+    """For each change of leader, the times of the last renewal and of the acquisition. They bound the former leader's cache."""
     skew_s: float = 0
     """How much the clocks of the calls may differ."""
     is_complete: bool = False
@@ -95,6 +97,8 @@ class Settings(NamedTuple):
     """The controllers that are known to run, and so owe their writes even if the calls have none of them."""
     listed: Mapping[tuple[Resource, str], float] = {}
     """By collection and namespace, or "" for all, the time from which a snapshot and the calls together have every object."""
+    presumed: Collection[tuple[Resource, str]] = ()
+    """Those of `listed` for which that is only probable, as when a selector may have narrowed the list."""
 
 
 def read_revision(value: Any, part: str = "metadata") -> int:

@@ -96,6 +96,12 @@ def matters(difference: Difference) -> bool:
     return MINOR.isdisjoint(difference.path)
 
 
+def is_volatile(difference: Difference) -> bool:
+    """Whether a difference is in something that follows the states of pods: a status, a size, or who is an endpoint."""
+    is_member = difference.path[-2:-1] in (("endpoints",), ("addresses",), ("notReadyAddresses",))
+    return is_member or not {"status", "conditions", "replicas", "resourceVersion"}.isdisjoint(difference.path)
+
+
 def _select_effective(call: Call, body: Object) -> Object:
     metadata = body.get("metadata") or {}
     if call.subresource == "status":
@@ -113,8 +119,8 @@ def _compare(path: tuple[str, ...], logged: Any, wanted: Any, ignored: frozenset
             if logged.get(name) != wanted.get(name) and name not in ignored:
                 yield from _compare((*path, name), logged.get(name), wanted.get(name), ignored)
     elif isinstance(logged, list | None) and isinstance(wanted, list | None):
-        logged = _name_items(field, logged or [])
-        wanted = _name_items(field, wanted or [])
+        logged = name_items(field, logged or [])
+        wanted = name_items(field, wanted or [])
         for name in logged | wanted:
             if name not in logged or name not in wanted:
                 yield Difference((*path, name), logged.get(name), wanted.get(name))
@@ -139,7 +145,7 @@ def _is_same_usage(path: tuple[str, ...], logged: Any, wanted: Any) -> bool:
     return False
 
 
-def _name_items(field: str, items: list[Any]) -> dict[str, Any]:
+def name_items(field: str, items: list[Any]) -> dict[str, Any]:
     """Return the items of a list by their part of a path: `[0]`, or in a set something like `[Ready]`."""
     if field in TIE_BREAKERS:
         items = sorted(items, key=lambda item: [str(at(item, name)) for name in TIE_BREAKERS[field]])

@@ -54,10 +54,12 @@ def explain_writes(
     jobs: int = 1,
     check: Callable[[], None] = lambda: None,
     start: Summary | None = None,
+    hints: Summary | None = None,
 ) -> WriteAccount:
     """Account for the writes among the calls of all clients, which are in the order of their ends.
 
-    `check` may raise to stop. `start` has the objects from before the calls, as far as a snapshot tells them.
+    `check` may raise to stop. `start` has the objects from before the calls, as far as a snapshot proves them. `hints`
+    has these and further ones, which may have changed.
     """
     account = WriteAccount()
     missing: dict[tuple[int, str], Deviation] = {}
@@ -66,19 +68,22 @@ def explain_writes(
     for segment in _split(calls, settings):
         try:
             store = Store(segment.calls, segment.settings, summary)
-            part, omissions = _explain_segment(segment, store, subjects, roster, jobs, check)
+            hinted = Store(segment.calls, segment.settings, hints) if hints else None
+            part, omissions = _explain_segment(segment, store, hinted, subjects, roster, jobs, check)
         except READ_ERRORS:
             screen = Screen(check)
             store = Store([*map(screen.clean_call, segment.calls)], segment.settings, summary, screen.clean_version)
+            hinted = Store(store.calls, segment.settings, hints, screen.clean_version) if hints else None
             if not screen.problems:
                 raise
             account.invalid |= screen.problems
-            part, omissions = _explain_segment(segment, store, subjects, roster, jobs, check)
+            part, omissions = _explain_segment(segment, store, hinted, subjects, roster, jobs, check)
         account.add(part)
         account.lacks_start = store.lacks_start()
         missing |= {(deviation.place, deviation.reference): deviation for deviation in omissions}
         if segment.until < inf:
             summary = store.summarize(segment.repeated)
+            hints = hinted.summarize(segment.repeated) if hinted else None
     for deviation in missing.values():
         account.note(deviation)
     account.deviations.sort(key=attrgetter("place"))
@@ -86,13 +91,19 @@ def explain_writes(
 
 
 def _explain_segment(
-    segment: _Segment, store: Store, subjects: Sequence[Subject], roster: Roster, jobs: int, check: Callable[[], None]
+    segment: _Segment,
+    store: Store,
+    hinted: Store | None,
+    subjects: Sequence[Subject],
+    roster: Roster,
+    jobs: int,
+    check: Callable[[], None],
 ) -> tuple[WriteAccount, list[Deviation]]:
     """Return the account of a segment's writes, and apart from it the missing ones, which the next segment may repeat."""
     account = WriteAccount()
     writes = _assign(segment, store, subjects, account)
     tasks = _pack(writes)
-    work = partial(_explain_task, segment, store, tasks, check)
+    work = partial(_explain_task, segment, store, hinted, tasks, check)
     with closing(map_in_order(work, range(len(tasks)), max(1, min(jobs, len(tasks))), check)) as results:
         for _, part in results:
             account.add(part)
@@ -157,11 +168,13 @@ def _pack(writes: Task) -> list[Task]:
     return [task for task in tasks if task]
 
 
-def _explain_task(segment: _Segment, store: Store, tasks: Sequence[Task], check: Callable[[], None], number: int) -> WriteAccount:
+def _explain_task(
+    segment: _Segment, store: Store, hinted: Store | None, tasks: Sequence[Task], check: Callable[[], None], number: int
+) -> WriteAccount:
     account = WriteAccount()
     budget = Budget(max(TASK_WRITES, sum(len(calls) for _, calls in tasks[number])))
     for subject, calls in tasks[number]:
-        for _, deviation in Explainer(subject, store, calls, budget).explain_all(segment.since, segment.until, check):
+        for _, deviation in Explainer(subject, store, calls, budget, hinted).explain_all(segment.since, segment.until, check):
             if deviation:
                 account.note(deviation)
             else:

@@ -3,9 +3,9 @@
 Logs do not say where a sync ends. So a write either starts a new sync, or continues one of the last few, which is then searched
 again. Each write is used once. engine.py makes an `Explainer` for each controller, process and namespace.
 
-An unexplained write proves a violation only if the recording has all that the syncs read, the search has ended, the release is
-modelled, and the difference matters. Otherwise its deviation says which of these fails. If the recording lacks something,
-dependence.py decides whether that could make the difference.
+A failed search proves a violation if the recording has all that the syncs read, the search has ended, the release is modelled,
+and the difference matters. Otherwise fields/ may still prove one field wrong. If not, and the recording lacks something,
+dependence.py estimates whether that could make the difference.
 """
 
 from __future__ import annotations
@@ -21,8 +21,9 @@ from kubeproof.conformance.systems.kubernetes.explain.accounts import Deviation,
 from kubeproof.conformance.systems.kubernetes.explain.budget import FREE_SYNCS, Budget
 from kubeproof.conformance.systems.kubernetes.explain.caches import Cache
 from kubeproof.conformance.systems.kubernetes.explain.calls import Call
-from kubeproof.conformance.systems.kubernetes.explain.comparison import changes_nothing, compare_stored, matters
+from kubeproof.conformance.systems.kubernetes.explain.comparison import changes_nothing, compare_stored, is_volatile, matters
 from kubeproof.conformance.systems.kubernetes.explain.dependence import Dependence, UnfitValue, may_share_sync
+from kubeproof.conformance.systems.kubernetes.explain.fields.proofs import find_wrong_fields
 from kubeproof.conformance.systems.kubernetes.explain.search import Miss, Search
 from kubeproof.conformance.systems.kubernetes.explain.store import Store
 from kubeproof.conformance.systems.kubernetes.explain.subject import Subject
@@ -32,6 +33,9 @@ from kubeproof.impl.client.requests import CONTROLLER_REVISIONS, PODS, REPLICA_S
 from kubeproof.impl.release import SUPPORTED
 
 OWNED = (PODS, REPLICA_SETS, CONTROLLER_REVISIONS)
+PRESUMED = (
+    "it is wrong unless the snapshot omits objects; to settle it, take one with the printed command before you copy the log"
+)
 LOSSY_SYNCS = 40
 """So many syncs are tried under the assumption that requests were lost."""
 STALLED_SYNCS = 200
@@ -55,9 +59,15 @@ class _Option(NamedTuple):
 
 
 class Explainer:
-    """Explains writes that are given in the order of their starts."""
+    """Explains writes that are given in the order of their starts.
 
-    def __init__(self, subject: Subject, store: Store, calls: Sequence[Call], budget: Budget) -> None:
+    `hinted` also has objects that may have changed since a snapshot. They can explain a write, but never count against one.
+    """
+
+    def __init__(
+        self, subject: Subject, store: Store, calls: Sequence[Call], budget: Budget, hinted: Store | None = None
+    ) -> None:
+        self._hinted = hinted
         self._subject = subject
         self._store = store
         self._budget = budget
@@ -86,13 +96,22 @@ class Explainer:
             if not since < call.ended <= until:
                 continue
             deviation = None if call in self._explained else deviations[call]
-            if deviation and call in self._lacks:
+            if deviation and deviation.gap and not _lacks_body(call, self._subject):
                 check()
-                deviation = self._examine_lack(call, deviation) or deviation
+                deviation = self._prove_fields(call, deviation) or self._examine_lack(call, deviation) or deviation
             yield call, deviation
+
+    def _prove_fields(self, call: Call, deviation: Deviation) -> Deviation | None:
+        """Return a write as a violation, if one of its fields is wrong whatever its gap hides."""
+        writes = next((self._queues[key] for key in self._positions[call]), [])
+        if wrong := find_wrong_fields(self._store, call, writes):
+            return deviation._replace(status=Status.UNEXPLAINED, reference=deviation.request, differences=wrong, gap=None)
+        return None
 
     def _examine_lack(self, call: Call, deviation: Deviation) -> Deviation | None:
         """Return an undecided write as unexplained, if it has a difference that the lacks of the recording cannot excuse."""
+        if call not in self._lacks:
+            return None
         # A deletion is a choice among objects, and has no fields that would be the same for each choice.
         if call.method == "DELETE" or (self._subject.doubt(call) and not self._subject.start_decided):
             return None
@@ -110,26 +129,43 @@ class Explainer:
         is_owned = call.resource in OWNED or at(call.body, "metadata", "ownerReferences")
         if not misses and not (call.method == "POST" and is_owned):
             return None
-        gap = Gap(GapKind.UNSETTLED, f"{self._lacks[call]}, but no value that was tried for that changes the difference")
+        gap = Gap(
+            GapKind.UNSETTLED,
+            f"{self._lacks[call]}, but no value that was tried for that changes the difference{self._advise(call)}",
+        )
         return self._report(Status.UNEXPLAINED, call, next(iter(misses), Miss()), gap)
 
+    def _advise(self, call: Call) -> str:
+        """Return which input would settle a write, unless its lack already says that."""
+        if call.release is None or self._store.find_lack(call.began, call.key.namespace):
+            return ""
+        if self._store.has_start(""):
+            return "; to settle it, log with the policy of --audit-policy"
+        return "; to settle it, add the earlier logs, or a snapshot from within the logs and before the write"
+
     def _find_keys(self, call: Call) -> list[Hashable]:
-        return [] if _lacks_body(call, self._subject) else [*dict.fromkeys(self._subject.find_keys(call, self._store))]
+        return (
+            []
+            if _lacks_body(call, self._subject)
+            else [*dict.fromkeys(self._subject.find_keys(call, self._hinted or self._store))]
+        )
 
     def _explain(self, call: Call) -> Deviation | None:
         settings = self._store.settings
         if _lacks_body(call, self._subject):
             gap = Gap(GapKind.UNREAD, f"the logs lack the bodies of writes of {call.resource.plural}")
-            return self._report(Status.UNDECIDED, call, Miss(), gap)
+            return self._report(Status.UNDECIDED, call, Miss(), gap)._replace(has_body=False)
         lack = self._find_lack(call)
         is_idle = changes_nothing(call, self._store)
         if call.stalls and self._search_stalled(call):
+            return None
+        if self._hinted and not is_idle and self._search_hinted(call, FREE_SYNCS):
             return None
         windows = [(settings.lag_s, 0.0)]
         if settings.skew_s:
             windows.append((settings.lag_s, settings.skew_s))
         if self._store.is_disturbed(call.began):
-            windows.append((settings.longest_lag_s, 0))
+            windows.append((self._store.find_longest_lag(call.began), 0))
         searches: list[Search] = []
         for lag_s, skew_s in windows:
             turns = islice(_take_turns(self._list_options(call, lag_s, skew_s)), FREE_SYNCS if is_idle else None)
@@ -137,8 +173,15 @@ class Explainer:
             if call in self._explained or is_idle:
                 return None
             lack = next((search.cache.lack for search in searches if search.cache.lack), lack)
+        if self._hinted and lack and self._search_hinted(call, None):
+            return None
+        if not lack and self._store.may_lack_past(call):
+            lack = "the logs lack the versions that a cache may have had before their start"
         nearest = min((search.nearest for search in searches if search.nearest), key=lambda miss: miss.distance, default=Miss())
-        if lack := lack or self._inherit_lack(call):
+        may_be_reaction = all(map(is_volatile, nearest.differences)) and not (call.method == "POST" and lack)
+        if may_be_reaction and self._store.is_cut_from_cause(call):
+            lack = lack or AT_END
+        elif lack := lack or self._inherit_lack(call):
             self._lacks[call] = lack
         elif self._may_follow_loss(call):
             lack = "the logs lack a write of a pod that the reference sends first; it may have reached no API server"
@@ -163,6 +206,11 @@ class Explainer:
                 self._explained.update(sync.calls)
                 break
         return started
+
+    def _search_hinted(self, call: Call, most: int | None) -> bool:
+        options = self._list_options(call, self._store.settings.lag_s, 0, self._hinted)
+        self._search(islice(_take_turns(options), most), FREE_SYNCS, is_decisive=False)
+        return call in self._explained
 
     def _search_stalled(self, call: Call) -> bool:
         """Try the caches that end where the watches have stalled, which are too old for the usual search to reach.
@@ -204,7 +252,9 @@ class Explainer:
         is_recent = calls[-1].ended > store.calls[-1].ended - store.settings.lag_s
         return is_recent and all(may_share_sync(earlier, later, store) for earlier, later in pairwise(calls))
 
-    def _list_options(self, call: Call, lag_s: float, skew_s: float, *, is_stalled: bool = False) -> Iterator[_Option]:
+    def _list_options(
+        self, call: Call, lag_s: float, skew_s: float, store: Store | None = None, *, is_stalled: bool = False
+    ) -> Iterator[_Option]:
         subject = self._subject
         for reopened in range(REOPENED + 1):
             for key in self._positions[call]:
@@ -221,7 +271,9 @@ class Explainer:
                 release = call.release or SUPPORTED[0]
                 decided = _find_start(earlier, began) if subject.has_stages else self._store.get_decision_time(calls[0])
                 since = decided - lag_s
-                cache = Cache(self._store, release, call.key.namespace, since, began + skew_s, subject.digests, subject.rereads)
+                cache = Cache(
+                    store or self._store, release, call.key.namespace, since, began + skew_s, subject.digests, subject.rereads
+                )
                 if is_stalled:
                     cache.stalls = calls[0].stalls or {}
                 yield _Option(key, kept, Search(subject, cache, key, calls, earlier, [*redone, call]))
@@ -262,17 +314,18 @@ class Explainer:
             return Gap(GapKind.LIMIT, "the search for a cache was cut off")
         if nearest.differences and not any(map(matters, nearest.differences)):
             return Gap(GapKind.UNSETTLED, "the difference may have no consequences")
-        if self._store.is_disturbed(call.began):
+        # A former leader has its own expectations, so it may repeat or undo what the new one has done.
+        if self._store.has_unbounded_lag(call.began) or (self._store.is_disturbed(call.began) and not nearest.differences):
             return Gap(GapKind.UNSETTLED, "the control plane was disturbed, so the cache may have been older")
         earlier = [other for other in self._unread if other.key.namespace == call.key.namespace and other.began < call.ended]
         if earlier and call.began < earlier[-1].ended + self._store.settings.lag_s:
             return Gap(GapKind.UNREAD, "it may continue the sync of a write whose body the logs lack")
-        if self._store.may_lack_past(call):
-            return Gap(GapKind.UNSETTLED, "the cache may have had versions from before the start of the logs")
         if self._store.may_lack_cause(call):
             return Gap(GapKind.UNSETTLED, AT_END)
         if reason := self._subject.doubt(call):
             return Gap(GapKind.UNSETTLED, reason)
+        if any(search.cache.presumes for search in searches):
+            return Gap(GapKind.UNSETTLED, PRESUMED)
         return None
 
     def _report(self, status: Status, call: Call, nearest: Miss, gap: Gap | None) -> Deviation:

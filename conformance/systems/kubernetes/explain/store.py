@@ -29,7 +29,7 @@ from kubeproof.conformance.systems.kubernetes.explain.versions import (
     make_stand_in,
     remove_pod,
 )
-from kubeproof.conformance.systems.kubernetes.objects.fields import at
+from kubeproof.conformance.systems.kubernetes.objects.fields import at, items
 from kubeproof.conformance.systems.kubernetes.objects.writes import SCHEDULER, SWEEP_PAUSE_S, SWEEPERS
 from kubeproof.impl.client.requests import (
     CONTROLLER_REVISIONS,
@@ -57,11 +57,15 @@ MANY_UNLOGGED = 3
 """So many missing writes suggest that a whole log is missing. Fewer affect only their namespaces."""
 IN_FLIGHT_S = 2
 """Concurrent requests end at most so far apart."""
+OVERTAKING_S = 1
+"""A reaction is rarely logged longer than this before its cause."""
 SILENCE_S = 60
 SILENT_PODS = 3
 """If so many pods of a node get no status and none does, its kubelet may use an API server whose log is missing."""
 UNKNOWN = object()
 """With a namespace, the value under which every index has the objects whose content is not recorded."""
+UNKNOWN_OLD = object()
+"""The same for those from before the recording, which no later owner or namespace has."""
 SELF_WRITTEN = (POD_DISRUPTION_BUDGETS, RESOURCE_QUOTAS)
 """The API server writes these while it handles requests for other objects."""
 _get_began = attrgetter("began")
@@ -90,6 +94,15 @@ class Store:
         """By apiVersion and kind, the collection and whether it has namespaces."""
         self.listed_since = min(settings.listed.values(), default=inf)
         """The time whose state a snapshot has."""
+        self.start = max(settings.edges.start, settings.common_time[0])
+        """The time from which on all writes are recorded."""
+        if self.start == -inf and calls:
+            self.start = calls[0].ended
+        self.has_owners = any(at(call.response, "metadata", "ownerReferences") for call in calls)
+        self.written = {(call.resource, call.subresource) for call in calls if call.method != "GET"}
+        """What the audit policy does not omit."""
+        self.reporting_nodes: set[str] = set()
+        """The nodes whose kubelets have written the status of a pod."""
         self.has_conflicts = any(call.code == 409 for call in calls)
         self.unnamed = {(call.resource, call.key.namespace) for call in calls if call.code == 201 and not call.key.name}
         """The collections and namespaces in which an object was created under an unknown name."""
@@ -155,7 +168,7 @@ class Store:
 
     def _doubt_silent_nodes(self) -> bool:
         """Mark the pods of each node whose kubelet is missing from the recording. Return whether any kubelet is present."""
-        reporting = set()
+        reporting = self.reporting_nodes
         bindings = defaultdict(list)
         for key in self.list_keys(PODS):
             for version in self.list_versions(PODS, key):
@@ -189,8 +202,10 @@ class Store:
         is_unknown = first.began > -inf or (first.lack == NO_START and first.value is None)
         if is_unknown and not _is_creation(first.call) and not self.settings.is_complete:
             _guess_start(versions)
+        if versions[0].lack:
             for _, version in takewhile(lambda pair: pair[0].lack, pairwise(versions)):
-                if resource in (PODS, REPLICA_SETS, CONTROLLER_REVISIONS) and _may_change_owner(version.call):
+                may_move = _may_change_owner(version.call) and not _is_creation(versions[0].call)
+                if resource in (PODS, REPLICA_SETS, CONTROLLER_REVISIONS) and may_move:
                     self._unknown_owners[key.namespace] = max(version.ended, self._unknown_owners.get(key.namespace, -inf))
         self._objects.setdefault(resource, {}).setdefault(key.namespace, {})[key] = versions
         began = -inf
@@ -202,6 +217,9 @@ class Store:
                 insort(self._unknown_changes[key.namespace], version.began)
             if version.value and not version.lack and _is_creation(version.call):
                 self.created.add(key.name if resource == NAMESPACES else str(version.value["metadata"].get("uid")))
+        if resource == PODS and (PODS, "eviction") not in self.written:
+            evicted = [new for old, new in pairwise(versions) if _is_evicted(new) and not old.lack and not _is_evicted(old)]
+            self._unlogged += [(version.ended, key.namespace) for version in evicted if not self.settings.is_complete]
         if isinstance(value := first.value, dict):
             self.kinds[str(value.get("apiVersion")), str(value.get("kind"))] = resource, bool(key.namespace)
 
@@ -245,10 +263,16 @@ class Store:
         return not self.settings.is_complete and call.ended > self.calls[-1].ended - IN_FLIGHT_S
 
     def may_lack_past(self, call: Call) -> bool:
-        """Whether the cache of a call may be older than the recording, and no creation or snapshot tells what it had."""
-        if self.has_start(call.key.namespace) or self.settings.listed:
+        """Whether the cache of a call may be older than the recording, and no creation tells what it had."""
+        if self.has_start(call.key.namespace):
             return False
         return call.began < self.settings.edges.start + self.settings.lag_s
+
+    def is_cut_from_cause(self, call: Call) -> bool:
+        """Whether the logs were cut so soon after a call that an unlogged cause is likelier than a mistake."""
+        edges = self.settings.edges
+        is_emptied = call.key.namespace in edges.terminating and edges.may_lack_cause(call.began, call.key.namespace)
+        return is_emptied or call.ended > edges.end - OVERTAKING_S
 
     def may_lack_cause(self, call: Call) -> bool:
         """Whether a call may react to a write that was logged too late. In an excerpt, only a concurrent write suggests that."""
@@ -269,6 +293,20 @@ class Store:
 
     def is_disturbed(self, time: float) -> bool:
         """Whether caches may have lagged more than usual at a time."""
+        return self.has_unbounded_lag(time) or bool(self._list_last_renewals(time))
+
+    def find_longest_lag(self, time: float) -> float:
+        """Return how far caches are assumed to lag at a time. A former leader may have been paused since its last renewal."""
+        settings = self.settings
+        pauses = [time - renewal + settings.lag_s for renewal in self._list_last_renewals(time)]
+        return max([settings.longest_lag_s if self.has_unbounded_lag(time) else settings.lag_s, *pauses])
+
+    def _list_last_renewals(self, time: float) -> list[float]:
+        settings = self.settings
+        return [last for last, taken in settings.takeovers if -settings.lag_s < time - taken <= settings.longest_lag_s]
+
+    def has_unbounded_lag(self, time: float) -> bool:
+        """Whether a restart, a timeout or a pause may have held caches back for even longer than is assumed."""
         return _has_between(self._disturbances, time - self.settings.longest_lag_s, time + self.settings.lag_s)
 
     def has_any(self, resource: Resource) -> bool:
@@ -281,11 +319,12 @@ class Store:
 
     def is_listed(self, resource: Resource, namespace: str, since: float) -> bool:
         """Whether a snapshot rules out unknown objects in a namespace, or with "" in all, from a time on."""
-        return any(self.settings.listed.get((resource, scope), inf) < since for scope in (namespace, ""))
+        return self.settings.listed.get((resource, namespace), inf) < since
 
     def lacks_start(self) -> bool:
-        """Whether a snapshot would add objects. Every cluster has these kinds, so one without them is partial."""
-        return not self.has_start("") and not all(self.is_listed(resource, "", inf) for resource in (NODES, PODS, ENDPOINTS))
+        """Whether a snapshot would add objects, or prove that there are no more."""
+        is_listed = any(resource == PODS for resource, _ in self.settings.listed.keys() - self.settings.presumed)
+        return not self.has_start("") and not is_listed
 
     def list_keys(self, resource: Resource, namespace: str | None = None) -> Iterable[Key]:
         """Return the keys of the objects that a collection has ever had, in one namespace or in all."""
@@ -347,15 +386,14 @@ class Store:
         built = defaultdict(list)
         for key in sorted(self.list_keys(resource)):
             values: set[Hashable] = set()
-            unknown = {(UNKNOWN, key.namespace), (UNKNOWN, "")}
-            has_all = self.has_start("") or self.is_listed(resource, key.namespace, inf)
             for version in self.list_versions(resource, key):
                 if version.value:
                     values.update(index(version.value))
                 elif version.lack and version.call.body and version.call.method == "POST" and not version.call.subresource:
                     values.update(index(make_stand_in(version.call)))
-                elif version.lack and (_is_creation(version.call) or has_all):
-                    values |= unknown
+                elif version.lack:
+                    marker = UNKNOWN if _is_creation(version.call) or self.has_start("") else UNKNOWN_OLD
+                    values |= {(marker, key.namespace), (marker, "")}
             for value in values:
                 built[value].append(key)
         return built
@@ -380,8 +418,8 @@ def _guess_start(versions: list[Version]) -> None:
     start = Version(versions[0].call, -inf, -inf, 0, inf, None, NO_START)
     versions.insert(0, start)
     count = next((index for index, version in enumerate(versions) if version.lack in ("", NO_REACTION)), 0)
-    known = versions[count].value
-    if count and not known and at(versions[count].call.response, "kind") == "Pod":
+    known = None if _is_creation(versions[count].call) else versions[count].value  # That would be a successor.
+    if count and not versions[count].value and at(versions[count].call.response, "kind") == "Pod":
         removal = versions[count]
         known = removal.call.response  # The removal of a pod returns it.
         if known and is_deletion(removal.call) and "deletionTimestamp" in known["metadata"]:
@@ -399,6 +437,10 @@ def _guess_start(versions: list[Version]) -> None:
     start.began = min(start.began, versions[1].began)
 
 
+def _is_evicted(version: Version) -> bool:
+    return any(at(condition, "reason") == "EvictionByEvictionAPI" for condition in items(version.value, "status", "conditions"))
+
+
 def _may_hit(purge: Call, key: Key) -> bool:
     """Whether the deletion of a collection may have deleted an object."""
     if purge.response and "items" in purge.response:
@@ -409,6 +451,8 @@ def _may_hit(purge: Call, key: Key) -> bool:
 def _may_change_owner(call: Call) -> bool:
     if call.method != "PATCH" or call.subresource:
         return call.method == "PUT" and not call.subresource and not call.sender
+    if call.body is None:
+        return True
     if isinstance(call.body, list):
         return any(str(at(operation, "path")).startswith("/metadata") for operation in call.body)
     return any(name in (at(call.body, "metadata") or ()) for name in ("labels", "ownerReferences"))

@@ -77,14 +77,14 @@ def list_counterparts(
         if logged is call:
             counterparts.append(request)
             # Objects with generated names share their path, so any of a batch may be the logged one.
-            return _accept(request, body) if call.method == "POST" and not call.subresource else None
+            return accept_write(request, body) if call.method == "POST" and not call.subresource else None
         if counterparts:
             return None
         if logged:
             pending.remove(logged)
             cache.time = max(cache.time, min(logged.ended, call.began))
             return _respond(logged, cache)
-        return _reject(cache, request, body, call.began) or _accept(request, body)
+        return _reject(cache, request, body, call.began) or accept_write(request, body)
 
     _drive(subject, attempt, respond)
     return counterparts
@@ -100,7 +100,7 @@ def _has_same_target(call: Call, request: Request, body: Any) -> bool:
     return call.method != "POST" or at(body, "metadata", "name") == at(call.body, "metadata", "name")
 
 
-def _accept(request: Request, body: Any) -> Response:
+def accept_write(request: Request, body: Any) -> Response:
     """Return a response to a write that only the reference has sent."""
     if request.method == "PUT":
         return Response(200, body)

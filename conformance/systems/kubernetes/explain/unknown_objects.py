@@ -78,7 +78,10 @@ def vary_pod(pod: Object, number: int, *, is_only_status: bool) -> Object | None
     """Return a pod in one of POD_STATES, or beyond them none. Before a write of its status, it was no nearer to its end."""
     if not is_only_status:
         return put_in_state(pod, POD_STATES[number]) if number < len(POD_STATES) else None
-    return pod | {"status": put_in_state(pod, LIVE_STATES[number % len(LIVE_STATES)])["status"]}
+    status = put_in_state(pod, LIVE_STATES[number % len(LIVE_STATES)])["status"]
+    if number >= len(LIVE_STATES):
+        status |= {name: pod["status"][name] for name in ("podIP", "podIPs") if name in pod["status"]}
+    return pod | {"status": status}
 
 
 # ---- stand-ins

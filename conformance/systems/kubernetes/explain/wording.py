@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 from collections.abc import Sequence
 
-from kubeproof.conformance.systems.kubernetes.explain.accounts import Deviation
+from kubeproof.conformance.systems.kubernetes.explain.accounts import Bound, Deviation
 from kubeproof.conformance.systems.kubernetes.explain.comparison import matters
 
 VERBS = {"POST": "creates", "PUT": "updates", "PATCH": "patches", "DELETE": "deletes"}
@@ -21,6 +21,8 @@ def describe_deviation(deviation: Deviation) -> str:
         return f"{written}, where the reference {_describe(deviation.reference) if deviation.reference else 'writes nothing'}"
     path, logged, reference = max(deviation.differences, key=matters)
     verb = "has" if deviation.reference == deviation.request else "leaves it"
+    if isinstance(reference, Bound):
+        verb = "needs"
     return f"{written} with {format_path(path)} {format_value(logged)}, where the reference {verb} {format_value(reference)}"
 
 
@@ -31,6 +33,8 @@ def format_path(path: Sequence[str]) -> str:
 
 def format_value(value: object) -> str:
     """Return the start of a value's JSON, or "unset"."""
+    if isinstance(value, Bound):
+        return value.text
     text = "unset" if value is None else json.dumps(value, ensure_ascii=False)
     return text if len(text) <= LONGEST_VALUE else f"{text[:LONGEST_VALUE]}..."
 

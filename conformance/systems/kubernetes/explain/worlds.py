@@ -43,7 +43,8 @@ from kubeproof.conformance.systems.kubernetes.explain.unknown_versions import (
     find_unsteady,
     vary_fields,
 )
-from kubeproof.conformance.systems.kubernetes.explain.versions import NO_MATCH, NO_REACTION, NO_START, Version, make_stand_in
+from kubeproof.conformance.systems.kubernetes.explain.versions import NO_REACTION, NO_START, Version, make_stand_in
+from kubeproof.conformance.systems.kubernetes.objects.fields import at
 from kubeproof.impl.client.owners import controller_of
 from kubeproof.impl.client.requests import (
     CONTROLLER_REVISIONS,
@@ -68,6 +69,8 @@ from kubeproof.impl.release import KNOWN, SUPPORTED
 
 COUNTED = (PODS, NODES, REPLICA_SETS)
 """The collections whose objects a status counts."""
+AS_WRITTEN = 2
+"""The number of the variation in which an unknown status already had what the write has. A sync keeps some of a status."""
 START_S = 2
 """For so long after the start of a recording, a cache may well have versions that were replaced before it."""
 
@@ -95,7 +98,7 @@ class Variation(NamedTuple):
 
 def list_variations(unknowns: Iterable[Unknown]) -> Iterator[Variation]:
     """Yield the values to try for some unknowns. Most have a high one and a low one."""
-    counts = {Unknown.POD_STATES: len(POD_STATES) + 1, Unknown.RELEASE: len(KNOWN)}
+    counts = {Unknown.POD_STATES: len(POD_STATES) + 1, Unknown.FIELDS: AS_WRITTEN + 1, Unknown.RELEASE: len(KNOWN)}
     for unknown in sorted(unknowns):
         for number in range(counts.get(unknown, 2)):
             yield Variation(unknown, number)
@@ -118,7 +121,7 @@ class World(Cache):
         self._open: dict[Hashable, str] = {}
         self._fields: dict[Version, set[Field]] = {}
         settings = store.settings
-        lag_s = settings.longest_lag_s if store.is_disturbed(until) else settings.lag_s
+        lag_s = store.find_longest_lag(until)
         release = call.release or SUPPORTED[0]
         decided = store.get_decision_time(calls[0])
         since = decided - lag_s
@@ -186,9 +189,9 @@ class World(Cache):
 
     # ---- selections
 
-    def _check_selection(self, resource: Resource, index: Index, value: Hashable) -> None:
+    def check_selection(self, resource: Resource, index: Index, value: Hashable) -> None:
         self._noted = ""
-        super()._check_selection(resource, index, value)
+        super().check_selection(resource, index, value)
         is_of_orphans = index is by_controller and isinstance(value, tuple)
         if not is_of_orphans:
             self._open[resource, index, value] = self._noted or self.store.find_lack(self.until, self.namespace)
@@ -202,6 +205,9 @@ class World(Cache):
             return members + uncounted
         number = self._choose_value(Unknown.COUNTED_MEMBERS if resource in COUNTED else Unknown.OTHER_MEMBERS)
         cached = {*map(key_of, members)}
+        disrupted = at(self._synced, "status", "disruptedPods") or ()
+        if any(self._is_unmentioned(PODS, Key(self.namespace, name)) for name in disrupted):
+            self.note_lack(lack)  # A twin cannot stand for a pod that a budget looks up by its name.
         inferred = [
             other
             for other in self._infer_members(resource, index, value)
@@ -316,6 +322,9 @@ class World(Cache):
             self.note_lack(version.lack or self.store.find_lack(self._call.began, self.namespace))
             return value
         number = self._choose_value(Unknown.FIELDS)
+        if number == AS_WRITTEN:
+            is_replaced = is_written and STATUS in fields and self._call.method == "PUT"
+            return value | {"status": self._call.body.get("status") or {}} if is_replaced else value
         return value if number is None else vary_fields(value, fields, is_raised=not number)
 
     def _find_unknown_fields(self, key: Key, version: Version) -> set[Field]:
@@ -325,8 +334,6 @@ class World(Cache):
             return {STATUS} if resource == PODS and version.value and not store.has_kubelets else set()
         if not version.lack and not version.value:
             return set()
-        if version.lack == NO_MATCH:
-            return {ANYTHING}
         versions = store.list_versions(resource, key)
         position = versions.index(version)
         later = versions[position + 1 :]

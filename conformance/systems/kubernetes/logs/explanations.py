@@ -12,7 +12,8 @@ from collections import Counter, defaultdict
 from collections.abc import Collection, Iterable, Iterator
 from dataclasses import replace
 from functools import lru_cache
-from itertools import chain
+from itertools import chain, pairwise
+from operator import attrgetter
 from typing import Any
 
 import msgspec
@@ -89,9 +90,9 @@ def add_explanations(
         account = explain_writes(list_calls(), settings, jobs=jobs, check=limits.check)
     _require_known(custom, account)
     deviations = sorted(account.deviations, key=lambda deviation: (deviation.status is Status.UNDECIDED, bool(deviation.gap)))
-    listed = [_list_write(deviation, files) for deviation in deviations[:LISTED]]
+    listed = [_list_write(deviation, files) for deviation in _fold_unread(deviations)[:LISTED]]
     result = result._replace(details=result.details | CheckDetails(writes=_count_writes(account), unexplained_writes=listed))
-    if account.lacks_start and not settings.lack and any(write.status is Status.UNDECIDED for write in deviations):
+    if account.lacks_start and not settings.lack and any(write.gap and write.has_body for write in deviations):
         result.details.snapshot_command = COMMAND
     for place, problem in sorted(account.invalid.items())[:PRINTED]:
         result.account.gaps.append(cite_invalid(EXPLAINED.id, place, problem, files))
@@ -116,6 +117,19 @@ def add_explanations(
     differing = [write for write in undecided if write.place in unmodelled and write.differences]
     remarks += [_cite_doubt(_list_write(write, files), files) for write in _choose_examples(differing)]
     return result._replace(remarks=remarks)
+
+
+def _fold_unread(deviations: Iterable[Deviation]) -> list[Deviation]:
+    """Return writes with only the first of each kind that is logged without bodies, which then has their number."""
+    kept = []
+    unread = defaultdict(list)
+    for deviation in deviations:
+        if deviation.has_body or not deviation.gap:
+            kept.append(deviation)
+        else:
+            unread[deviation.gap].append(deviation)
+    folded = [group[0]._replace(gap=Gap(gap.kind, f"{gap.reason} ({len(group):,} in all)")) for gap, group in unread.items()]
+    return sorted([*folded, *kept], key=lambda deviation: deviation.status is Status.UNDECIDED)
 
 
 def _choose_examples(writes: Iterable[Deviation]) -> list[Deviation]:
@@ -149,10 +163,12 @@ def _require_known(custom: Iterable[str], account: WriteAccount) -> None:
 def _build_settings(checker: LogChecker, lag_s: float | None, custom: Collection[str]) -> Settings:
     clocks = checker.history.clocks
     disturbances = [time for clock in clocks.all for time in clock.restarts[1:]]
+    takeovers = []
     for lease in COMPONENT_LEASES:
-        disturbances += [tenure.first.time for tenure in checker.shared.tenures if tenure.lease == lease][1:]
+        tenures = sorted((tenure for tenure in checker.shared.tenures if tenure.lease == lease), key=attrgetter("first"))
+        takeovers += [(former.last.time, new.first.time) for former, new in pairwise(tenures)]
     disturbances += [leader.latest for leader in checker.shared.unfenced.values() if leader.lease in COMPONENT_LEASES]
-    disturbances += checker.controllers.pauses
+    disturbances += {*checker.controllers.pauses} - {taken for _, taken in takeovers}
     lack = ""
     if not checker.history.has_lost_nothing():
         lack = "the store has lost writes"
@@ -165,7 +181,7 @@ def _build_settings(checker: LogChecker, lag_s: float | None, custom: Collection
     )
     running = [SCHEDULER] if f"kube-system/{SCHEDULER}" in checker.context.processes.holders else []
     active_until = min(clocks.now, clocks.find_common_time()[1])
-    settings = settings._replace(active_until=active_until, running=running, edges=checker.controllers.edges)
+    settings = settings._replace(active_until=active_until, running=running, takeovers=takeovers, edges=checker.controllers.edges)
     if sum(bool(clock.earliest) for clock in clocks.all) > 1:
         settings = settings._replace(common_time=clocks.find_common_time())
     return settings if lag_s is None else settings._replace(lag_s=lag_s, longest_lag_s=lag_s)

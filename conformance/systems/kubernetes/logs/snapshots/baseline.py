@@ -2,9 +2,10 @@
 
 An object with resourceVersion 7 in a list of revision 90 has had that content from 7 to 90. If the logs start at 50, that is its
 state at their start, and they tell the rest. If they start at 5, it is only a stand-in for an unknown state. If they start at
-95, it may have changed in between. Nor does a dump tell its selector, so an absent object may exist.
+95, it may have changed in between, and is only a hint.
 
-So each fact has a degree of `Trust`. What is only presumed is withdrawn in each namespace where the logs contradict the snapshot.
+A list tells which objects are absent only if it was taken within the logs: nodes join and pods are replaced at any time. Even
+then that is only presumed, unless the list is known to have no selector. Neither holds where the logs contradict the snapshot.
 """
 
 from __future__ import annotations
@@ -16,7 +17,7 @@ from math import inf
 from typing import NamedTuple
 
 from kubeproof.conformance.systems.kubernetes.explain.calls import Call, read_revision
-from kubeproof.conformance.systems.kubernetes.explain.store import Summary
+from kubeproof.conformance.systems.kubernetes.explain.store import SELF_WRITTEN, Summary
 from kubeproof.conformance.systems.kubernetes.explain.versions import (
     ANY_REVISION,
     NO_MATCH,
@@ -27,13 +28,28 @@ from kubeproof.conformance.systems.kubernetes.explain.versions import (
 from kubeproof.conformance.systems.kubernetes.logs.facts.objects import list_trimmed_parts
 from kubeproof.conformance.systems.kubernetes.logs.snapshots.mentions import Mention, Mentions
 from kubeproof.conformance.systems.kubernetes.logs.snapshots.reading import ObjectList, Snapshot
-from kubeproof.conformance.systems.kubernetes.logs.snapshots.recorded import Span
+from kubeproof.conformance.systems.kubernetes.logs.snapshots.recorded import Recorded
 from kubeproof.conformance.systems.kubernetes.objects.fields import READ_ERRORS, at
 from kubeproof.conformance.systems.kubernetes.objects.validity import find_stored_problem
-from kubeproof.impl.client.requests import NAMESPACES, NODES, PODS, Object, Resource
+from kubeproof.impl.client.requests import (
+    DAEMON_SETS,
+    ENDPOINT_SLICES,
+    ENDPOINTS,
+    NAMESPACES,
+    NODES,
+    PODS,
+    REPLICA_SETS,
+    STATEFUL_SETS,
+    Object,
+    Resource,
+)
 from kubeproof.impl.client.times import seconds
 from kubeproof.impl.client.view import Key
 
+NOISY = ((PODS,), (REPLICA_SETS, STATEFUL_SETS, DAEMON_SETS), (ENDPOINTS, ENDPOINT_SLICES))
+"""Policies omit these and Leases first. One that logs Leases and a kind of each group is taken to log the writes of all kinds."""
+LISTING_S = 10
+"""A snapshot is usually finished within this time of the last renewal in it."""
 Area = str | Resource
 """What a contradiction puts in doubt: a namespace, or a collection that has none."""
 
@@ -41,10 +57,10 @@ Area = str | Resource
 class Trust(IntEnum):
     """What a fact of a snapshot is good for."""
 
-    STAND_IN = 0
-    """It can explain a write. A write that it does not explain is undecided."""
-    PRESUMED = 1
-    """Nothing contradicts it. A write that it does not explain is reported, but is no violation."""
+    HINT = 0
+    """Any field may have been different. It can explain a write, but never counts against one."""
+    STAND_IN = 1
+    """It lacks only what the logged writes have overwritten."""
     CERTAIN = 2
 
 
@@ -54,20 +70,29 @@ class _State(NamedTuple):
     """That of its list."""
     value: Object
     place: int
-    lack: str
-    """What it lacks as a stand-in: only what the logged writes have overwritten, or anything."""
 
 
 class Baseline:
     """The objects at the start of the logs. Those of the snapshot with index i have the place ~i, which no line of a log has."""
 
-    def __init__(self, snapshots: Sequence[Snapshot], mentions: Mentions, span: Span) -> None:
+    def __init__(self, snapshots: Sequence[Snapshot], mentions: Mentions, recorded: Recorded) -> None:
+        span = recorded.span
         assert span.first
         self._mentions = mentions
         self._span = span
         self._first = span.first
         self._states: dict[tuple[Resource, Key], _State] = {}
-        self._listed: dict[Trust, dict[tuple[Resource, str], float]] = defaultdict(dict)
+        self._resources = {resource for resource, _ in mentions.written}
+        self._namespaces = {namespace for _, namespace in mentions.written}
+        self._live_nodes = {Key("", name) for name in recorded.audited.live_nodes}
+        if self._live_nodes:
+            self._namespaces.add("")
+        has_leases = bool(self._live_nodes) or "leases" in recorded.audited.with_bodies
+        self._logs_all_kinds = has_leases and all(self._resources.intersection(kinds) for kinds in NOISY)
+        self.listed: dict[tuple[Resource, str], float] = {}
+        """As in `Settings`."""
+        self.complete: set[tuple[Resource, str]] = set()
+        """Those of `listed` that are not only presumed."""
         self.foreign: list[str] = []
         """The paths of the snapshots that were not used, because they seem to be of another cluster."""
         linked = {snapshot.path for snapshot in snapshots if self._shares_uid(snapshot)}
@@ -75,31 +100,31 @@ class Baseline:
         is_related = bool(linked) or (not conflicting and any(map(self._shares_node, snapshots)))
         for index, snapshot in enumerate(snapshots):
             if is_related and snapshot.path not in conflicting:
-                self._add(snapshot, ~index, Trust.CERTAIN if snapshot.path in linked else Trust.PRESUMED)
+                self._add(snapshot, ~index, is_linked=snapshot.path in linked)
             elif any(_list_objects(snapshot)):
                 self.foreign.append(snapshot.path)
 
-    def summarize(self, trust: Trust) -> Summary:
-        """Return the objects for the engine. Those with less than some trust are stand-ins."""
+    def summarize(self) -> tuple[Summary, Summary | None]:
+        """Return the objects for the engine: without the hints, and with them if there are any."""
         since = self._span.since
         versions = {}
+        hints = {}
         for (resource, key), state in self._states.items():
             value = state.value
             call = Call(state.place, "", "GET", resource, key, "", None, 200, value, since, since)
             mention = self._mentions.objects[resource].get(key)
             revision = read_revision(value)
-            if state.trust >= trust:
+            if state.trust is Trust.CERTAIN:
                 versions[resource, key] = Version(call, since, since, revision, revision, value)
             elif not mention or not mention.is_shown or self._precedes(value, mention):
                 created = seconds(value["metadata"]["creationTimestamp"])
                 began = created if created > since and not mention else -inf
                 value = value | {"metadata": value["metadata"] | {"resourceVersion": ANY_REVISION}}
-                versions[resource, key] = Version(call, began, began, 0, 0, value, state.lack)
-        return Summary(versions, set(), [])
-
-    def get_listed(self, trust: Trust) -> dict[tuple[Resource, str], float]:
-        """Return the scopes that are complete, as `Settings.listed`."""
-        return self._listed[Trust.CERTAIN] | self._listed[trust]
+                if state.trust is Trust.STAND_IN:
+                    versions[resource, key] = Version(call, began, began, 0, 0, value, NO_START)
+                else:
+                    hints[resource, key] = Version(call, began, began, 0, 0, value, NO_MATCH)
+        return Summary(versions, set(), []), Summary(versions | hints, set(), []) if hints else None
 
     # ---- which cluster
 
@@ -119,9 +144,10 @@ class Baseline:
 
     # ---- present objects
 
-    def _add(self, snapshot: Snapshot, place: int, most: Trust) -> None:
+    def _add(self, snapshot: Snapshot, place: int, *, is_linked: bool) -> None:
         doubted = {*self._list_contradictions(snapshot)}
-        is_edited = snapshot.is_reduced or snapshot.is_redacted
+        is_reliable = is_linked and not snapshot.is_reduced and not snapshot.is_redacted
+        unsure: set[tuple[Resource, str]] = set()
         for listed, key, value in _list_objects(snapshot):
             mention = self._mentions.objects[listed.resource].get(key)
             is_new = mention and mention.is_created and not (mention.has_hidden_past and read_revision(value) < self._first.at)
@@ -131,31 +157,40 @@ class Baseline:
             if (snapshot.is_reduced and listed.resource not in (NODES, NAMESPACES)) or list_trimmed_parts(value):
                 doubted.add(area)  # Without its template, selector or address, it cannot even stand in.
                 continue
-            trust = min(most, self._assess(listed, key, mention))
-            if is_edited or (trust is Trust.PRESUMED and area in doubted):
-                trust = Trust.STAND_IN
+            trust = self._assess(listed, key, mention, is_doubted=area in doubted) if is_reliable else Trust.HINT
+            if trust is Trust.HINT and not mention:
+                unsure |= {(listed.resource, key.namespace), (listed.resource, "")}
             known = self._states.get((listed.resource, key))
             if known is None or (known.trust, known.revision) < (trust, listed.revision):
-                is_logged = mention and self._first.at <= read_revision(value) <= self._span.last_revision
-                lack = NO_START if is_logged and not is_edited else NO_MATCH
-                self._states[listed.resource, key] = _State(trust, listed.revision, value, place, lack)
-        self._add_scopes(snapshot, doubted, most)
+                self._states[listed.resource, key] = _State(trust, listed.revision, value, place)
+        if is_reliable:
+            self._add_scopes(snapshot, doubted, unsure)
 
-    def _assess(self, listed: ObjectList, key: Key, mention: Mention | None) -> Trust:
+    def _assess(self, listed: ObjectList, key: Key, mention: Mention | None, *, is_doubted: bool) -> Trust:
         """Return how sure it is that an object had its listed state from the start of the logs to its first write in them."""
         value = listed.objects[key]
         revision = read_revision(value)
-        if revision >= self._first.at or (mention and not self._precedes(value, mention)):
+        if mention and self._first.at <= revision <= self._span.last_revision and not mention.is_deleted:
             return Trust.STAND_IN
+        if revision >= self._first.at or (mention and not self._precedes(value, mention)):
+            return Trust.HINT
         if listed.revision >= self._span.last_revision or (mention and _read_base(mention.first) == revision):
             return Trust.CERTAIN
-        if self._reaches_logs(listed) and (listed.resource, key.namespace) in self._mentions.written:
+        if self._reaches_logs(listed) and self._is_logged(listed.resource, key.namespace) and not is_doubted:
             return Trust.CERTAIN
-        return Trust.PRESUMED
+        return Trust.HINT
 
     def _reaches_logs(self, listed: ObjectList) -> bool:
-        """Whether no revision lies between a list and the start of the logs."""
-        return listed.revision + 1 >= self._first.at
+        """Whether no write lies between a list and the start of the logs."""
+        return listed.revision + 1 >= self._first.at or listed.time >= self._span.since
+
+    def _is_logged(self, resource: Resource, namespace: str) -> bool:
+        """Whether the logs would have a write in a collection. A policy may omit a kind, and a filter a namespace."""
+        if (resource, namespace) in self._mentions.written:
+            return True
+        # A workload that matters to a write gets a new status, so nothing need be assumed about it.
+        is_assumed = self._logs_all_kinds and not resource.group_version.startswith(("/apis/apps/", "/apis/batch/"))
+        return namespace in self._namespaces and (is_assumed or resource in self._resources)
 
     def _precedes(self, value: Object, mention: Mention) -> bool:
         """Whether the first call about an object can have found it in a state."""
@@ -174,41 +209,60 @@ class Baseline:
             keys[listed.resource].update(listed.objects)
             if listed.is_list:
                 revisions[listed.resource] = min(listed.revision, revisions.get(listed.resource, listed.revision))
+        if self._live_nodes - keys[NODES] - self._mentions.objects[NODES].keys():
+            yield NODES
         for resource, revision in revisions.items():
             for key in self._mentions.list_existing(resource, revision) - keys[resource]:
                 yield key.namespace or resource
         for listed, key, value in _list_objects(snapshot):
             mention = self._mentions.objects[listed.resource].get(key)
             revision = read_revision(value)
-            if mention and revision < self._first.at and _contradicts(value, mention):
+            if (mention and revision < self._first.at and _contradicts(value, mention)) or (
+                not mention and self._first.at <= revision <= self._span.last_revision and not self._is_implied(listed, key)
+            ):
                 yield key.namespace or listed.resource
-            elif revision > self._span.last_revision and key.namespace:
-                yield key.namespace  # What has changed it may have deleted others. A node changes all the time.
-            if listed.resource == PODS and (node := at(value, "spec", "nodeName")) and Key("", str(node)) not in keys[NODES]:
+            node = at(value, "spec", "nodeName") if listed.resource == PODS and listed.scope is None else None
+            if node and Key("", str(node)) not in keys[NODES]:
                 yield NODES
+
+    def _is_implied(self, listed: ObjectList, key: Key) -> bool:
+        """Whether an object may change without a request that names it, even if the logs have all others of its namespace."""
+        resource = listed.resource
+        return resource in SELF_WRITTEN or (resource, key.namespace) in self._mentions.unnamed or resource not in self._resources
 
     # ---- absent objects
 
-    def _add_scopes(self, snapshot: Snapshot, doubted: set[Area], most: Trust) -> None:
-        """Note the collections and namespaces of which a snapshot has all objects."""
+    def _add_scopes(self, snapshot: Snapshot, doubted: set[Area], unsure: set[tuple[Resource, str]]) -> None:
+        """Note the collections and namespaces of which a snapshot and the logs together have all objects."""
+        span = self._span
         namespaces = {key.namespace for _, key, _ in _list_objects(snapshot)} - {""}
-        if snapshot.scope is None:
-            # Without --all-namespaces, `cluster-info dump` has kube-system and one other.
-            is_everywhere = len(namespaces - {"kube-system"}) > 1
-        else:
-            is_everywhere = not snapshot.scope
-            namespaces |= {snapshot.scope} if snapshot.scope else {namespace for _, namespace in self._mentions.written}
-        is_everywhere = is_everywhere and not any(isinstance(area, str) for area in doubted)
-        scopes = {""} if is_everywhere else namespaces - doubted - {""}
-        written = {resource for resource, _ in self._mentions.written}
+        latest = max((listed.revision for listed in snapshot.lists), default=0)
         for listed in snapshot.lists:
-            if not listed.is_list or listed.resource in doubted:
+            resource = listed.resource
+            revision = latest if listed.scope is None else listed.revision
+            is_within = revision <= span.last_revision and listed.time <= span.until
+            is_dated_within = span.since <= listed.time <= span.until - LISTING_S
+            if not listed.is_list or resource in doubted or not self._reaches_logs(listed) or not (is_within or is_dated_within):
                 continue
-            is_declared = snapshot.scope is not None and most is Trust.CERTAIN
-            for scope in {""} if any(not key.namespace for key in listed.objects) else scopes:
-                self._listed[Trust.PRESUMED][listed.resource, scope] = self._span.since
-                if is_declared and self._reaches_logs(listed) and listed.resource in written:
-                    self._listed[Trust.CERTAIN][listed.resource, scope] = snapshot.time
+            for scope in self._list_scopes(listed, namespaces, doubted):
+                may_hide = (resource, scope) in unsure or self._mentions.has_purge(resource, scope, revision)
+                if self._is_logged(resource, scope) and not may_hide:
+                    self.listed[resource, scope] = span.since
+                    if is_within and listed.scope is not None:
+                        self.complete.add((resource, scope))
+
+    def _list_scopes(self, listed: ObjectList, namespaces: set[str], doubted: set[Area]) -> set[str]:
+        """Return the namespaces that a list covers, and "" if it covers all. `namespaces` are those of its snapshot."""
+        if any(not key.namespace for key in listed.objects):
+            return {""}
+        if listed.scope:
+            return {listed.scope} - doubted
+        # Without --all-namespaces, `cluster-info dump` has kube-system and one other.
+        if listed.scope is None and len(namespaces - {"kube-system"}) <= 1:
+            return namespaces - doubted
+        if any(isinstance(area, str) for area in doubted):
+            return self._namespaces - doubted - {""}
+        return self._namespaces
 
 
 def _list_objects(snapshot: Snapshot) -> Iterator[tuple[ObjectList, Key, Object]]:

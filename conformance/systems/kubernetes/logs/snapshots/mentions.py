@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
+from collections import defaultdict, deque
 from collections.abc import Iterable
 from dataclasses import dataclass, replace
 from math import inf
@@ -13,6 +13,9 @@ from kubeproof.conformance.systems.kubernetes.explain.store import SELF_WRITTEN
 from kubeproof.conformance.systems.kubernetes.objects.fields import at
 from kubeproof.impl.client.requests import ENDPOINTS, SERVICES, Resource
 from kubeproof.impl.client.view import Key
+
+CONCURRENT = 200
+"""Rarely do more requests end during another one."""
 
 
 @dataclass(slots=True)
@@ -46,7 +49,11 @@ class Mentions:
         """The collections and namespaces with a write, which therefore neither the policy nor a filter omits."""
         self._deletions: dict[tuple[Resource, Key], float] = {}
         """When the first deletion of a Service or, without a name, of a collection began."""
-        self._unnamed: set[tuple[Resource, str]] = set()
+        self.unnamed: set[tuple[Resource, str]] = set()
+        self._purges: dict[tuple[Resource, str], int] = {}
+        """A revision from before the first deletion of each collection."""
+        self._reached: deque[tuple[float, int]] = deque(maxlen=CONCURRENT)
+        """The ends and the revisions of the last responses."""
         for call in calls:
             if call.is_accepted:
                 self._take(call)
@@ -61,9 +68,13 @@ class Mentions:
             key
             for key, mention in self.objects[resource].items()
             if not self._may_be_deleted(resource, key)
-            and (resource, key.namespace) not in self._unnamed
+            and (resource, key.namespace) not in self.unnamed
             and (not mention.is_created or 0 < read_revision(mention.first.response) <= revision)
         }
+
+    def has_purge(self, resource: Resource, namespace: str, revision: int) -> bool:
+        """Whether objects of a namespace, or with "" of any, may have been deleted unnamed before a revision."""
+        return self._purges.get((resource, namespace), inf) < revision
 
     def _find_indirect_deletion(self, resource: Resource, key: Key) -> float:
         """Return when the first request began that may have deleted an object without naming it."""
@@ -79,6 +90,11 @@ class Mentions:
             return True
         return resource == ENDPOINTS and self._may_be_deleted(SERVICES, key)  # The API server deletes both.
 
+    def _take_purge(self, call: Call) -> None:
+        before = max((revision for ended, revision in self._reached if ended < call.began), default=0)
+        for scope in (call.key.namespace, ""):
+            self._purges.setdefault((call.resource, scope), before)
+
     def _take(self, call: Call) -> None:
         if call.method != "GET":
             self.written.add((call.resource, call.key.namespace))
@@ -86,8 +102,12 @@ class Mentions:
             self._deletions.setdefault((call.resource, call.key), call.began)
         if not call.key.name:
             if call.method == "POST":
-                self._unnamed.add((call.resource, call.key.namespace))
+                self.unnamed.add((call.resource, call.key.namespace))
+            elif call.method == "DELETE":
+                self._take_purge(call)
             return
+        if revision := read_revision(call.response):
+            self._reached.append((call.ended, revision))
         mention = self.objects[call.resource].setdefault(call.key, Mention(call))
         if call.began < mention.first.began:  # A pod's binding may end before its creation does.
             mention.first = call

@@ -7,6 +7,7 @@ from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from dataclasses import dataclass, field
 from functools import lru_cache
+from itertools import pairwise
 from math import inf
 from typing import Any, NamedTuple
 
@@ -21,7 +22,8 @@ from kubeproof.conformance.systems.kubernetes.inputs.documents import Printed, r
 from kubeproof.conformance.systems.kubernetes.inputs.yaml_dumps import UnusualYaml, parse_dump
 from kubeproof.conformance.systems.kubernetes.logs.facts.facts import REDUCED
 from kubeproof.conformance.systems.kubernetes.logs.facts.objects import guess_resource
-from kubeproof.conformance.systems.kubernetes.logs.snapshots.detection import is_yaml
+from kubeproof.conformance.systems.kubernetes.logs.rules.controllers import COMPONENT_LEASES
+from kubeproof.conformance.systems.kubernetes.logs.snapshots.detection import is_transcript, is_yaml
 from kubeproof.conformance.systems.kubernetes.logs.snapshots.quoting import find_quoted
 from kubeproof.conformance.systems.kubernetes.logs.snapshots.recorded import RecordedList
 from kubeproof.conformance.systems.kubernetes.objects.fields import at
@@ -36,6 +38,8 @@ UNUSED = ("Secret", "ConfigMap", "Event", "Lease")
 REDACTED = b"***HIDDEN***"
 """The support bundles of troubleshoot.sh have this in place of confidential values."""
 _TYPES = {kind.resource.plural: name for name, kind in BY_NAME.items() if kind.resource.group_version.endswith(name[0])}
+_REQUEST = re.compile(rb"^GET (\S+)", re.MULTILINE)
+_COLLECTION = re.compile(r"(?P<group>/api/v1|/apis/[\w.-]+/\w+)(?:/namespaces/(?P<namespace>[\w-]+))?/(?P<plural>\w+)")
 _SECOND_OBJECT = re.compile(rb"\napiVersion: (?<!---\napiVersion: )")
 
 
@@ -48,6 +52,10 @@ class ObjectList:
     is_list: bool
     """Whether they were listed, and not read by their names."""
     objects: dict[Key, Object] = field(default_factory=dict)
+    scope: str | None = None
+    """The namespace, or "" for all, of which it is known to have every object. Its revision is then exact."""
+    time: float = -inf
+    """A time before it was taken: the last renewal of a Lease that precedes it."""
 
 
 class Snapshot(NamedTuple):
@@ -57,16 +65,14 @@ class Snapshot(NamedTuple):
     lists: list[ObjectList]
     is_redacted: bool = False
     is_reduced: bool = False
-    scope: str | None = None
-    """The namespace, or "" for all, of which it is known to have every object. A dump does not tell its selectors."""
-    time: float = inf
-    """If it has a scope, a time by which it was taken."""
 
 
 def read_snapshot(recording: Recording, limits: Limits) -> Snapshot:
     """Read a dump. Raises InvalidInput."""
     path = recording.path
     text = join_chunks(path, recording.blocks)
+    if is_transcript(text):
+        return Snapshot(path, [*_read_transcript(path, text, limits)], is_redacted=REDACTED in text)
     lists = [listed for document in _parse(path, text, limits) for listed in _split(path, document)]
     return Snapshot(path, lists, is_redacted=REDACTED in text)
 
@@ -75,14 +81,51 @@ def decode_recorded(path: str, recorded: RecordedList) -> Snapshot:
     """Return a recorded list as a snapshot."""
     listing = recorded.listing
     api_version, kind = _TYPES[listing.resource]
-    listed = ObjectList(BY_NAME[api_version, kind].resource, listing.at, is_list=recorded.scope is not None)
+    listed = ObjectList(BY_NAME[api_version, kind].resource, listing.at, is_list=recorded.scope is not None, scope=recorded.scope)
     for item in recorded.items:
         value = _normalize(msgspec.json.decode(item.content), api_version, kind)
         if _find_problem(value):
             return Snapshot(path, [])
         listed.objects[key_of(value)] = value
     is_reduced = any(item.form == REDUCED for item in recorded.items)
-    return Snapshot(path, [listed], is_reduced=is_reduced, scope=recorded.scope, time=recorded.time)
+    return Snapshot(path, [listed], is_reduced=is_reduced)
+
+
+def _read_transcript(path: str, text: bytes, limits: Limits) -> Iterator[ObjectList]:
+    """Yield the list that follows each request. One that has failed has none, and one with a query may be partial."""
+    time = -inf
+    for request, following in pairwise([*_REQUEST.finditer(text), None]):
+        assert request
+        limits.check()
+        response = text[request.end() : following.start() if following else None].strip()
+        try:
+            document = msgspec.json.decode(response or b"{}", type=dict)
+        except (ValueError, RecursionError, msgspec.DecodeError) as error:
+            line = text.count(b"\n", 0, request.end()) + 2
+            raise InvalidInput(path, line, "expected a list in JSON, got a truncated or edited one") from error
+        lists = [*_split(path, document)]
+        whole = _COLLECTION.fullmatch(request[1].decode(errors="replace"))
+        if whole and "items" in document and read_revision(document) and not at(document, "metadata", "continue"):
+            resource = Resource(whole["group"], whole["plural"])
+            if not document["items"]:
+                lists = [ObjectList(resource, read_revision(document), is_list=True)]
+            for listed in lists:
+                if listed.resource == resource and len(listed.objects) == len(document["items"] or ()):
+                    listed.scope = whole["namespace"] or ""
+        for listed in lists:
+            listed.is_list = listed.scope is not None
+            listed.time = time
+        yield from lists
+        time = max([time, *map(_read_renewal, document.get("items") or ())])
+
+
+def _read_renewal(item: object) -> float:
+    """Return when a Lease of the control plane was renewed. The clocks of other machines may differ from that of the logs."""
+    renewed = at(item, "spec", "renewTime")
+    if isinstance(renewed, str) and f"{at(item, 'metadata', 'namespace')}/{at(item, 'metadata', 'name')}" in COMPONENT_LEASES:
+        with suppress(ValueError):
+            return seconds(renewed)
+    return -inf
 
 
 def _parse(path: str, text: bytes, limits: Limits) -> Iterable[Any]:
@@ -111,6 +154,7 @@ def _split(path: str, document: Any) -> Iterator[ObjectList]:
     is_whole = is_list and not at(document, "metadata", "continue")
     lists: dict[Resource, ObjectList] = {}
     reached = read_revision(document)
+    time = -inf
     for index, item in enumerate(items):
         if not (revision := read_revision(item)):
             if isinstance(at(item, "metadata", "resourceVersion"), int | float):
@@ -123,10 +167,11 @@ def _split(path: str, document: Any) -> Iterator[ObjectList]:
                 raise InvalidInput(path, None, f"items[{index}].{problem}" if is_list else problem)
             resource = _find_resource(value["apiVersion"], value["kind"])
             # kubectl lists one kind after the other, so none is older than the objects before it.
-            listed = lists.setdefault(resource, ObjectList(resource, reached, is_whole))
+            listed = lists.setdefault(resource, ObjectList(resource, reached, is_whole, time=time))
             listed.objects[key_of(value)] = value
             listed.revision = max(listed.revision, revision)
         reached = max(reached, revision)
+        time = max(time, _read_renewal(item))
     yield from lists.values()
 
 

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
-from math import inf
 
 from kubeproof.conformance.run.format import Recording
 from kubeproof.conformance.systems.kubernetes.logs.facts.facts import LIST, NO_STREAM, PARTIAL, Listing, Request, Sighting
@@ -28,7 +27,6 @@ class RecordedList:
 
     listing: Listing
     scope: str | None
-    time: float = inf
     items: list[Sighting] = field(default_factory=list)
 
 
@@ -38,10 +36,10 @@ class Recorded:
     def __init__(self, context: Context, dumps: Sequence[Recording]) -> None:
         self.dumps = dumps
         self._clocks = context.clocks
+        self.audited = context.audited
         self._streams = context.streams
         self.span = Span(0, 0)
         self._lists: dict[tuple[str, str | None], RecordedList] = {}
-        self._untimed: list[RecordedList] = []
         self._items: dict[tuple[str, str, int], Sighting] = {}
 
     def observe(self, facts: Iterable[Sighting | Listing]) -> Iterator[Sighting | Listing]:
@@ -70,8 +68,6 @@ class Recorded:
         if not request.is_new or request.began < span.since:
             return
         span.first = span.first or request
-        while self._untimed:
-            self._untimed.pop().time = request.ended
 
     def _take_listing(self, listing: Listing) -> None:
         if listing.items is None or listing.page or listing.resource not in KINDS:
@@ -83,7 +79,6 @@ class Recorded:
             stream = self._streams.opened[listing.stream]
             scope = stream.namespace if stream.shows_all else None
         kept = self._lists.get((listing.resource, scope))
-        # A list from before the logs stays if there is one: a later one lacks the earlier states of what has changed.
-        if kept is None or self.span.first is None:
-            recorded = self._lists[listing.resource, scope] = RecordedList(listing, scope)
-            self._untimed.append(recorded)
+        # The first list within the logs proves the most: a later one lacks the earlier states of what has changed.
+        if kept is None or self.span.first is None or kept.listing.at + 1 < self.span.first.at:
+            self._lists[listing.resource, scope] = RecordedList(listing, scope)

@@ -69,13 +69,13 @@ def test_no_gap_excuses_a_wrong_image(resource, is_scaled):
     event = select(events, "create", "pods")[0]
     event["requestObject"]["spec"]["containers"][0]["image"] = "other:9"
     assert list_unexcused(events, event) == ["spec.containers[0].image"]
-    assert check(events).verdict is not Verdict.HOLDS
+    assert check(events).verdict is Verdict.VIOLATED
 
 
 def test_unseen_pods_excuse_a_count_but_not_the_generation():
     events = record_running(is_scaled=True)
     event = select(events, "update", "replicasets", "status")[-1]
-    event["requestObject"]["status"] |= {"readyReplicas": 3, "observedGeneration": 7}
+    event["requestObject"]["status"] |= {"readyReplicas": 3, "availableReplicas": 3, "observedGeneration": 7}
     assert list_unexcused(events, event) == ["status.observedGeneration"]
 
 
@@ -169,7 +169,7 @@ def test_no_cut_of_a_log_that_holds_is_violated(release, seed):
     ("name", "verdict"),
     [
         ("running/daemon-unedited", Verdict.HOLDS),
-        ("running/daemon-wrong-image", Verdict.UNKNOWN),
+        ("running/daemon-wrong-image", Verdict.VIOLATED),
         ("neighbours/eks-wrong-image", Verdict.VIOLATED),
         ("legal/daemon-log-starts-late", Verdict.HOLDS),
         ("legal/foreground-deletion", Verdict.HOLDS),

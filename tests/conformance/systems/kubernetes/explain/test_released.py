@@ -105,7 +105,7 @@ def test_a_host_port_that_the_scheduler_has_lost_is_named():
 
 
 def test_a_repeated_deletion_at_the_start_of_a_log_is_no_violation():
-    assert check_release("deleted-before").verdict is Verdict.UNKNOWN
+    assert check_release("deleted-before").verdict is Verdict.HOLDS
 
 
 def test_a_log_may_start_between_the_deletion_of_a_namespace_and_its_first_pass():

@@ -8,6 +8,7 @@ from kubeproof.conformance.systems.kubernetes.explain.accounts import Difference
 from kubeproof.conformance.systems.kubernetes.explain.calls import Call, Settings
 from kubeproof.conformance.systems.kubernetes.explain.engine import explain_writes
 from kubeproof.impl.client.requests import NODES, POD_DISRUPTION_BUDGETS, PODS
+from kubeproof.impl.client.times import timestamp
 from kubeproof.impl.client.view import Key, key_of
 from kubeproof.impl.release import Release
 
@@ -26,6 +27,7 @@ class Log:
 
     def create(self, resource, kind, metadata, **fields):
         metadata |= {"uid": metadata["name"], "resourceVersion": str(10 * len(self.calls) + 10)}
+        metadata["creationTimestamp"] = timestamp(self.now + 20)
         value = {"apiVersion": "v1", "kind": kind, "metadata": metadata, **fields}
         self.now += 20
         self.add("", "POST", resource, key_of(value), "", value, value)
@@ -195,7 +197,7 @@ def test_a_late_start_excuses_no_binding_to_a_small_or_silent_node(node, live_no
     log.bind("large", node)
     [deviation] = explain_writes(log.calls, Settings(live_nodes=live_nodes)).deviations
     assert deviation.status is status
-    assert deviation.gap
+    assert bool(deviation.gap) == (node == "unseen")
 
 
 def test_another_profile_may_have_other_plugins():

@@ -245,8 +245,17 @@ def test_each_wrong_count_is_found_within_the_budget(check, syncs, monkeypatch):
         event["requestObject"]["status"]["readyReplicas"] = 100 + number
     flagged = [write for write in check(events).details.unexplained_writes if write.status == "unexplained"]
     assert {write.line for write in flagged} >= {events.index(event) + 1 for event in wrong}
-    assert "the search for a cache was cut off" in {write.doubt for write in flagged}
+    accepted = {events.index(event) + 1 for event in wrong if event["responseStatus"]["code"] == 200}
+    assert {write.line for write in flagged if not write.doubt} == accepted
     assert len(syncs) < 30 * len(events)
+
+
+def test_a_search_that_is_cut_off_proves_nothing(check, monkeypatch):
+    monkeypatch.setattr(engine, "TASK_WRITES", 1)
+    events = record()
+    for event in select(events, "update", "deployments", "status"):
+        event["requestObject"]["status"]["collisionCount"] = 100
+    assert "the search for a cache was cut off" in {write.doubt for write in check(events).details.unexplained_writes}
 
 
 def test_the_work_is_linear_in_the_workloads(check, syncs):

@@ -35,6 +35,7 @@ from kubeproof.impl.client.requests import (
     merge,
 )
 from kubeproof.impl.client.view import Key
+from kubeproof.impl.controllers.kinds import BY_NAME
 from tests.commands import run
 from tests.conformance.systems.kubernetes.logs.test_explanations import select
 
@@ -103,6 +104,11 @@ def as_cluster_info(objects):
     return "".join(json.dumps(listed, indent=4) + "\n" for listed in split_kinds(objects)) + logs
 
 
+def as_transcript(objects, query=""):
+    paths = ((BY_NAME[listed["apiVersion"], listed["kind"][:-4]].resource.everywhere, listed) for listed in split_kinds(objects))
+    return "".join(f"GET {path}{query}\n{json.dumps(listed)}\n" for path, listed in paths)
+
+
 def as_recorded(objects, **marks):
     lines = []
     for listed in split_kinds(objects):
@@ -129,7 +135,8 @@ def plant_port(events):
 
 
 @pytest.mark.parametrize(
-    ("form", "time"), [(as_yaml, "before"), (as_json, "after"), (as_cluster_info, "during"), (as_recorded, "before")]
+    ("form", "time"),
+    [(as_yaml, "before"), (as_json, "after"), (as_cluster_info, "during"), (as_recorded, "before"), (as_transcript, "during")],
 )
 def test_a_snapshot_explains_all_writes(check, cluster, form, time):
     result = check(cluster.events, form(getattr(cluster, time)))
@@ -137,12 +144,29 @@ def test_a_snapshot_explains_all_writes(check, cluster, form, time):
     assert not result.details.snapshot_command
 
 
-@pytest.mark.parametrize("time", ["before", "during", "after"])
+@pytest.mark.parametrize("time", ["during", "after"])
 def test_a_snapshot_exposes_a_wrong_write(check, cluster, time):
     events = cluster.events
     line = len(plant_port(events))
     write = check(events, as_json(getattr(cluster, time))).details.unexplained_writes[0]
     assert (write.status, write.line) == ("unexplained", line)
+
+
+def test_a_service_may_have_changed_between_a_snapshot_and_the_log(check, cluster):
+    plant_port(cluster.events)
+    assert check(cluster.events, as_transcript(cluster.before)).verdict == "holds"
+
+
+@pytest.mark.parametrize(("query", "verdict"), [("", "violated"), ("?labelSelector=a", "holds")])
+def test_only_a_list_without_a_selector_proves_that_a_pod_is_absent(check, cluster, query, verdict):
+    cluster.during.remove([value for value in cluster.during if value["kind"] == "Pod"][-1])
+    assert check(cluster.events, as_transcript(cluster.during, query)).verdict == verdict
+
+
+def test_a_transcript_may_have_failed_requests_but_no_truncated_response(check, cluster):
+    text = "GET /api/v1/forbidden\n" + as_transcript(cluster.during)
+    assert check(cluster.events, text).details.unexplained_writes == []
+    assert f"dump:{len(text.splitlines())}: expected a list in JSON" in check(cluster.events, text[:-9]).message
 
 
 def test_what_is_certain_proves_a_violation(check, cluster):
@@ -209,9 +233,9 @@ def test_a_damaged_snapshot_is_invalid(check, cluster, damage, message):
 def test_a_log_without_its_start_gets_the_command(tmp_path, cluster):
     result = check_file(write_log(tmp_path / "audit.log", cluster.events), None, Limits())
     assert result.details.snapshot_command == COMMAND
-    assert any("snapshot.yaml" in line for line in present(result).format_text())
+    assert any("snapshot.txt" in line for line in present(result).format_text())
     assert COMMAND in Path(__file__).parents[5].joinpath("docs/snapshots.md").read_text()
-    assert not {"secrets", "configmaps", "cm"} & {*COMMAND.split()[2].split(",")}
+    assert not any(kind in COMMAND for kind in ("secrets", "configmaps"))
 
 
 def test_a_snapshot_joins_its_log_however_both_are_given(tmp_path, cluster):
@@ -272,7 +296,8 @@ def test_a_trimmed_snapshot_raises_no_alarm(check, cluster, part):
     assert check(cluster.events, as_json(cluster.during)).verdict == "holds"
 
 
-def test_a_later_snapshot_does_not_tell_whose_an_orphan_was(check):
+@pytest.mark.parametrize(("form", "has_responses"), [(as_json, True), (as_transcript, False)])
+def test_a_later_snapshot_does_not_tell_whose_an_orphan_was(check, form, has_responses):
     cluster = AuditedCluster()
     cluster.roll_out("web")
     cluster.run_for(20)
@@ -288,5 +313,7 @@ def test_a_later_snapshot_does_not_tell_whose_an_orphan_was(check):
         )
     cluster.run_for(20)
     cluster.audit(create(LEASES.path(NAMESPACE), {"metadata": {"name": "last"}}))
-    result = check(cluster.events, as_json(list_objects(cluster)))
+    for event in () if has_responses else select(cluster.events, "patch", "pods"):
+        del event["responseObject"]
+    result = check(cluster.events, form(list_objects(cluster)))
     assert result.verdict == "holds", result.message

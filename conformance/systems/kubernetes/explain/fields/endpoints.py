@@ -1,0 +1,220 @@
+"""The fields of Endpoints and EndpointSlices. Each endpoint follows from the pod that it names, its node and its Service."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Iterator
+from contextlib import suppress
+from itertools import product
+from typing import NamedTuple
+
+from kubeproof.conformance.systems.kubernetes.explain.accounts import Bound, Difference
+from kubeproof.conformance.systems.kubernetes.explain.comparison import compare_write, name_items
+from kubeproof.conformance.systems.kubernetes.explain.fields.evidence import (
+    CONDITIONS,
+    DELETION,
+    LABELS,
+    NODE_NAME,
+    PHASE,
+    SPEC,
+    Evidence,
+    Undetermined,
+)
+from kubeproof.conformance.systems.kubernetes.explain.fields.isolation import choose_nearest, create_alone
+from kubeproof.conformance.systems.kubernetes.explain.unknown_objects import has_named_ports
+from kubeproof.conformance.systems.kubernetes.explain.unknown_versions import Field
+from kubeproof.conformance.systems.kubernetes.objects.fields import at, items
+from kubeproof.impl.client.requests import ENDPOINT_SLICES, ENDPOINTS, NODES, PODS, SERVICES, Object
+from kubeproof.impl.client.view import Key, by_label
+from kubeproof.impl.controllers import services
+from kubeproof.impl.controllers.adoption import labels_of
+from kubeproof.impl.controllers.endpoint_slice import ZONE, endpoint_slices
+from kubeproof.impl.controllers.endpoints import ENDPOINTS_OF_SERVICES, OVER_CAPACITY
+from kubeproof.impl.controllers.options import DEFAULT
+from kubeproof.impl.controllers.pods import has_ended, is_deleted, is_ready
+from kubeproof.impl.controllers.slices import SERVICE_NAME
+
+ADDRESSES = (("status", "podIP"), ("status", "podIPs"))
+CONTROLLERS = {ENDPOINTS: ENDPOINTS_OF_SERVICES, ENDPOINT_SLICES: endpoint_slices(DEFAULT)}
+
+
+class _Endpoint(NamedTuple):
+    """An endpoint or address in a write. `group` is the slice or the subset that has it, with its ports."""
+
+    evidence: Evidence
+    path: Field
+    value: Object
+    group: Object
+
+    def list_pods(self, *fields: Field) -> list[Object]:
+        target = self.value["targetRef"]
+        key = Key(self.evidence.call.key.namespace, target["name"])
+        return self.evidence.list_values(PODS, key, *fields, uid=target.get("uid", ""))
+
+    def expect(self, field: Field, possible: Iterable[object]) -> Iterator[Difference]:
+        logged = at(self.value, *field)
+        values = [*possible]
+        if (logged or None) not in [value or None for value in values]:
+            yield Difference((*self.path, *field), logged, values[0])
+
+
+def check_endpoints(evidence: Evidence) -> Iterator[Difference]:
+    """Check each field of each listed endpoint."""
+    for endpoint, check in product(_list_endpoints(evidence), _CHECKS[evidence.call.resource]):
+        with suppress(Undetermined):
+            yield from check(endpoint)
+
+
+def check_labels(evidence: Evidence) -> list[Difference]:
+    """Compare the labels with those that the reference derives from the Service."""
+    call = evidence.call
+    alternatives = []
+    for service in _list_services(evidence, LABELS):
+        labels = labels_of(create_alone(evidence, CONTROLLERS[call.resource], {SERVICES: service}))
+        wanted = call.body | {"metadata": call.body["metadata"] | {"labels": labels}}
+        alternatives.append(compare_write(call, wanted, evidence.store, frozenset()))
+    return choose_nearest(alternatives)
+
+
+def check_omitted(evidence: Evidence) -> Iterator[Difference]:
+    """Check that each known pod is listed that has served all the time, unless another slice may have it."""
+    call = evidence.call
+    if at(call.body, "metadata", "annotations", OVER_CAPACITY):
+        return
+    if call.resource == ENDPOINT_SLICES and not _is_only_slice(evidence):
+        return
+    listed = {at(endpoint.value, "targetRef", "name") for endpoint in _list_endpoints(evidence)}
+    label = min(_list_services(evidence)[0]["spec"]["selector"].items())
+    for key in evidence.select_keys(PODS, by_label, (call.key.namespace, *label)):
+        with suppress(Undetermined):
+            if key.name not in listed and _has_served(evidence, key):
+                field = "subsets" if call.resource == ENDPOINTS else "endpoints"
+                yield Difference((field, f"[{key.name}]"), None, Bound("an address of this pod"))
+
+
+def _is_only_slice(evidence: Evidence) -> bool:
+    """Whether an updated slice has all endpoints of its Service. A sync creates slices before it updates any (finalize)."""
+    call = evidence.call
+    label = call.key.namespace, SERVICE_NAME, _find_service(evidence).name
+    is_alone = evidence.select_keys(ENDPOINT_SLICES, by_label, label) == [call.key]
+    for service in _list_services(evidence):
+        is_alone &= not is_deleted(service) and service["spec"].get("ipFamilies") == [call.body["addressType"]]
+    return call.method == "PUT" and is_alone and evidence.has_all(ENDPOINT_SLICES, by_label, label)
+
+
+def _has_served(evidence: Evidence, key: Key) -> bool:
+    pods = evidence.list_states(PODS, key, LABELS, DELETION, PHASE, *ADDRESSES)
+    for service, pod in product(_list_services(evidence), pods):
+        if pod is None or is_deleted(pod) or has_ended(pod) or not _selects(service, pod):
+            return False
+        families = service["spec"].get("ipFamilies") or ["IPv4"]
+        if not services.ports(service, pod, with_sidecars=False) or not services.addresses(pod, families[0]):
+            return False
+        node = Key("", at(pod, *NODE_NAME) or "")
+        if evidence.call.resource == ENDPOINT_SLICES and not all(evidence.list_states(NODES, node)):
+            return False
+    return True
+
+
+def _list_endpoints(evidence: Evidence) -> Iterator[_Endpoint]:
+    body = evidence.call.body
+    groups: dict[Field, Object] = {(): body}
+    groups |= {("subsets", name): subset for name, subset in name_items("subsets", items(body, "subsets")).items()}
+    for (path, group), field in product(groups.items(), ("endpoints", "addresses", "notReadyAddresses")):
+        for name, value in name_items(field, items(group, field)).items():
+            if at(value, "targetRef", "name"):
+                yield _Endpoint(evidence, (*path, field, name), value, group)
+
+
+def _find_service(evidence: Evidence) -> Key:
+    call = evidence.call
+    if call.resource == ENDPOINTS:
+        return call.key
+    return Key(call.key.namespace, labels_of(call.body).get(SERVICE_NAME, ""))
+
+
+def _list_services(evidence: Evidence, *fields: Field) -> list[Object]:
+    states = evidence.list_values(SERVICES, _find_service(evidence), SPEC, *fields)
+    if not all(map(services.selects_pods, states)):
+        raise Undetermined
+    return states
+
+
+def _may_publish_unready(evidence: Evidence) -> set[bool]:
+    try:
+        return {bool(service["spec"].get("publishNotReadyAddresses")) for service in _list_services(evidence)}
+    except Undetermined:
+        return {False, True}
+
+
+def _selects(service: Object, pod: Object) -> bool:
+    return bool(service["spec"]["selector"].items() <= labels_of(pod).items())
+
+
+def _index_by_uid(pod: Object) -> list[str]:
+    return [pod["metadata"]["uid"]]
+
+
+def _check_identity(endpoint: _Endpoint) -> Iterator[Difference]:
+    if keys := endpoint.evidence.select_keys(PODS, _index_by_uid, at(endpoint.value, "targetRef", "uid")):
+        yield from endpoint.expect(("targetRef", "name"), [key.name for key in keys])
+    for name in ("kind", "namespace", "uid"):
+        yield from endpoint.expect(("targetRef", name), [services.reference(pod)[name] for pod in endpoint.list_pods()])
+    yield from endpoint.expect(("nodeName",), [at(pod, *NODE_NAME) for pod in endpoint.list_pods(NODE_NAME)])
+
+
+def _check_address(endpoint: _Endpoint) -> Iterator[Difference]:
+    possible = [services.addresses(pod, family) for pod in endpoint.list_pods(*ADDRESSES) for family in ("IPv4", "IPv6")]
+    if "ip" in endpoint.value:
+        return endpoint.expect(("ip",), [next(iter(addresses), None) for addresses in possible])
+    return endpoint.expect(("addresses",), possible)
+
+
+def _check_selected(endpoint: _Endpoint) -> Iterator[Difference]:
+    pairs = product(_list_services(endpoint.evidence), endpoint.list_pods(LABELS))
+    if not any(_selects(service, pod) for service, pod in pairs):
+        yield Difference(endpoint.path, endpoint.value, None)
+
+
+def _check_ports(endpoint: _Endpoint) -> Iterator[Difference]:
+    possible = []
+    for service in _list_services(endpoint.evidence):
+        pods = endpoint.list_pods() if has_named_ports(service) else [{}]
+        for pod, with_sidecars in product(pods, (True, False)):
+            possible += services.ports(service, pod, with_sidecars=with_sidecars)
+    for name, port in name_items("ports", items(endpoint.group, "ports")).items():
+        if possible and {"name": ""} | port not in possible:
+            yield Difference((*endpoint.path[:-2], "ports", name), port, None)
+
+
+def _check_zone(endpoint: _Endpoint) -> Iterator[Difference]:
+    nodes = endpoint.evidence.list_states(NODES, Key("", endpoint.value.get("nodeName", "")), LABELS)
+    return endpoint.expect(("zone",), [at(node, *LABELS, ZONE) for node in nodes])
+
+
+def _check_serving(endpoint: _Endpoint) -> Iterator[Difference]:
+    return endpoint.expect(("conditions", "serving"), map(is_ready, endpoint.list_pods(CONDITIONS)))
+
+
+def _check_terminating(endpoint: _Endpoint) -> Iterator[Difference]:
+    return endpoint.expect(("conditions", "terminating"), map(is_deleted, endpoint.list_pods(DELETION)))
+
+
+def _check_ready(endpoint: _Endpoint) -> Iterator[Difference]:
+    serves = bool(at(endpoint.value, "conditions", "serving")) and not at(endpoint.value, "conditions", "terminating")
+    possible = [publishes or serves for publishes in _may_publish_unready(endpoint.evidence)]
+    return endpoint.expect(("conditions", "ready"), possible)
+
+
+def _check_list(endpoint: _Endpoint) -> Iterator[Difference]:
+    """Check whether an address is among the ready ones."""
+    pairs = product(_may_publish_unready(endpoint.evidence), endpoint.list_pods(CONDITIONS))
+    if (endpoint.path[-2] == "addresses") not in {publishes or is_ready(pod) for publishes, pod in pairs}:
+        yield Difference(endpoint.path, endpoint.value, None)
+
+
+_Check = Callable[[_Endpoint], Iterator[Difference]]
+_COMMON: tuple[_Check, ...] = (_check_identity, _check_address, _check_selected, _check_ports)
+_CHECKS = {
+    ENDPOINTS: (*_COMMON, _check_list),
+    ENDPOINT_SLICES: (*_COMMON, _check_zone, _check_serving, _check_terminating, _check_ready),
+}

@@ -1,0 +1,202 @@
+"""What a recording proves about the objects that one sync has read, field by field.
+
+A log that starts late has an object only from its first write on, and some writes have no response. But a write of the status
+leaves the spec as it was. So a field of an unknown version is known from any whole one, if no write between them can change it.
+"""
+
+from __future__ import annotations
+
+from bisect import bisect_left
+from collections.abc import Hashable, Iterable, Sequence
+from itertools import product
+from math import inf
+from operator import attrgetter
+
+from kubeproof.conformance.systems.kubernetes.explain.caches import Cache
+from kubeproof.conformance.systems.kubernetes.explain.calls import Call
+from kubeproof.conformance.systems.kubernetes.explain.dependence import NEIGHBOURS, may_share_sync
+from kubeproof.conformance.systems.kubernetes.explain.effects import is_deletion
+from kubeproof.conformance.systems.kubernetes.explain.store import SELF_WRITTEN, Store
+from kubeproof.conformance.systems.kubernetes.explain.unknown_versions import ANYTHING, GENERATION, SCALE, STATUS, Field
+from kubeproof.conformance.systems.kubernetes.explain.versions import NO_BODY, NO_START, NO_WRITE, Version
+from kubeproof.conformance.systems.kubernetes.objects.fields import at
+from kubeproof.impl.client.requests import PODS, REPLICA_SETS, Object, Resource
+from kubeproof.impl.client.view import Index, Key
+from kubeproof.impl.controllers.deployment import DEPLOYMENT
+
+SPEC: Field = ("spec",)
+TEMPLATE: Field = ("spec", "template")
+MIN_READY: Field = ("spec", "minReadySeconds")
+NODE_NAME: Field = ("spec", "nodeName")
+LABELS: Field = ("metadata", "labels")
+ANNOTATIONS: Field = ("metadata", "annotations")
+OWNERS: Field = ("metadata", "ownerReferences")
+DELETION: Field = ("metadata", "deletionTimestamp")
+PHASE: Field = ("status", "phase")
+CONDITIONS: Field = ("status", "conditions")
+
+
+class Undetermined(Exception):
+    """The recording lacks something on which a field depends."""
+
+
+class Evidence:
+    """The states on which a write may rest. `writes` are those for the key of its sync, in the order of their starts.
+
+    Its sync has started with the first of them that it may continue, or else at the time `decided`.
+    """
+
+    def __init__(self, store: Store, call: Call, writes: Sequence[Call] = (), decided: float = inf) -> None:
+        assert call.release
+        self.store = store
+        self.call = call
+        self.release = call.release
+        self._writes = writes
+        self._position = bisect_left(writes, call.began, key=attrgetter("began"))
+        first = call
+        for index in reversed(range(self._position)):
+            if not may_share_sync(writes[index], first, store):
+                break
+            first = writes[index]
+        self.since = min(decided, first.began) - store.find_longest_lag(call.began)
+        self._predates_logs = self.since < store.start
+        if store.has_unbounded_lag(call.began):
+            self.since = min(self.since, store.start)
+        self._until = call.began + store.settings.skew_s
+        self._may_lack_writes = bool(store.find_lack(call.began, call.key.namespace)) or store.may_lack_cause(call)
+
+    def list_states(self, resource: Resource, key: Key, *fields: Field) -> list[Object | None]:
+        """Return each state that the sync may have read, with None for an absence. Only `fields` are reliable in them."""
+        store = self.store
+        versions = store.list_versions(resource, key)
+        if self._may_lack_writes:
+            raise Undetermined
+        if not versions:
+            cache = self._make_cache()
+            cache.get(resource, key)
+            if cache.lack or cache.presumes:
+                raise Undetermined
+            return [None]
+        recent = store.list_recent(resource, key, self.since, self._until)
+        states = [_recover(version, versions, fields) for version in recent]
+        if self._predates_logs and not self._is_new(key, states) and not _have_first_spec(states, fields):
+            raise Undetermined
+        if resource == PODS and _overlap(fields, [STATUS, NODE_NAME, DELETION]) and not all(map(self._is_followed, states)):
+            raise Undetermined
+        if not recent or (recent[-1].ended >= self.since and recent[-1].call.is_logged):
+            states.append(None)
+        return states
+
+    def list_values(self, resource: Resource, key: Key, *fields: Field, uid: str = "") -> list[Object]:
+        """Return the states of an object that the sync must have found. The write may name its uid."""
+        values = [*filter(None, self.list_states(resource, key, *fields))]
+        named = [value for value in values if value["metadata"]["uid"] == uid]
+        if not values or (self._predates_logs and not named and not self.store.has_start(key.namespace)):
+            raise Undetermined  # Another object may have had the name before the logs.
+        return named or values
+
+    def list_shown(self, resource: Resource, key: Key) -> list[Object]:
+        """Return the whole states of an object at any time. They prove what cannot change, whatever else is missing."""
+        return [version.value for version in self.store.list_versions(resource, key) if version.value and not version.lack]
+
+    def select_keys(self, resource: Resource, index: Index, value: Hashable) -> list[Key]:
+        """Return the known objects that a selection may have had."""
+        return self.store.select_keys(resource, index, value, self.since, self._until)
+
+    def has_all(self, resource: Resource, index: Index, value: Hashable) -> bool:
+        """Whether a selection has had no other objects than the known ones."""
+        cache = self._make_cache()
+        cache.check_selection(resource, index, value)
+        return not (self._may_lack_writes or cache.lack or cache.presumes)
+
+    def has_all_changes(self, since: float, until: float) -> bool:
+        """Whether no unknown pod or ReplicaSet of the namespace has changed between two times."""
+        is_covered = not self._may_lack_writes and not self._predates_logs
+        return is_covered and not self.store.has_unknown_change(self.call.key.namespace, since, until)
+
+    def list_witnesses(self) -> list[Evidence]:
+        """Return the evidence for this write and the last accepted ones to its path."""
+        near = self._writes[max(0, self._position - NEIGHBOURS) : self._position + 1]
+        alike = [other for other in near if other.path == self.call.path and other.is_accepted and other.release]
+        return [Evidence(self.store, other, self._writes) for other in alike]
+
+    def _make_cache(self) -> Cache:
+        return Cache(self.store, self.release, self.call.key.namespace, self.since, self._until, {})
+
+    def _is_followed(self, pod: Object | None) -> bool:
+        """Whether the logs have the client that writes a pod next. A policy may omit it, or it may use another API server."""
+        if node := at(pod, *NODE_NAME):
+            return node in self.store.reporting_nodes and (PODS, "") in self.store.written
+        return pod is None or (PODS, "binding") in self.store.written
+
+    def _is_new(self, key: Key, states: Sequence[Object | None]) -> bool:
+        """Whether an object has no versions from before the logs. Only one in a namespace is named with its uid."""
+        if self.store.has_start(key.namespace):
+            return True
+        return bool(key.namespace) and all(state["metadata"]["uid"] in self.store.created for state in states if state)
+
+
+def _have_first_spec(states: Sequence[Object | None], fields: Iterable[Field]) -> bool:
+    """Whether some fields have not changed since the creation of a workload, whose generation counts the changes of its spec."""
+    are_first = all(at(state, *TEMPLATE) and at(state, *GENERATION) == 1 for state in states)
+    return bool(states) and are_first and all(field[:1] == SPEC for field in fields)
+
+
+def _recover(version: Version, versions: Sequence[Version], fields: Sequence[Field]) -> Object | None:
+    """Return a state that has the same values in some fields as a version."""
+    if not version.lack:
+        return version.value
+    position = versions.index(version)
+    if version.value and version.lack == NO_START:
+        # The store has derived its value from the first whole response.
+        for later in versions[position + 1 :]:
+            if _overlap(fields, _list_changed(later)):
+                break
+            if not later.lack:
+                return version.value
+        raise Undetermined
+    for index in reversed(range(position)):
+        if _overlap(fields, _list_changed(versions[index + 1])) or is_deletion(versions[index + 1].call):
+            break
+        if versions[index].value and not versions[index].lack:
+            return versions[index].value
+    raise Undetermined
+
+
+def _list_changed(version: Version) -> Iterable[Field]:
+    """Return all fields in which a version may differ from the one before it."""
+    call = version.call
+    if version.lack == NO_WRITE and call.resource in SELF_WRITTEN:
+        return [STATUS]
+    if version.lack not in ("", NO_START, NO_BODY):
+        return [ANYTHING]
+    if call.method == "GET":
+        return []
+    if is_deletion(call):
+        return [DELETION, GENERATION]
+    if call.subresource == "binding":
+        return [NODE_NAME]
+    if call.subresource == "scale":
+        return SCALE
+    # Server-side apply, whose body has a kind, also removes the fields that it omits.
+    if call.method == "PATCH" and isinstance(call.body, dict) and "kind" not in call.body:
+        return [GENERATION, *_list_patched(call.body)]
+    if call.subresource == "status":
+        return [STATUS] if call.sender else [STATUS, LABELS, ANNOTATIONS]
+    if (call.sender, call.method, call.resource) == (DEPLOYMENT.name, "PUT", REPLICA_SETS):
+        return [*SCALE, MIN_READY, ANNOTATIONS]
+    return [ANYTHING]
+
+
+def _list_patched(patch: Object) -> Iterable[Field]:
+    for part, content in patch.items():
+        if part.startswith("$"):
+            yield ANYTHING
+        elif not isinstance(content, dict) or content.keys() & {"$patch", "$retainKeys"}:
+            yield (part,)
+        else:
+            yield from [(part, name.rpartition("/")[2]) for name in content]
+
+
+def _overlap(fields: Iterable[Field], others: Iterable[Field]) -> bool:
+    return any(one[: len(other)] == other[: len(one)] for one, other in product(fields, others))

@@ -1,0 +1,105 @@
+"""The node of a binding, and the object of a deletion. Unseen objects may rule out more choices, but allow none of these."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from kubeproof.conformance.systems.kubernetes.explain.accounts import Bound, Difference
+from kubeproof.conformance.systems.kubernetes.explain.fields.evidence import (
+    DELETION,
+    LABELS,
+    OWNERS,
+    SPEC,
+    Evidence,
+    Undetermined,
+)
+from kubeproof.conformance.systems.kubernetes.explain.subjects.snapshots import list_possible_nodes
+from kubeproof.conformance.systems.kubernetes.objects.fields import at, items
+from kubeproof.impl.client.requests import NODES, PODS, Object, Resource
+from kubeproof.impl.client.times import seconds
+from kubeproof.impl.client.view import Key
+from kubeproof.impl.controllers.kinds import BY_NAME
+from kubeproof.impl.controllers.pods import is_deleted
+from kubeproof.impl.scheduler.framework import ObjectInfo, PodInfo
+from kubeproof.impl.scheduler.plugins import DEFAULT_PROFILE
+from kubeproof.impl.scheduler.plugins.node_selectors import required_nodes
+
+TARGET = ("target", "name")
+
+
+def check_node(evidence: Evidence) -> Iterator[Difference]:
+    """Check that a pod would fit its node if that were empty: by its name, by its labels, and by all else."""
+    call = evidence.call
+    name = at(call.body, *TARGET)
+    pod = _find_bound_pod(evidence)
+    required = required_nodes(pod)
+    unselected = Difference(TARGET, name, Bound("a node that the pod selects"))
+    if required and required.terms and not any(term.fields.matches({"metadata.name": name}) for term in required.terms):
+        yield unselected
+        return
+    # Volumes and rate limits delay a binding for any time, so only the creation of the pod bounds that of the decision.
+    evidence = Evidence(evidence.store, call, decided=seconds(pod.object["metadata"]["creationTimestamp"]))
+    nodes = [*filter(None, evidence.list_states(NODES, Key("", name), LABELS))]
+    if not nodes:
+        yield Difference(TARGET, name, Bound("a node that exists"))
+    elif required and not any(required.matches(ObjectInfo(node)) for node in nodes):
+        yield unselected
+    else:
+        nodes = evidence.list_values(NODES, Key("", name), LABELS, SPEC, ("status", "allocatable"))
+        pods = evidence.list_values(PODS, call.key, ("spec", "tolerations"), ("spec", "containers"), uid=pod.uid)
+        if not any(list_possible_nodes(PodInfo(state), [node]) for state in pods for node in nodes):
+            yield Difference(TARGET, name, Bound("a node that the pod fits"))
+
+
+def _find_bound_pod(evidence: Evidence) -> PodInfo:
+    """Return a state of the pod without scheduling gates, from which on its choice of nodes is immutable."""
+    call = evidence.call
+    for pod in map(PodInfo, evidence.list_shown(PODS, call.key)):
+        is_default = pod.scheduler_name == DEFAULT_PROFILE.scheduler_name
+        if is_default and pod.uid == at(call.body, "metadata", "uid") and not pod.spec.get("schedulingGates"):
+            return pod
+    raise Undetermined
+
+
+def check_garbage(evidence: Evidence) -> Iterator[Difference]:
+    """Check that a collected object has had owners, and that none of them was left."""
+    values = _list_deleted(evidence)
+    references = [items(value, *OWNERS) for value in values]
+    if all(not owners or any(_has_stayed(evidence, owner) for owner in owners) for owners in references):
+        yield Difference(OWNERS, _name_owners(values[0]), Bound("only owners that are deleted"))
+
+
+def check_own(resource: Resource, evidence: Evidence) -> Iterator[Difference]:
+    """Check that a workload's controller deletes an object of such a workload."""
+    values = _list_deleted(evidence)
+    owners = [owner for value in values for owner in items(value, *OWNERS)]
+    if all(f"{owner['kind'].lower()}s" != resource.plural for owner in owners):
+        yield Difference(OWNERS, _name_owners(values[0]), Bound(f"an owner among the {resource.plural}"))
+
+
+def _list_deleted(evidence: Evidence) -> list[Object]:
+    call = evidence.call
+    if not evidence.store.has_owners:
+        raise Undetermined
+    return evidence.list_values(call.resource, call.key, OWNERS, uid=at(call.body, "preconditions", "uid") or "")
+
+
+def _name_owners(value: Object) -> list[str] | None:
+    return [f"{owner['kind']} {owner['name']}" for owner in items(value, *OWNERS)] or None
+
+
+def _has_stayed(evidence: Evidence, owner: Object) -> bool:
+    """Whether an owner was not deleted before the write. A deletion is final, so any later state proves that."""
+    call = evidence.call
+    kind = BY_NAME.get((owner["apiVersion"], owner["kind"]))
+    if kind is None or evidence.store.settings.lack:
+        return False
+    key = Key(call.key.namespace if kind.is_namespaced else "", owner["name"])
+
+    def is_intact(state: Object | None) -> bool:
+        return state is not None and state["metadata"]["uid"] == owner["uid"] and not is_deleted(state)
+
+    later = [version for version in evidence.store.list_versions(kind.resource, key) if version.began > call.ended]
+    if any(is_intact(version.value) and not version.lack for version in later):
+        return True
+    return all(map(is_intact, evidence.list_states(kind.resource, key, DELETION)))
