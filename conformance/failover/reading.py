@@ -46,8 +46,8 @@ from kubeproof.conformance.systems.kubernetes.manifests.properties import PROPER
 from kubeproof.conformance.systems.kubernetes.manifests.reading import Inputs, NoWorkload, OnlyLeftOut, read_inputs
 from kubeproof.conformance.systems.kubernetes.manifests.world.topology import iter_strings
 from kubeproof.conformance.systems.kubernetes.objects import fields
+from kubeproof.conformance.systems.kubernetes.objects.fields import CONTROL_PLANE_ROLES
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref
-from kubeproof.conformance.systems.kubernetes.outages import CONTROL_PLANE_ROLES
 from kubeproof.impl.apiserver.schema.strict import find_repeated_keys
 from kubeproof.impl.release import FEATURES_SINCE, Release
 

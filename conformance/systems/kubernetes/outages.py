@@ -11,12 +11,11 @@ from collections.abc import Collection, Iterable, Mapping
 from typing import NamedTuple
 
 from kubeproof.conformance.systems.kubernetes.objects import fields
+from kubeproof.conformance.systems.kubernetes.objects.fields import CONTROL_PLANE_ROLES, ROLE
 from kubeproof.impl.client.requests import Object
 from kubeproof.impl.controllers import DEFAULT, Options
 from kubeproof.impl.controllers.zones import FULL, rate_of, state_of
 
-ROLE = "node-role.kubernetes.io/"
-CONTROL_PLANE_ROLES = (f"{ROLE}control-plane", f"{ROLE}controlplane", f"{ROLE}master")
 ETCD_PODS = (("component", "etcd"), ("k8s-app", "etcd-manager-main"), ("k8s-app", "etcd"))
 """The labels of etcd's static pods in kubeadm and RKE2, in kops, and in OpenShift."""
 SYSTEM_NAMESPACES = ("kube-system", "openshift-etcd")

@@ -21,6 +21,8 @@ from msgspec import ValidationError
 
 Object = dict[str, Any]
 ZONE = "topology.kubernetes.io/zone"
+ROLE = "node-role.kubernetes.io/"
+CONTROL_PLANE_ROLES = (f"{ROLE}control-plane", f"{ROLE}controlplane", f"{ROLE}master")
 HOSTNAME = "kubernetes.io/hostname"
 REQUIRED = "requiredDuringSchedulingIgnoredDuringExecution"
 

@@ -13,13 +13,9 @@ from kubeproof.conformance.systems.kubernetes.manifests.cluster.capacity import 
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.inventory import Inventory
 from kubeproof.conformance.systems.kubernetes.manifests.events import Stage
 from kubeproof.conformance.systems.kubernetes.objects import fields
+from kubeproof.conformance.systems.kubernetes.objects.fields import CONTROL_PLANE_ROLES
 from kubeproof.conformance.systems.kubernetes.objects.references import Json
-from kubeproof.conformance.systems.kubernetes.outages import (
-    CONTROL_PLANE_ROLES,
-    compute_eviction_rates,
-    find_control_plane,
-    has_majority,
-)
+from kubeproof.conformance.systems.kubernetes.outages import compute_eviction_rates, find_control_plane, has_majority
 from kubeproof.impl.controllers.node_lifecycle import EVICTING
 from kubeproof.impl.controllers.node_taints import has_taint
 from kubeproof.impl.controllers.zones import EXCLUDED, zone_of

@@ -14,7 +14,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.events import parse_even
 from kubeproof.conformance.systems.kubernetes.manifests.exploration import explore
 from kubeproof.conformance.systems.kubernetes.manifests.problem import Problem
 from kubeproof.conformance.systems.kubernetes.manifests.world.traits import Reductions
-from kubeproof.conformance.systems.kubernetes.outages import ROLE
+from kubeproof.conformance.systems.kubernetes.objects.fields import ROLE
 from kubeproof.impl.controllers.zones import EXCLUDED, OLD_ZONE
 from kubeproof.impl.release import Release
 from tests.conformance.systems.kubernetes.manifests import builders as b
