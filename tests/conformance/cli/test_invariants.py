@@ -2,6 +2,7 @@
 
 import re
 import tomllib
+from contextlib import nullcontext
 from pathlib import Path
 
 import pytest
@@ -10,6 +11,7 @@ import yaml
 import kubeproof
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.invariants import READABLE, read_invariants
+from kubeproof.conformance.systems.kubernetes.invariants.static import assess
 from kubeproof.conformance.systems.kubernetes.manifests.exploration import explore
 from kubeproof.conformance.systems.kubernetes.manifests.problem import Problem
 from kubeproof.conformance.systems.kubernetes.manifests.world.traits import ALL
@@ -232,3 +234,18 @@ def test_no_run_has_a_secret_that_an_invariant_reads():
     assert {violation["object"] for violation in result.violations} == {"Secret db", "Deployment web"}
     [run] = Path("runs").iterdir()
     assert "opensesame" not in run.read_text()
+
+
+@pytest.mark.parametrize(
+    "given",
+    [
+        {"resources": "secrets", "always": '{"a": true}[object.stringData.pin]'},
+        {"resources": "secrets", "always": "int(object.stringData.pin) < 1"},
+        'objects("secrets").all(s, {"a": true}[s.stringData.pin])',
+    ],
+)
+def test_no_message_quotes_a_secret(given):
+    secret = {"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "db"}, "stringData": {"pin": "918273"}}
+    with pytest.raises(InvalidInput) if isinstance(given, str) else nullcontext() as raised:
+        findings = assess([read_invariants({"rule": given}, "", has_tables=True)[0].resolve()], [], [secret], [], []).findings
+    assert "918273" not in (str(raised.value) if raised else findings[0].message)

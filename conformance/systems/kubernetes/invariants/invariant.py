@@ -40,6 +40,7 @@ WITH_STATUS = (*WITH_PODS, "ReplicaSet", "Job", "PodDisruptionBudget")
 """The kinds whose status follows their pods."""
 ADDED_LABELS = ("/pod-name", "/pod-index", "-hash", "job-name")
 """The endings of labels that controllers add to pods."""
+HIDDEN_FAILURE = "the expression fails; its error is not shown, since that may quote a Secret"
 OPTIONAL_FIELD = "; a field that is empty or 0 is absent: write has(a.b), or a.?b.orValue(0)"
 
 
@@ -80,6 +81,11 @@ class Invariant:
     def written_kinds(self) -> list[Kind]:
         """The kinds that it reads as they are written."""
         return [*filter(is_as_written, (*self.kinds, *self.subjects))]
+
+    @property
+    def reads_secrets(self) -> bool:
+        """Whether its errors and numbers may be confidential."""
+        return any(kind.name == "Secret" for kind in self.written_kinds)
 
     @property
     def reads_own_pods(self) -> bool:
@@ -201,7 +207,7 @@ class Invariant:
         try:
             value = self.program.evaluate(self.bind(objects), Budget())
         except EvaluationError as error:
-            raise self.make_error(explain_failure(error)) from None
+            raise self.make_error(HIDDEN_FAILURE if self.reads_secrets else explain_failure(error)) from None
         if not isinstance(value, bool):
             raise self.make_error(f"expected true or false, got a value of type {type_of(value)}")
         return value

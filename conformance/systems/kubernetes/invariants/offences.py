@@ -19,7 +19,7 @@ from kubeproof.conformance.run.findings import Finding
 from kubeproof.conformance.systems.kubernetes.host.libraries import LIBRARIES
 from kubeproof.conformance.systems.kubernetes.invariants.expressions import OBJECT, PODS, READY_PODS, name_operation, outline
 from kubeproof.conformance.systems.kubernetes.invariants.fields import COMPARISONS
-from kubeproof.conformance.systems.kubernetes.invariants.invariant import Invariant, explain_failure
+from kubeproof.conformance.systems.kubernetes.invariants.invariant import HIDDEN_FAILURE, Invariant, explain_failure
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, make_ref
 from kubeproof.impl.apiserver.cel.programs import Budget, Program, TooExpensive
 from kubeproof.impl.apiserver.cel.syntax import Node
@@ -66,7 +66,7 @@ def find_offences(invariant: Invariant, view: View) -> Iterator[Finding[Ref, Any
                 variables[name] = view.list_pods(make_ref(value), name == READY_PODS)
             offences += _refute(tree, variables, (value,), wanted=True)
     except EvaluationError as error:
-        raise invariant.make_error(explain_failure(error)) from None
+        raise invariant.make_error(HIDDEN_FAILURE if invariant.reads_secrets else explain_failure(error)) from None
     counts: Counter[object] = Counter()
     for offence in offences:
         labels = _label(offence.path)
@@ -246,4 +246,4 @@ def _describe(invariant: Invariant, offence: _Offence, owners: Mapping[Ref, Ref]
     text = f"the invariant {invariant.name} is false"
     if names:
         text += f" for {', '.join(names)}"
-    return ": ".join(filter(None, [text, invariant.message, offence.remark]))
+    return ": ".join(filter(None, [text, invariant.message, "" if invariant.reads_secrets else offence.remark]))

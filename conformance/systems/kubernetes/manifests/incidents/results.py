@@ -239,8 +239,8 @@ class _Reporter:
     def _report_violation(self, counterexample: Counterexample, number: int) -> ManifestViolation:
         places = self._locate(counterexample)
         run = None
-        kinds = [kind.name for invariant in self._find_invariants(counterexample) for kind in invariant.written_kinds]
-        if self.out is not None and number <= RUNS_MAX and "Secret" not in kinds:  # No Run has Secrets, so none could show it.
+        needs_secrets = any(invariant.reads_secrets for invariant in self._find_invariants(counterexample))
+        if self.out is not None and number <= RUNS_MAX and not needs_secrets:  # No Run has Secrets, so none could show it.
             run = str(Path(self.out, self._name_run_file(counterexample)))
             with write_atomically(run) as file:
                 source = f"kubeproof manifests {self.subject} --event {counterexample.event}"
