@@ -224,6 +224,7 @@ def test_an_invariant_about_an_absent_custom_kind_does_not_hold(kind):
     write({"web.yaml": dump(web(1), make_route("web", "public"))})
     [result] = kubeproof.manifests("web.yaml", events=["install"], invariants={"rule": f'objects("{kind}").all(r, false)'})
     assert "rule" not in result.properties
+    assert kind in result.not_modelled[0]
 
 
 def test_no_run_has_a_secret_that_an_invariant_reads():

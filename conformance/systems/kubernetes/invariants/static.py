@@ -168,6 +168,14 @@ def assess(
     return assessment
 
 
+def explain_unapplied(invariants: Iterable[Invariant], assessment: Assessment) -> Iterator[str]:
+    """Yield a sentence for each custom kind without objects. No schema tells whether its name is misspelt."""
+    for invariant in invariants:
+        for kind in invariant.written_kinds:
+            if not kind.version and not _make_view(assessment.objects).objects(kind):
+                yield f"the kind {kind.name} of the invariant {invariant.name}: no object has it"
+
+
 def _lacks_custom_objects(invariant: Invariant, objects: Sequence[Json]) -> bool:
     """Whether an invariant reads a custom kind without objects. Its name may be misspelt, so the invariant does not hold."""
     return any(not kind.version and not _make_view(objects).objects(kind) for kind in invariant.kinds)

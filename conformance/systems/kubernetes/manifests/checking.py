@@ -37,7 +37,7 @@ from kubeproof.conformance.systems.kubernetes.inputs.rendering import run_comman
 from kubeproof.conformance.systems.kubernetes.inputs.updates import NotReplaced
 from kubeproof.conformance.systems.kubernetes.inputs.values import add_values, find_chart
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
-from kubeproof.conformance.systems.kubernetes.invariants.static import list_resources, select_for
+from kubeproof.conformance.systems.kubernetes.invariants.static import explain_unapplied, list_resources, select_for
 from kubeproof.conformance.systems.kubernetes.manifests.accepted import (
     EXTERNAL,
     LEFT_OUT,
@@ -241,6 +241,7 @@ def _check_application(
         inputs = replace(inputs, assessment=assessed.assessment, origins=places, accepted=inputs.accepted + assessed.accepted)
     elif own:
         inputs = inputs.assess(own, select_for(old, base.invariants) if base and old else own, settings.events)
+    inputs = replace(inputs, not_modelled=(*explain_unapplied(own, inputs.assessment), *inputs.not_modelled))
     problem = Problem(
         inputs.objects,
         inputs.old,
