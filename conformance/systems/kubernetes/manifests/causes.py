@@ -57,3 +57,10 @@ def decode_cause(code: str) -> Cause | None:
         return None
     reason, *details = map(unquote, code.removeprefix(CAUSE_PREFIX).split(","))
     return Cause(Reason(reason), tuple(details))
+
+
+def is_relaxed(code: str, former: str) -> bool:
+    """Return whether it takes more of the scheduler's rules to leave no node than it did, as when one of them is loosened."""
+    new = decode_cause(code)
+    old = decode_cause(former)
+    return bool(new and old and new.reason is old.reason is Reason.UNSCHEDULABLE and {*old.details} < {*new.details})

@@ -7,7 +7,7 @@ its containers do not start. `changing`, `ordering` and `resolving` find the mis
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from typing import NamedTuple
 
 from kubeproof.conformance.systems.kubernetes.inputs.references import SOURCES, find_references
@@ -68,17 +68,23 @@ def find_failing_probe(spec: Json) -> Obstacle | None:
 
     The kubelet discards the result of such a probe (pkg/kubelet/prober/worker.go), so a liveness probe restarts nothing.
     """
+    for container, field, port in list_failing_probes(spec):
+        return Obstacle(
+            f"the {field} of its container {container} names the port {port}, which that container lacks",
+            "name a port of the same container in the probe, or give the port as a number",
+        )
+    return None
+
+
+def list_failing_probes(spec: Json) -> Iterator[tuple[str, str, str]]:
+    """Yield the container, the field and the port of each probe whose port is missing."""
     for container in (*spec.get("initContainers", ()), *spec["containers"]):
         names = [port.get("name") for port in container.get("ports", ())]
         for field in ("startupProbe", "readinessProbe"):
             probe = container.get(field, {})
             port = (probe.get("httpGet") or probe.get("tcpSocket") or {}).get("port")
             if isinstance(port, str) and port not in names:
-                return Obstacle(
-                    f"the {field} of its container {container['name']} names the port {port}, which that container lacks",
-                    "name a port of the same container in the probe, or give the port as a number",
-                )
-    return None
+                yield container["name"], field, port
 
 
 def find_root_user(spec: Json) -> Obstacle | None:

@@ -19,7 +19,7 @@ from functools import cached_property
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.invariants.offences import CODE_PREFIX, is_no_worse
-from kubeproof.conformance.systems.kubernetes.manifests.causes import Reason, decode_cause
+from kubeproof.conformance.systems.kubernetes.manifests.causes import Reason, decode_cause, is_relaxed
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.groups import list_claims
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.obstacles import find_obstacles
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.workloads import KINDS
@@ -71,9 +71,8 @@ def find_inherited(
     if problem.old is None:
         return Inheritance()
     inheritance = Inheritance(undecided={example.identity for example in counterexamples})
-    comparison = _Comparison(
-        problem, replace(problem, objects=problem.old, old=None, change=former_change, written=problem.formerly_written)
-    )
+    deployed = replace(problem, objects=problem.old, old=None, change=former_change, written=problem.formerly_written)
+    comparison = _Comparison(problem, deployed, {*inheritance.undecided})
     with suppress(LimitReached):
         for example in counterexamples:
             limits.check()
@@ -94,7 +93,8 @@ def find_inherited(
 class _Comparison:
     """Compares the cluster before a change, during its rollout, and after it."""
 
-    def __init__(self, problem: Problem, deployed: Problem) -> None:
+    def __init__(self, problem: Problem, deployed: Problem, found: Collection[Identity]) -> None:
+        self._found = found
         self._problem = problem
         self._deployed = deployed
 
@@ -171,6 +171,8 @@ class _Comparison:
                 for example in by_event[outcome.event]:
                     codes = [found.identity[3] for found in outcome.counterexamples if found.identity[:3] == example.identity[:3]]
                     is_inherited = is_no_worse(example.identity[3], codes)
+                    repaired = [code for code in codes if (*example.identity[:3], code) not in self._found]
+                    is_inherited |= any(is_relaxed(example.violation.code, code) for code in repaired)
                     if is_inherited or _is_decided(outcome, example.violation.property):
                         yield example.identity, is_inherited
 

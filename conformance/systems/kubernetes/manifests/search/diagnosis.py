@@ -11,7 +11,13 @@ from collections.abc import Iterator
 
 from kubeproof.conformance.systems.kubernetes.manifests.causes import Cause, Reason
 from kubeproof.conformance.systems.kubernetes.manifests.cluster import webhooks
-from kubeproof.conformance.systems.kubernetes.manifests.cluster.obstacles import find_failing_probe, find_root_user, list_lacking
+from kubeproof.conformance.systems.kubernetes.manifests.cluster.api import Api
+from kubeproof.conformance.systems.kubernetes.manifests.cluster.inventory import Inventory
+from kubeproof.conformance.systems.kubernetes.manifests.cluster.obstacles import (
+    find_root_user,
+    list_failing_probes,
+    list_lacking,
+)
 from kubeproof.conformance.systems.kubernetes.manifests.state import (
     AVAILABLE,
     AWAITED,
@@ -31,6 +37,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.steps.reconciling import
 from kubeproof.conformance.systems.kubernetes.manifests.steps.running import is_attached_elsewhere
 from kubeproof.conformance.systems.kubernetes.manifests.world.templates import Template
 from kubeproof.conformance.systems.kubernetes.manifests.world.world import World
+from kubeproof.conformance.systems.kubernetes.objects.references import Json
 
 
 class Diagnosis:
@@ -82,7 +89,8 @@ class Diagnosis:
         if pod & PHASE > UNREADY:
             return
         if template.final <= UNREADY:
-            yield Cause(Reason.PROBE if find_failing_probe(template.pod["spec"]) else Reason.CONTAINER)
+            probes = list_failing_probes(template.pod["spec"])
+            yield from [Cause(Reason.PROBE, (container, field)) for container, field, _ in probes] or [Cause(Reason.CONTAINER)]
         if pod & PHASE == STARTING:
             yield from self._diagnose_request(state, webhooks.REPORT_POD, template)
         if explain_unready(world, state, slot, pod) and not is_follower(world, state, slot, pod):
@@ -149,7 +157,35 @@ class Diagnosis:
         if any(world.inventory.storage.claims[claim].rejection for claim in template.claims):
             causes.append(Cause(Reason.QUOTA, ("persistentvolumeclaims",)))
         if isinstance(api.admit(namespace, template.body), str):
-            causes.append(Cause(Reason.ADMISSION))
+            causes += [*_diagnose_policies(world.inventory, namespace, template.body)] or [Cause(Reason.ADMISSION)]
         if template.rejection and not causes:  # The pod does not specify a resource that a quota limits.
             causes.append(Cause(Reason.QUOTA))
         return causes
+
+
+def _diagnose_policies(inventory: Inventory, namespace: str, pod: Json) -> Iterator[Cause]:
+    """Yield each policy that alone rejects a pod: the security level of its namespace, or the limits of one resource."""
+    classes = inventory.list_kind("PriorityClass") + inventory.list_kind("RuntimeClass")
+
+    def rejects(policies: list[Json]) -> bool:
+        return isinstance(Api(classes + policies, release=inventory.problem.release).admit(namespace, pod), str)
+
+    if rejects([]):
+        return
+    if rejects(inventory.list_kind("Namespace")):
+        yield Cause(Reason.ADMISSION, ("PodSecurity",))
+    ranges = [value for value in inventory.list_kind("LimitRange") if value["metadata"]["namespace"] == namespace]
+    limits = [limit for value in ranges for limit in value["spec"].get("limits") or () if limit["type"] in ("Pod", "Container")]
+    for resource in sorted({name for limit in limits for field in limit.keys() - {"type"} for name in limit[field]}):
+        alone = [
+            ranges[0]
+            | {"metadata": {"name": f"limit-{number}", "namespace": namespace}, "spec": {"limits": [_restrict(limit, resource)]}}
+            for number, limit in enumerate(limits)
+        ]
+        if rejects(alone):
+            yield Cause(Reason.ADMISSION, ("LimitRange", resource))
+
+
+def _restrict(limit: Json, resource: str) -> Json:
+    amounts = {field: {resource: limit[field][resource]} for field in limit.keys() - {"type"} if resource in limit[field]}
+    return {"type": limit["type"], **amounts}

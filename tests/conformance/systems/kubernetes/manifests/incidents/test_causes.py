@@ -128,3 +128,20 @@ def test_a_rule_that_changes_nothing_is_no_cause():
     [outcome] = explore(Problem((*nodes, b.workload("web", 2, pod=pod)), tells_causes=True), ["install"]).outcomes
     causes = [decode_cause(example.violation.code) for example in outcome.counterexamples]
     assert causes == [Cause(Reason.UNSCHEDULABLE, ("InterPodAffinity",))]
+
+
+@pytest.mark.long
+def test_each_resource_of_a_limit_range_is_a_cause(compare):
+    def limit(**most):
+        [web] = build("web", [])
+        web["spec"]["template"]["spec"]["containers"][0]["resources"] = {"limits": {"cpu": "2", "memory": "2Gi"}}
+        return [web, b.namespaced("LimitRange", "most", limits=[{"type": "Container", "max": most}]) | {"apiVersion": "v1"}]
+
+    assert compare(limit(cpu="1"), limit(cpu="1", memory="1Gi"), "install")
+    assert not compare(limit(cpu="1", memory="1Gi"), limit(memory="1Gi"), "install")
+
+
+@pytest.mark.long
+def test_a_loosened_rule_that_is_still_too_strict_is_no_new_cause(compare):
+    old, new = [[b.workload("web", 2, pod=b.apart("web", key) | {"nodeSelector": {b.HOST: "a"}})] for key in (b.ZONE, b.HOST)]
+    assert not compare(old, new, "install")
