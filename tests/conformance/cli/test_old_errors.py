@@ -20,6 +20,7 @@ FIELDS = {
     "number for a text": [web(env=[NUMBER])],
     "amount": [limit("${MEMORY}")],
     "port": [web(ports=[{"containerPort": "$PORT"}]), service("$PORT")],
+    "claim": [web(pod={"volumes": [{"name": "data", "persistentVolumeClaim": {"claimName": "${CLAIM}"}}]})],
     "choice": [web(imagePullPolicy="Sometimes")],
     "name": [rename(web(), "web-<STAGE>")],
     "among others": [

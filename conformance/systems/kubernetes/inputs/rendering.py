@@ -280,7 +280,7 @@ def _run_kustomize(
         names = {os.path.relpath(str(path).removeprefix(mirror)): str(path) for path in (*parts.resources, *absent)}
         causes = [(name, cause) for name, path in names.items() for cause in salvage_file(path, limits).errors]
         failure.files = tuple(dict(causes))
-        failure.causes = frozenset(causes or [_read_complaint(error.args[2])])
+        failure.causes = frozenset(causes) or frozenset([_read_complaint(error.args[2])])
         raise failure from error
 
 

@@ -91,7 +91,7 @@ class _Mender:
         proposal.old = proposal.old and replace(proposal.old, manifests=tuple(old))
 
     def _list_fillable(self, *, has_variables: bool) -> Iterator[str]:
-        """Yield the placeholders of the base's invalid objects, and the new ones that a script may fill in."""
+        """Yield the placeholders of the base, and the new ones that a script may fill in."""
         former = {mark for versions in self._old.values() for _, mark in self._list_marks(versions)}
         yield from former
         for ref, versions in self._new.items():
@@ -103,8 +103,8 @@ class _Mender:
 
     def _list_marks(self, versions: Sequence[Manifest]) -> Iterator[tuple[Keys, str]]:
         for manifest in versions:
-            # The server validates no object in a namespace that cannot exist.
-            if MARK.search(refer_to(manifest).namespace) or self._diagnose(manifest).defects:
+            # A valid object may still name a namespace or a claim that cannot exist.
+            if manifest.value["kind"] in DECISIVE_KINDS or has_pods(manifest.value) or self._diagnose(manifest).defects:
                 yield from list_marks(manifest.value)
 
     def _list_changed(self, ref: Ref) -> list[Manifest]:
