@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Callable
+from functools import lru_cache
 
 from kubeproof.impl.apiserver.metadata import GENERATED
 from kubeproof.impl.client.requests import Object
@@ -36,8 +37,14 @@ def revision_hash(data: Object, collisions: int) -> str:
     text = json.dumps(data, sort_keys=True, separators=(",", ":"), ensure_ascii=False)
     for character in "<>&\u2028\u2029":
         text = text.replace(character, f"\\u{ord(character):04x}")
+    return _hash_text(f"{text}{collisions}")
+
+
+@lru_cache(maxsize=64)
+def _hash_text(text: str) -> str:
+    """FNV-1. It is slow in Python, and the search for a controller's cache repeats one sync hundreds of times."""
     value = OFFSET
-    for byte in f"{text}{collisions}".encode():
+    for byte in text.encode():
         value = value * PRIME & 0xFFFFFFFF ^ byte
     return _shown(value)
 
