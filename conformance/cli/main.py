@@ -7,10 +7,8 @@ their command runs, so that `kubeproof --help` starts fast.
 
 from __future__ import annotations
 
-import atexit
 import difflib
 import errno
-import gc
 import io
 import os
 import sys
@@ -28,7 +26,7 @@ from kubeproof.conformance.cli.output import INTERNAL_ERROR
 from kubeproof.conformance.cli.progress import open_command_progress
 from kubeproof.conformance.cli.table import print_text
 from kubeproof.conformance.report.results import COLOURED, make_printable
-from kubeproof.conformance.run.collector import pause_collector, throttle_collector
+from kubeproof.conformance.run.collector import postpone_collector
 from kubeproof.conformance.run.internal_errors import report_internal_error
 from kubeproof.conformance.run.terminal import escape_standard_streams
 from kubeproof.conformance.run.verdict import InvalidInput
@@ -92,18 +90,9 @@ MODULES = {"spec": "conformance.commands.prove.cli", "report": "conformance.comm
 def main() -> None:
     """Entry point. Exit codes: 0 holds, 1 violated, 2 unknown, 3 invalid, 4 internal error."""
     register_shells()
-    if _is_only_describing(sys.argv[1:]):
-        gc.disable()
-    atexit.register(gc.freeze)  # Otherwise Python takes all modules apart before it exits.
-    with throttle_collector(), escape_standard_streams(trusted=COLOURED.values()):
+    postpone_collector()
+    with escape_standard_streams(trusted=COLOURED.values()):
         sys.exit(_run())
-
-
-def _is_only_describing(words: list[str]) -> bool:
-    """Return whether the process only prints help or completions, and so makes no garbage worth collecting."""
-    if "_KUBEPROOF_COMPLETE" in os.environ or words[:1] == ["help"]:
-        return True
-    return "--" not in words and ("--help" in words or "-h" in words)
 
 
 def _run() -> int | None:
@@ -143,8 +132,7 @@ class _ImportedOnUse(UserDict[str, Any]):
         if name not in self.data:
             raise KeyError(name)
         function = name.replace("-", "_")
-        with pause_collector():
-            module = import_module(f"kubeproof.{_name_module(function)}")
+        module = import_module(f"kubeproof.{_name_module(function)}")
         command: click.Command = getattr(module, "help_" if name == "help" else function)
         return command
 

@@ -6,9 +6,27 @@ traverse them again and again, and free almost nothing. Reference counting still
 
 from __future__ import annotations
 
+import atexit
 import gc
 from collections.abc import Iterator
 from contextlib import contextmanager
+
+THROTTLED = 50_000, 20, 20
+STARTING = 500_000, 20, 20
+"""The modules of a command, with the work on a small input, make fewer objects than this."""
+
+
+def postpone_collector() -> None:
+    """Collect nothing while this process starts or exits, and throttle the collector in between."""
+
+    def throttle(*_: object) -> None:
+        gc.callbacks.remove(throttle)
+        if gc.get_threshold()[0] == STARTING[0]:
+            gc.set_threshold(*THROTTLED)
+
+    gc.set_threshold(*STARTING)
+    gc.callbacks.append(throttle)
+    atexit.register(gc.freeze)  # Otherwise Python takes all modules apart before it exits.
 
 
 @contextmanager
@@ -27,7 +45,10 @@ def pause_collector() -> Iterator[None]:
 def throttle_collector() -> Iterator[None]:
     """Let many more objects be made between two collections. For work that makes few cycles, and keeps much data."""
     thresholds = gc.get_threshold()
-    gc.set_threshold(50_000, 20, 20)
+    if thresholds[0] >= THROTTLED[0]:
+        yield
+        return
+    gc.set_threshold(*THROTTLED)
     try:
         yield
     finally:
