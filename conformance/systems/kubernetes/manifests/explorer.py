@@ -28,13 +28,24 @@ class Explorer:
         self._known: dict[bytes, Exploration] = {}
 
     def explore(
-        self, problem: Problem, events: Sequence[str], limits: Limits, *, only: Collection[Ref] = (), effort: int | None = None
+        self,
+        problem: Problem,
+        events: Sequence[str],
+        limits: Limits,
+        *,
+        only: Collection[Ref] = (),
+        effort: int | None = None,
+        is_small: bool = False,
     ) -> Exploration:
-        """Return what `exploration.explore` does. What a share of the time limit has left open is tried again."""
+        """Return what `exploration.explore` does. What a share of the time limit has left open is tried again.
+
+        A problem that `is_small` is explored in this process: workers would take longer to start than to search.
+        """
         key = sha256(repr((problem, events, sorted(only), effort)).encode()).digest()
         if key in self._known:
             return self._known[key]
-        found = explore(problem, events, limits, executor=self._executor, progress=self._progress, only=only, effort=effort)
+        executor = None if is_small else self._executor
+        found = explore(problem, events, limits, executor=executor, progress=self._progress, only=only, effort=effort)
         if not limits.has_time_limit or all(Verdict.UNKNOWN not in outcome.properties.values() for outcome in found.outcomes):
             self._known[key] = replace(found, outcomes=tuple([replace(outcome, seconds=0) for outcome in found.outcomes]))
         return found

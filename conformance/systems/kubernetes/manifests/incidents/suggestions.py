@@ -52,6 +52,8 @@ REMEDIES_MAX = 3
 """A suggestion combines at most this many remedies."""
 ATTEMPTS_MAX = 10
 """The number of changes that are explored for one violation."""
+SMALL_STATES = 1_000
+"""While no event has had more states, the next search needs no workers."""
 STATES_MAX = 20_000
 """No further change is explored after this many states. Unlike a time limit, this gives the same advice on every machine."""
 ALTERNATIVES_STATES_MAX = 1_000
@@ -200,7 +202,9 @@ class Adviser:
                 raise LimitReached(f"{STATES_MAX} states")
             events = [name for name in dict.fromkeys([event, *soon]) if (key, group, name) not in self._outcomes]
             problem = replace(self._problem, objects=tuple(self._apply(changes).values()))
-            for outcome in self._explorer.explore(problem, events, self._limits, only=group, effort=EFFORT).outcomes:
+            is_small = all(known.states <= SMALL_STATES for known in (*self._asked.values(), *self._outcomes.values()))
+            exploration = self._explorer.explore(problem, events, self._limits, only=group, effort=EFFORT, is_small=is_small)
+            for outcome in exploration.outcomes:
                 self._outcomes[key, group, outcome.event] = outcome
                 self._states += outcome.states
             self._states += STATES_PER_OBJECT * len(problem.objects)
