@@ -24,7 +24,6 @@ from kubeproof.conformance.systems.kubernetes.manifests.cluster.groups import li
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.stoppages import is_down
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.workloads import Workload, get_pod_template
 from kubeproof.conformance.systems.kubernetes.manifests.events import PARTS_MAX, parse_event
-from kubeproof.conformance.systems.kubernetes.manifests.exploration import explore
 from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Counterexample, Outcome
 from kubeproof.conformance.systems.kubernetes.manifests.problem import Problem
 from kubeproof.conformance.systems.kubernetes.manifests.world.topology import iter_strings
@@ -176,6 +175,8 @@ class Workloads:
         return Workloads(replace(self.problem, objects=objects), self._limits)
 
     def _explore(self, problem: Problem, loss: Loss, only: Collection[Ref] = ()) -> Outcome:
+        from kubeproof.conformance.systems.kubernetes.manifests.exploration import explore  # Most losses need no search.
+
         if loss.event.count("+") >= PARTS_MAX:
             return Outcome(loss.event, gaps=(Gap(GapKind.LIMIT, "too many nodes fail one by one"),))
         effort = None if self._limits.has_time_limit else EFFORT

@@ -17,7 +17,7 @@ from kubeproof.conformance.report.history import History
 from kubeproof.conformance.run.run import Event
 from kubeproof.conformance.systems.kubernetes.objects import sentences
 from kubeproof.impl.apiserver.messages import Request
-from kubeproof.impl.apiserver.strategy import Object
+from kubeproof.impl.client.requests import Object
 
 API_SERVER = "API server"
 ELECTED = ("controller-manager-", "scheduler-")

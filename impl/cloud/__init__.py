@@ -1,7 +1,6 @@
 """A simulated cloud, and the controllers of the cloud-controller-manager, which connect it with a cluster."""
 
 from kubeproof.impl.client.controller import Controller
-from kubeproof.impl.cloud import node_lifecycle, nodes, routes, services, volumes
 from kubeproof.impl.cloud.bugs import AS_RELEASED, NO_BUGS, Bugs
 from kubeproof.impl.cloud.cloud import Behaviour, Cloud
 from kubeproof.impl.controllers.options import DEFAULT, Options
@@ -11,6 +10,8 @@ USER_AGENT = "cloud-controller-manager"
 
 def cloud_controllers(cloud: Cloud, options: Options = DEFAULT, bugs: Bugs = AS_RELEASED) -> tuple[Controller, ...]:
     """All of them, to run in a ControllerManager. Without `cluster_cidr` there are no routes."""
+    from kubeproof.impl.cloud import node_lifecycle, nodes, routes, services, volumes  # Most clusters have no cloud.
+
     period, cluster = options.route_reconciliation_period, options.cluster_cidr
     return (
         *nodes.controllers(cloud, options.node_status_update_frequency),

@@ -6,11 +6,8 @@ from collections.abc import Mapping
 from functools import cache, lru_cache
 from typing import Any
 
-from kubeproof.impl.apiserver.cel import authorizer, lists, networks, notations, standard, strings, times
-from kubeproof.impl.apiserver.cel.checker import check_types
 from kubeproof.impl.apiserver.cel.evaluator import Cancelled, Evaluation, code_of
 from kubeproof.impl.apiserver.cel.functions import Overload
-from kubeproof.impl.apiserver.cel.literals import check_literals
 from kubeproof.impl.apiserver.cel.parser import parse
 from kubeproof.impl.apiserver.cel.syntax import CompileError, Node
 from kubeproof.impl.apiserver.cel.types import Type
@@ -73,6 +70,10 @@ def _compiled(libraries: Libraries, text: str, variables: tuple[tuple[str, Type]
 
 def checked(libraries: Libraries, tree: Node, variables: Mapping[str, Type], *, has_patches: bool = False) -> Program:
     """Check the types of a tree, which is changed in place. Raises CompileError."""
+    # Many commands can evaluate expressions, but few runs have one. So the libraries are imported for the first.
+    from kubeproof.impl.apiserver.cel.checker import check_types
+    from kubeproof.impl.apiserver.cel.literals import check_literals
+
     try:
         check_types(tree, variables, _functions(has_patches), has_patches=has_patches)
         check_literals(tree, libraries)
@@ -85,6 +86,8 @@ def checked(libraries: Libraries, tree: Node, variables: Mapping[str, Type], *, 
 
 @cache
 def _functions(has_patches: bool) -> dict[str, list[Overload]]:
+    from kubeproof.impl.apiserver.cel import authorizer, lists, networks, notations, standard, strings, times
+
     found: dict[str, list[Overload]] = {}
     for module in (standard, times, strings, lists, networks, notations, authorizer):
         for each in module.FUNCTIONS:

@@ -19,9 +19,9 @@ NAME = re.compile(rf"{_NAME}$")
 """The end of a name such as `adminPassword`. `tokenPath`, `secretName` and `key` only refer to a credential."""
 _PRIVATE_KEY = r"PRIVATE KEY-----((?s:.+?))(?=-----END |\Z)"
 _PASSWORD_OF_URL = r"://[^\s/:@]*+:([^\s/@]++)(?=@)"
-UNMISTAKABLE = re.compile(f"{_PRIVATE_KEY}|{_PASSWORD_OF_URL}")
+UNMISTAKABLE = f"{_PRIVATE_KEY}|{_PASSWORD_OF_URL}"
 _FORMS = (
-    UNMISTAKABLE.pattern,
+    UNMISTAKABLE,
     r"(?<![\w-])(eyJ[\w-]{8,}+\.[\w-]++\.[\w-]*)",  # a JSON Web Token
     r"\b(?:Bearer|Basic) ((?![a-z]+\b)[\w.~+/=-]{8,})",
     r"[?&]command=([^\s&]++)",  # the URL of `kubectl exec`
@@ -29,8 +29,8 @@ _FORMS = (
     rf"""{_NAME}=([^\s"'\\&]++)""",
     rf"(?m:^) *+[\w.-]{{0,60}}{_NAME} ?[:=] ++(\S++)(?m:$)",  # a line of a configuration file
 )
-CREDENTIAL = re.compile("|".join(_FORMS))
-"""Each form ends with one group, which is the credential."""
+CREDENTIAL = "|".join(_FORMS)
+"""Each form ends with one group, which is the credential. It is compiled on its first use, which takes milliseconds."""
 MAY_HAVE_CREDENTIAL = re.compile(r"[ =]|:\D|eyJ")
 """Names, ids and times, which most strings of an object are, need no closer look."""
 PRINTED_FIELD = re.compile(
@@ -47,12 +47,12 @@ def replace_credentials(text: str, replace: Callable[[str], str]) -> str:
     # The end of the field cannot be found, since Go prints strings without quotes.
     field = PRINTED_FIELD.search(text)
     end = field.end() if field else len(text)
-    return CREDENTIAL.sub(partial(_replace_group, replace), text[:end]) + (text[end:] and replace(text[end:]))
+    return re.sub(CREDENTIAL, partial(_replace_group, replace), text[:end]) + (text[end:] and replace(text[end:]))
 
 
 def replace_unmistakable(text: str, replace: Callable[[str], str]) -> str:
     """Replace only private keys and the passwords of URLs, in a text that may be an expression which a replay evaluates."""
-    return UNMISTAKABLE.sub(partial(_replace_group, replace), text) if "@" in text or "KEY" in text else text
+    return re.sub(UNMISTAKABLE, partial(_replace_group, replace), text) if "@" in text or "KEY" in text else text
 
 
 def _replace_group(replace: Callable[[str], str], found: re.Match[str]) -> str:
