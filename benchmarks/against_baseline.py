@@ -12,6 +12,7 @@ import os
 import shlex
 import sys
 from collections.abc import Collection
+from operator import truediv
 from pathlib import Path
 from statistics import median
 from subprocess import DEVNULL, Popen
@@ -31,8 +32,8 @@ COMMANDS = {
 }
 
 
-def measure_ratio(baseline: str, command: str) -> float:
-    """Run a command with both installations. Exits unless they reach the same verdict."""
+def measure_both(baseline: str, command: str) -> tuple[float, float]:
+    """Return the processor seconds of a command here and in the baseline. Exits unless they reach the same verdict."""
     arguments = [word.format(root=ROOT) for word in shlex.split(command)]
     seconds = []
     with TemporaryDirectory() as folder:
@@ -47,13 +48,13 @@ def measure_ratio(baseline: str, command: str) -> float:
     codes = [process.returncode for process in processes]
     if codes not in ([0, 0], [1, 1]):
         sys.exit(f"{command}: expected the same verdict, got the exit codes {codes}")
-    return seconds[0] / seconds[1]
+    return seconds[0], seconds[1]
 
 
 def main(baseline: str, chosen: Collection[str]) -> None:
     """Print the ratios of the chosen commands, or of all."""
     for name in chosen or COMMANDS:
-        _, *ratios = (measure_ratio(baseline, COMMANDS.get(name, name)) for _ in range(1 + ROUNDS))
+        _, *ratios = (truediv(*measure_both(baseline, COMMANDS.get(name, name))) for _ in range(1 + ROUNDS))
         print(f"{name}: {median(ratios):.2f} ({min(ratios):.2f} to {max(ratios):.2f})", flush=True)
 
 
