@@ -1,0 +1,75 @@
+"""Hiding keeps what a reader needs, and covers the forms that no command of test_outputs.py prints."""
+
+import json
+
+import pytest
+
+from kubeproof.conformance.run.run import Event
+from kubeproof.conformance.systems.etcd.histories.operations import Value
+from kubeproof.conformance.systems.kubernetes.concealing import conceal_events
+from kubeproof.conformance.systems.kubernetes.logs.facts.content import find_field_differences
+from kubeproof.conformance.systems.kubernetes.manifests.incidents import patches
+from kubeproof.conformance.systems.kubernetes.objects.confidential import conceal
+from kubeproof.conformance.systems.kubernetes.objects.sentences import describe_object_change
+from tests.confidential.markers import FIELDS, PREFIX, Markers, encode, find_markers, put
+
+
+@pytest.mark.parametrize("seed", range(FIELDS))
+def test_a_difference_in_each_field_stays_visible(seed):
+    [difference] = find_field_differences((), *Markers(seed).draw_versions())
+    _, one, other = difference.texts
+    assert one != other
+    assert not find_markers(one + other)
+
+
+def test_a_sentence_has_no_value():
+    markers = Markers(1)
+    for old, new in zip(markers.draw_objects(), markers.draw_objects(), strict=True):
+        detail = describe_object_change(old, new).detail
+        assert "<hidden" in detail
+        assert not find_markers(detail)
+
+
+@pytest.mark.parametrize(
+    "value",
+    [
+        "failed to fetch token: context deadline exceeded",
+        'Get "https://10.0.0.1:6443/api?timeout=5s": Bearer authentication is required',
+        {"metadata": {"labels": {"data": "orders", "token": "orders"}, "annotations": {"helm.sh/hook": "pre-install"}}},
+        {"env": [{"name": "PASSWORD", "valueFrom": {"secretKeyRef": {"name": "orders", "key": "password"}}}]},
+        {"automountServiceAccountToken": False, "topologyKey": "zone", "secretName": "orders"},
+        {"args": ["<hidden 7>"]},
+    ],
+)
+def test_other_values_are_kept(value):
+    assert conceal(value) == value
+
+
+@pytest.mark.parametrize(
+    ("system", "args"),
+    [
+        ("etcd", {"put": [{"value": f"k8s\0{PREFIX}"}]}),
+        ("apiserver", {"body": {"base64": encode(PREFIX)}}),
+        ("apiserver", {"body": f"stringData: {{a: {PREFIX}}}"}),
+        ("apiserver", {"body": {"kind": "SecretList", "items": [{"data": {"a": encode(PREFIX)}}]}}),
+        ("apiserver", {"path": f"/api/v1/namespaces/a/pods/b/exec?command=login&command={PREFIX}"}),
+        ("kubernetes", {"kind": "Event", "requestObject": [{"op": "add", "path": "/data/a", "value": encode(PREFIX)}]}),
+    ],
+)
+def test_an_event_is_concealed_only_in_the_systems_of_kubernetes(system, args):
+    events = [Event(action="request", actor="client", args=args)]
+    assert not find_markers(str(conceal_events(system, events)))
+    assert conceal_events("custom", events) == events
+
+
+def test_a_history_of_etcd_quotes_no_object():
+    assert not find_markers(str(Value(json.dumps(Markers(1).draw_widget()))))
+
+
+def test_a_fix_of_a_container_and_the_replicas_repeats_no_value():
+    old = Markers(1).draw_deployment()
+    new = put(put(old, ("spec", "replicas"), 3), (*patches.POD, "containers", 0, "image"), "web:2")
+    assert patches.derive_container_patch(old, new)["spec"]["template"]["spec"] == {
+        "containers": [{"name": "web", "image": "web:2"}]
+    }
+    assert patches.derive_patch(old, patches.restore_containers(old, new)) == {"spec": {"replicas": 3}}
