@@ -114,7 +114,7 @@ def check(jobs: int | None, cluster: Cluster | None, report: Report, **values: A
     Examples:
       kubeproof check *.ndjson
       kubectl logs etcd-0 | kubeproof check -
-      kubeproof check audit.log snapshot.yaml
+      kubeproof check audit.log snapshot.txt
       kubeproof check --merge server-1.log server-2.log server-3.log
       kubeproof check trace.ndjson --spec commit.py
       kubectl get pods -A -w -o json | kubeproof check -

@@ -167,6 +167,7 @@ def _build_settings(checker: LogChecker, lag_s: float | None, custom: Collection
     for lease in COMPONENT_LEASES:
         tenures = sorted((tenure for tenure in checker.shared.tenures if tenure.lease == lease), key=attrgetter("first"))
         takeovers += [(former.last.time, new.first.time) for former, new in pairwise(tenures)]
+        takeovers += [(before.time, after.time) for tenure in tenures for before, after in tenure.pauses]
     disturbances += [leader.latest for leader in checker.shared.unfenced.values() if leader.lease in COMPONENT_LEASES]
     disturbances += {*checker.controllers.pauses} - {taken for _, taken in takeovers}
     lack = ""

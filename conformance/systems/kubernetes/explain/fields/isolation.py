@@ -9,6 +9,7 @@ from kubeproof.conformance.systems.kubernetes.explain.accounts import Difference
 from kubeproof.conformance.systems.kubernetes.explain.comparison import decode_body, matters
 from kubeproof.conformance.systems.kubernetes.explain.fields.evidence import Evidence, Undetermined
 from kubeproof.conformance.systems.kubernetes.explain.syncs import accept_write
+from kubeproof.impl.apiserver.messages import Request
 from kubeproof.impl.client.controller import Controller, Failed
 from kubeproof.impl.client.requests import Object, Resource
 from kubeproof.impl.client.view import View, key_of
@@ -23,7 +24,7 @@ def create_alone(evidence: Evidence, controller: Controller, objects: Mapping[Re
     steps = controller.reconcile(view, None, key_of(next(iter(objects.values()))), call.began)
     with suppress(StopIteration, Failed):
         request = next(steps)
-        while request.method in ("POST", "PUT"):
+        while isinstance(request, Request) and request.method in ("POST", "PUT"):
             body: Object = decode_body(request)
             if request.path == call.resource.path(call.key.namespace):
                 return body
