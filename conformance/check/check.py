@@ -20,6 +20,7 @@ from pathlib import Path
 from msgspec import UNSET
 
 from kubeproof.conformance.catalogue import load_formats
+from kubeproof.conformance.check.grouping import find_history_format
 from kubeproof.conformance.check.skipped import list_skipped_files
 from kubeproof.conformance.run.archives import OPEN_ARCHIVES, get_archive
 from kubeproof.conformance.run.decision import Account, Decision, decide
@@ -211,6 +212,9 @@ def check_merged(
         found = [(path, *recognise_merged(path, format_, limits)) for path in paths]
         row = found[0][1]
         for path, other, _, _ in found:
+            if format_ is None and (histories := find_history_format(path, limits)):
+                advice = "check it alone, or only its logs with --format kubernetes"
+                raise InvalidInput(path, None, f"expected logs to merge, got {histories.name}: {advice}")
             if other.merge is None or other is not row:
                 mergeable = dict.fromkeys(
                     each.name for each in load_formats() if not isinstance(each, FolderFormat) and each.merge

@@ -9,9 +9,11 @@ from __future__ import annotations
 import os
 import re
 from collections.abc import Sequence
+from pathlib import Path
 
 from kubeproof.conformance.catalogue import load_formats
-from kubeproof.conformance.run.format import WholeFormat
+from kubeproof.conformance.run.folders import find_root, is_folder
+from kubeproof.conformance.run.format import FolderFormat, WholeFormat
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.ndjson import read_chunks
 from kubeproof.conformance.run.verdict import InvalidInput
@@ -26,10 +28,18 @@ def group_paths(paths: Sequence[str]) -> list[list[str]]:
     if len(paths) > 1:
         starts = [*map(_read_start, paths)]
         selections = (row.select_parts(starts) for row in load_formats() if isinstance(row, WholeFormat))
-        parts = max(selections, key=len)
+        parts = [position for position in max(selections, key=len) if not find_history_format(paths[position], Limits())]
         for position in parts[1:]:
             groups[parts[0]] += groups.pop(position)
     return [*groups.values()]
+
+
+def find_history_format(path: str, limits: Limits) -> FolderFormat | None:
+    """Return the format of a folder or an open archive with client histories, which a check of logs would skip."""
+    if not is_folder(Path(path)):
+        return None
+    rows = [row for row in load_formats() if isinstance(row, FolderFormat) and not row.merge_logs]
+    return next((row for row in rows if row.recognises(find_root(Path(path)), limits)), None)
 
 
 def _read_start(path: str) -> bytes | None:

@@ -111,8 +111,7 @@ def _select_parts(starts: Sequence[bytes | None]) -> list[int]:
     files = {position: start for position, start in enumerate(starts) if start is not None and position not in snapshots}
     audited = {position for position, start in files.items() if b"auditID" in start or _is_export(start)}
     logs = {position for position, start in files.items() if _recognises(start.partition(b"\n")[0]) or _accepts(start)}
-    if audited | logs == files.keys():  # With a trace of another system, a folder may be of either.
-        audited |= {position for position, start in enumerate(starts) if start is None}
+    audited |= {position for position, start in enumerate(starts) if start is None}
     return sorted(snapshots | audited | logs) if audited else []
 
 

@@ -317,3 +317,22 @@ def test_a_later_snapshot_does_not_tell_whose_an_orphan_was(check, form, has_res
         del event["responseObject"]
     result = check(cluster.events, form(list_objects(cluster)))
     assert result.verdict == "holds", result.message
+
+
+def test_a_folder_of_logs_joins_its_snapshot_and_one_of_histories_does_not(tmp_path, monkeypatch, cluster):
+    monkeypatch.chdir(tmp_path)
+    for name in ("logs", "store"):
+        (tmp_path / name).mkdir()
+    write_log(tmp_path / "logs/audit", cluster.events)
+    (tmp_path / "dump").write_text(as_json(cluster.during))
+    (tmp_path / "raft").write_text('{"kubeproof":"run","system":"raft"}\n')
+    unwritten = "{:type :invoke, :process 1, :f :read, :value nil}\n{:type :ok, :process 1, :f :read, :value 3}\n"
+    (tmp_path / "store/history.edn").write_text(unwritten)
+    with zipfile.ZipFile("store.zip", "w") as archive:
+        archive.write("store/history.edn")
+        archive.writestr("store/results.edn", "{}")
+    assert group_paths(["store", "logs", "raft", "dump"]) == [["store"], ["logs", "dump"], ["raft"]]
+    assert kubeproof.check("logs", "dump", "store", merge=False).verdict == "violated"
+    assert "got jepsen-store" in kubeproof.check("logs", "dump", "store.zip", merge=False).message
+    assert kubeproof.check("logs", "dump", "store").verdict == "invalid"
+    assert kubeproof.check("logs", "dump", "store", format_="kubernetes")
