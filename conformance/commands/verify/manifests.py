@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, suppress
 from functools import partial
 from pathlib import Path
@@ -23,6 +23,7 @@ from kubeproof.conformance.run.verdict import InvalidInput, Result
 from kubeproof.impl.release import Release
 
 if TYPE_CHECKING:
+    from kubeproof.conformance.systems.kubernetes.invariants import Invariant
     from kubeproof.conformance.systems.kubernetes.manifests.base import Base
 
 BASE_SUBJECT = "--base"
@@ -36,25 +37,28 @@ def check_entries(project: Project, given: VerifyOptions, execution: Execution) 
     entries = [*list_manifests(project, HERE, given.release)]
     invariants, accepted = read_expectations(HERE)
     base = None
+    former: list[ManifestsOptions] = []
     if given.base:
-        base = _open_base(given.base, project, given.release, execution.resources)
-        if invariants:
-            base.invariants = (*base.invariants, *read_former_invariants(base.folder, invariants))
+        base, former = _open_base(given.base, project, given.release, execution.resources)
+    former_shared = read_former_invariants(base.folder, invariants) if base and invariants else ()
     applied: set[str] = set()
     for position, options in enumerate(entries):
+        if base:
+            base.invariants = (*former_shared, *_list_former_invariants(options, former, entries))
         is_last = position == len(entries) - 1
         check = partial(check_manifests, options, execution, invariants, accepted, base=base, is_last=is_last)
         for result in collect_results(options.subject, check, execution.limits()):
             applied.update(list_checked(result), list_unchecked(result))
             yield attribute_result(result, ("manifests", position))
     if base:
+        base.invariants = former_shared
         idle = [invariant for invariant in list_changed(invariants, base.invariants) if invariant.name not in applied]
         base.unchecked += [f"the invariant {invariant.name}: it applies to no object and event" for invariant in idle]
         yield from base.report(BASE_SUBJECT, accepted, invariants)
 
 
-def _open_base(ref: str, project: Project, release: Release | None, resources: ExitStack) -> Base:
-    """Return the base, with the invariants of its entries. Without a usable configuration it gets today's."""
+def _open_base(ref: str, project: Project, release: Release | None, resources: ExitStack) -> tuple[Base, list[ManifestsOptions]]:
+    """Return the base and its entries. Without a usable configuration it gets today's."""
     from kubeproof.conformance.systems.kubernetes.inputs.checkouts import copy_base
     from kubeproof.conformance.systems.kubernetes.manifests.base import Base
 
@@ -64,10 +68,24 @@ def _open_base(ref: str, project: Project, release: Release | None, resources: E
         former = [*list_manifests(read_project(copy) or project, copy, release)]
     base = Base(ref, copy, former, [*list_manifests(project, HERE, release)])
     base.gaps += gaps
-    for options in former:
-        with suppress(InvalidInput):
-            base.invariants = (*base.invariants, *parse_invariants(options))
-    return base
+    return base, former
+
+
+def _list_former_invariants(
+    entry: ManifestsOptions, former: Sequence[ManifestsOptions], current: Sequence[ManifestsOptions]
+) -> list[Invariant]:
+    """Return an entry's own invariants in the base. If it may stem from several entries, each of them must have had one."""
+    from kubeproof.conformance.systems.kubernetes.invariants.static import list_changed
+
+    origins = [entry] if entry in former else [old for old in former if old not in current]
+    origins = [old for old in origins if old.subject == entry.subject] or origins
+    if not origins:
+        return []
+    try:
+        first, *others = map(parse_invariants, origins)
+    except InvalidInput:
+        return []
+    return [invariant for invariant in first if not any(list_changed([invariant], other) for other in others)]
 
 
 def list_skippable_properties(project: Project) -> tuple[str, ...]:

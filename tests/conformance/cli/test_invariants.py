@@ -250,3 +250,14 @@ def test_no_message_quotes_a_secret(given):
     with pytest.raises(InvalidInput) if isinstance(given, str) else nullcontext() as raised:
         findings = assess([read_invariants({"rule": given}, "", has_tables=True)[0].resolve()], [], [secret], [], []).findings
     assert "918273" not in (str(raised.value) if raised else findings[0].message)
+
+
+def test_the_invariant_of_one_entry_is_new_in_another():
+    own = """always.rule = 'objects("deployments").all(d, d.spec.replicas >= 2)'\n"""
+    first, second = (f"[[manifests]]\nfiles = '{name}.yaml'\nevents = 'rollout'\n" for name in ("api", "web"))
+    commit({"api.yaml": dump(b.workload("api", 1)), "web.yaml": dump(web(1)), "kubeproof.toml": first + own + second})
+    write({"kubeproof.toml": first + own + "seed = 1\n" + second + "seed = 1\n"})
+    assert kubeproof.verify(base="HEAD", jobs=1)
+    write({"kubeproof.toml": first + own + second + own})
+    failed = [outcome for outcome in kubeproof.verify(base="HEAD", jobs=1) if not outcome]
+    assert [(outcome.subject, outcome.property) for outcome in failed] == [("web.yaml", "rule")]
