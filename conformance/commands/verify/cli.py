@@ -91,6 +91,7 @@ def verify(
     if project is None:
         return print_groups(check_shipped(options, execution), report)
     verification = Verification(project, options, execution)
+    report = replace(report, time_limit=verification.time_limit, memory_limit=verification.memory_limit)
     # Requirements are applied when a result is printed, so also to one that an interrupted run has left.
     report = replace(report, required=verification.make_requirements(report.required.properties))
     print_jobs = _print_each if report.as_json or report.verbose else _print_summary

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from importlib import import_module
-from itertools import chain
+from itertools import chain, groupby
 from pathlib import Path
 from typing import NamedTuple
 
@@ -25,6 +25,7 @@ from kubeproof.conformance.commands.options import Options, list_assignments
 from kubeproof.conformance.commands.prove.options import ProveOptions
 from kubeproof.conformance.commands.replay.options import ReplayOptions
 from kubeproof.conformance.commands.schedule.options import ScheduleOptions
+from kubeproof.conformance.commands.simulate.options import SimulateOptions
 from kubeproof.conformance.commands.verify.options import VerifyOptions
 from kubeproof.conformance.commands.verify.project import ConformTable, Node, Project, Refining
 from kubeproof.conformance.run.configuration import Keys
@@ -90,6 +91,8 @@ def make_entry_jobs(entry: Entry, project: Project, given: VerifyOptions, execut
     if given.release and isinstance(options, FailoverOptions | CampaignOptions | ScheduleOptions):
         options = structs.replace(options, release=given.release)
     match options:
+        case SimulateOptions(system="cluster") if given.release:
+            return make_jobs(structs.replace(options, release=given.release), execution)
         case CheckOptions():
             if options.spec is None:
                 options = structs.replace(options, custom_controllers=[*project.custom_controllers, *options.custom_controllers])
@@ -99,12 +102,23 @@ def make_entry_jobs(entry: Entry, project: Project, given: VerifyOptions, execut
             return make_jobs(options, execution._replace(out=Path(folder) if folder else None), project.release)
         case ComponentOptions():
             return make_jobs(options, execution, entry.keys[1])
-        case ProveOptions() if options.specs:  # A file that cannot be read hides no other.
-            local = execution._replace(cluster=None)
-            return chain(*[make_jobs(structs.replace(options, specs=[name]), local) for name in options.specs])
+        case ProveOptions() if options.specs:
+            local = execution._replace(cluster=None)  # Workers cannot prove a file.
+            return chain(*[make_jobs(structs.replace(options, specs=names), local) for names in _split_proofs(options)])
         case ExploreOptions():
             return [job for search in _split_searches(options, project, given, execution) for job in make_jobs(search, execution)]
     return make_jobs(options, execution)
+
+
+def _split_proofs(options: ProveOptions) -> Iterator[list[str]]:
+    """Yield the names that get the remaining time together. A property is looked up in all shipped ones, as by the command."""
+    from kubeproof.conformance.proofs.custom_file import is_file_name
+
+    for are_files, names in groupby(options.specs, is_file_name):
+        if options.property and not are_files:
+            yield [*names]
+        else:
+            yield from ([name] for name in names)
 
 
 def _split_searches(

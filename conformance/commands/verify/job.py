@@ -39,7 +39,7 @@ from kubeproof.conformance.run.unfinished import UnfinishedResults
 from kubeproof.conformance.run.verdict import EXIT_CODES, InvalidInput, Result, Verdict
 
 PORTABLE = CheckOptions, ReplayOptions, ExploreOptions
-"""With a ray cluster, each job of these entries runs on one worker. The others use the cluster as their commands do."""
+"""With a ray cluster, each job of these entries runs on one worker."""
 
 
 def choose_project(options: VerifyOptions) -> Project | None:
@@ -81,8 +81,9 @@ class Verification:
     """One run of `kubeproof verify` in a repository. Raises InvalidInput if the configuration names nothing."""
 
     def __init__(self, project: Project, options: VerifyOptions, execution: Execution) -> None:
-        time_limit = project.time_limit if options.time_limit is None else options.time_limit
-        self.limits = share_limits(time_limit, options.memory_limit or project.memory_limit)
+        self.time_limit = project.time_limit if options.time_limit is None else options.time_limit
+        self.memory_limit = options.memory_limit or project.memory_limit
+        self.limits = share_limits(self.time_limit, self.memory_limit)
         self._project = project
         self._options = options
         self._execution = execution._replace(
@@ -126,6 +127,8 @@ class Verification:
             self._unfinished.end()
 
     def _is_remote(self, entry: Entry) -> bool:
+        if isinstance(entry.options, ExploreOptions) and entry.options.all:  # The table distributes its cells itself.
+            return False
         return self._execution.cluster is not None and isinstance(entry.options, PORTABLE)
 
     def _plan(self, entry: Entry) -> Iterable[Job]:

@@ -13,9 +13,14 @@ import pytest
 
 import kubeproof
 from kubeproof.conformance.cli.main import cli
+from kubeproof.conformance.commands.explore.options import ExploreOptions
 from kubeproof.conformance.commands.table import BY_DETAILS, BY_KIND
+from kubeproof.conformance.commands.verify.job import Verification
+from kubeproof.conformance.commands.verify.options import VerifyOptions
 from kubeproof.conformance.commands.verify.project import Project
+from kubeproof.conformance.library.arguments import open_execution
 from kubeproof.conformance.run.details.kinds import KINDS
+from kubeproof.conformance.workers.executor import InProcess
 from tests.commands import run
 from tests.recorded import TESTDATA, needs_recordings
 from tools.manual.entries import list_entry_keys
@@ -189,3 +194,36 @@ def test_explore_all_has_an_outcome_for_each_cell():
     outcomes = kubeproof.explore_all("failover", workload="job", time_limit_s=0, jobs=1)
     assert len({outcome.subject for outcome in outcomes}) > 1
     assert {outcome.verdict for outcome in outcomes} == {"unknown"}
+
+
+@pytest.mark.long
+def test_the_release_of_verify_reaches_a_simulated_cluster():
+    Path("kubeproof.toml").write_text("time_limit = 0\nsimulate = [{system = 'cluster'}, {system = 'raft'}]")
+    cluster, raft = map(json.loads, run(["verify", "--release", "1.34", "--json"]).stdout.splitlines())
+    assert (cluster["release"], raft["verdict"]) == ("1.34", "unknown")
+    assert "a higher --time-limit" in run(["verify"]).stdout
+
+
+@pytest.mark.long
+def test_one_specification_of_an_entry_must_have_its_property():
+    Path("kubeproof.toml").write_text("prove = {specs = ['mvcc', 'raft'], property = 'election_safety'}")
+    configured = kubeproof.verify(jobs=1, time_limit_s=0)
+    called = kubeproof.prove("mvcc", "raft", only="election_safety", jobs=1, time_limit_s=0)
+    assert [outcome.subject for outcome in configured] == [outcome.subject for outcome in called]
+
+
+@pytest.mark.long
+def test_the_table_of_an_entry_uses_the_workers():
+    class Counting(InProcess):
+        tasks = 0
+
+        def map_unordered(self, work, tasks, check):
+            tasks = [*tasks]
+            self.tasks += len(tasks)
+            return super().map_unordered(work, tasks, check)
+
+    workers = Counting()
+    project = Project(explore=[ExploreOptions(["failover"], all=True, settings={"workload": "job"})])
+    with open_execution(None, None) as execution:
+        assert [*Verification(project, VerifyOptions(), execution._replace(cluster=workers)).generate_jobs()]
+    assert workers.tasks
