@@ -25,18 +25,18 @@ from kubeproof.conformance.commands.execution import Execution, connect_to_ray
 from kubeproof.conformance.commands.explore.options import ExploreOptions
 from kubeproof.conformance.commands.job import Job
 from kubeproof.conformance.commands.manifests.job import generate_event_jobs
-from kubeproof.conformance.commands.options import reject_option
+from kubeproof.conformance.commands.options import InvalidOptions, reject_option
 from kubeproof.conformance.commands.replay.options import ReplayOptions
 from kubeproof.conformance.commands.requirements import Requirements
 from kubeproof.conformance.commands.verify.entries import Entry, list_entries, make_entry_jobs
 from kubeproof.conformance.commands.verify.manifests import check_entries, list_skippable_properties
 from kubeproof.conformance.commands.verify.options import VerifyOptions
 from kubeproof.conformance.commands.verify.project import Project
-from kubeproof.conformance.commands.verify.project_errors import attribute_result
+from kubeproof.conformance.commands.verify.project_errors import attribute_result, point_at_key
 from kubeproof.conformance.run.configuration import reject_key
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.unfinished import UnfinishedResults
-from kubeproof.conformance.run.verdict import EXIT_CODES, InvalidInput, Result, Verdict
+from kubeproof.conformance.run.verdict import EXIT_CODES, InputError, InvalidInput, Result, Verdict
 
 PORTABLE = CheckOptions, ReplayOptions, ExploreOptions
 """With a ray cluster, each job of these entries runs on one worker."""
@@ -139,6 +139,9 @@ class Verification:
             jobs = make_entry_jobs(entry, self._project, self._options, execution)
             if jobs == []:
                 raise locate_error(HERE, reject_key(entry.keys, "names nothing to check"))
+        except InvalidOptions as error:
+            located = point_at_key(InputError(*error.args), HERE, entry.keys)
+            return [_make_invalid_job(entry, located or locate_error(HERE, reject_key(entry.keys, str(error))))]
         except InvalidInput as error:
             return [_make_invalid_job(entry, error)]
         return jobs
