@@ -42,7 +42,7 @@ def locate_function(function: Callable[..., object]) -> str:
     return f"{file}:{name}"
 
 
-def make_entry(type_: type[Decoded], function: str, /, **keys: Any) -> Decoded:
+def read_arguments(type_: type[Decoded], function: str, /, **keys: Any) -> Decoded:
     """Validate arguments like the same keys of kubeproof.toml. Raises InvalidInput."""
     try:
         return convert(keys, type_)

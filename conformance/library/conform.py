@@ -12,7 +12,7 @@ from kubeproof.conformance.commands.conform.elector.options import DEFAULTS as E
 from kubeproof.conformance.commands.conform.elector.options import ElectorOptions
 from kubeproof.conformance.commands.conform.store.options import DEFAULTS as STORE
 from kubeproof.conformance.commands.conform.store.options import StoreOptions
-from kubeproof.conformance.library.arguments import Names, Path, Paths, format_path, list_names, make_entry, open_execution
+from kubeproof.conformance.library.arguments import Names, Path, Paths, format_path, list_names, open_execution, read_arguments
 from kubeproof.conformance.library.outcomes import (
     Outcomes,
     Tested,
@@ -60,7 +60,7 @@ def conform(
     from kubeproof.conformance.conform.components import COMPONENTS
 
     require_known("component", [component], COMPONENTS)
-    options = make_entry(
+    options = read_arguments(
         ComponentOptions,
         "conform",
         plans=list_names(plans),
@@ -113,7 +113,7 @@ def conform_apiserver(
     """
     from kubeproof.conformance.commands.conform.apiserver.job import make_jobs
 
-    options = make_entry(
+    options = read_arguments(
         ApiServerOptions,
         "conform_apiserver",
         command=split_command(command),
@@ -160,7 +160,7 @@ def conform_elector(
     """
     from kubeproof.conformance.commands.conform.elector.job import make_jobs
 
-    options = make_entry(
+    options = read_arguments(
         ElectorOptions,
         "conform_elector",
         command=split_command(command),
@@ -201,7 +201,7 @@ def conform_store(
     from kubeproof.conformance.commands.conform.store.job import make_jobs
     from kubeproof.conformance.record.etcd.client import User
 
-    options = make_entry(
+    options = read_arguments(
         StoreOptions,
         "conform_store",
         endpoint=endpoint,

@@ -17,8 +17,8 @@ from kubeproof.conformance.library.arguments import (
     format_path,
     list_names,
     locate_function,
-    make_entry,
     open_execution,
+    read_arguments,
 )
 from kubeproof.conformance.library.outcomes import Explored, Outcomes, run_as_one, run_jobs
 from kubeproof.conformance.run.releases import GivenRelease
@@ -70,11 +70,13 @@ def explore(
         return None if key in of_model else value
 
     seed = keep("seed", seed)
-    options = ExploreOptions(
+    options = read_arguments(
+        ExploreOptions,
+        "explore",
         scenarios=[] if is_model else [name],
         models=[name] if is_model else [],
         files=list_names(files),
-        settings=settings | of_model,
+        set=settings | of_model,
         release=release,
         exact=bool(keep("exact", exact)),
         checkpoint=format_path(keep("checkpoint", checkpoint)),
@@ -110,7 +112,7 @@ def explore_all(
 
     The limits are for each exploration. Raises InvalidInput.
     """
-    options = make_entry(
+    options = read_arguments(
         ExploreOptions,
         "explore_all",
         scenarios=list_names(scenario or ()),

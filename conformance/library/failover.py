@@ -8,7 +8,7 @@ from kubeproof.conformance.commands.failover.options import DEFAULTS as FAILOVER
 from kubeproof.conformance.commands.failover.options import FailoverOptions
 from kubeproof.conformance.commands.failover_time.options import DEFAULTS as TIMING
 from kubeproof.conformance.commands.failover_time.options import TimingOptions
-from kubeproof.conformance.library.arguments import Path, list_names, make_entry, open_execution
+from kubeproof.conformance.library.arguments import Path, list_names, open_execution, read_arguments
 from kubeproof.conformance.library.outcomes import Outages, Outcomes, Timed, run_as_one, run_jobs
 
 
@@ -26,7 +26,7 @@ def failover(
     """
     from kubeproof.conformance.commands.failover.job import make_jobs
 
-    options = make_entry(FailoverOptions, "failover", files=list_names(files), pairs=pairs, seeds=seeds, release=release)
+    options = read_arguments(FailoverOptions, "failover", files=list_names(files), pairs=pairs, seeds=seeds, release=release)
     with open_execution(time_limit_s, memory_limit_mb) as execution:
         return run_jobs(Outages, make_jobs(options, execution), execution)
 

@@ -22,8 +22,8 @@ from kubeproof.conformance.library.arguments import (
     Path,
     format_path,
     list_names,
-    make_entry,
     open_execution,
+    read_arguments,
 )
 from kubeproof.conformance.library.outcomes import (
     Checked,
@@ -76,7 +76,9 @@ def check(
 
     if merge is None:
         merge = len(paths) > 1 or clock_skew_s is not None
-    options = CheckOptions(
+    options = read_arguments(
+        CheckOptions,
+        "check",
         files=list_names(paths),
         format=format_,
         spec=format_path(spec),
@@ -121,9 +123,9 @@ def manifests(
     from kubeproof.conformance.systems.kubernetes.manifests.settings import Accept
 
     settings |= {"files": [os.fspath(each) for each in paths], "from": [] if deployed is None else [os.fspath(deployed)]}
-    options = make_entry(ManifestsOptions, "manifests", **settings, events=list_names(events))
+    options = read_arguments(ManifestsOptions, "manifests", **settings, events=list_names(events))
     entries = [accept] if isinstance(accept, Mapping) else accept
-    accepted = [parse_configured(make_entry(Accept, "manifests", **entry), "manifests()", None) for entry in entries]
+    accepted = [parse_configured(read_arguments(Accept, "manifests", **entry), "manifests()", None) for entry in entries]
     options.no_suggestions |= not suggestions
     parsed = read_invariants(invariants, "manifests()", has_tables=True)
     with open_execution(time_limit_s, memory_limit_mb, jobs, ray, out) as execution:
@@ -196,7 +198,7 @@ def simulate(
     else:
         nodes = None
         events = STEPS_OF_SPECIFICATION if events is None else events
-    options = make_entry(
+    options = read_arguments(
         SimulateOptions,
         "simulate",
         system=system,

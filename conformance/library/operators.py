@@ -10,7 +10,7 @@ import os
 from collections.abc import Sequence
 
 from kubeproof.conformance.commands.operator.options import OperatorOptions
-from kubeproof.conformance.library.arguments import Names, list_names, make_entry, open_execution
+from kubeproof.conformance.library.arguments import Names, list_names, open_execution, read_arguments
 from kubeproof.conformance.library.outcomes import Tested, run_as_one
 from kubeproof.conformance.operators.options import PATIENCE_S, split_command
 from kubeproof.conformance.run.releases import GivenRelease
@@ -44,7 +44,7 @@ def operator(
     """
     from kubeproof.conformance.commands.operator.job import make_jobs
 
-    options = make_entry(
+    options = read_arguments(
         OperatorOptions,
         "operator",
         plan=os.fspath(plan),

@@ -229,3 +229,11 @@ def test_the_table_of_an_entry_uses_the_workers():
     with open_execution(None, None) as execution:
         assert [*Verification(project, VerifyOptions(), execution._replace(cluster=workers)).generate_jobs()]
     assert workers.tasks
+
+
+@pytest.mark.parametrize(
+    ("name", "arguments"), [("check", {"cache_lag_s": -5}), ("check", {"clock_skew_s": -1}), ("explore", {"walks": 0})]
+)
+def test_python_rejects_the_numbers_that_the_terminal_rejects(name, arguments):
+    with pytest.raises(kubeproof.InvalidInput, match="expected at least"):
+        getattr(kubeproof, name)("input", **arguments)
