@@ -37,13 +37,8 @@ def open_history_model(name: str | None) -> Iterator[Model | None]:
     path, _, defined = (name, "", "") if name.endswith(".py") else name.rpartition(":")
     if not path.endswith(".py"):
         raise InvalidInput("--model", None, f"expected FILE.py[:NAME] or one of {', '.join(MODELS)}, got {name!r}")
-    file = File(Path(path))
-    with redirect_stdout(sys.stderr), file.import_temporarily() as module:  # A model may print.
-        model = _instantiate_model(path, module, defined)
-        try:
-            yield model
-        except Exception as error:
-            raise file.explain_error(error) from error
+    with redirect_stdout(sys.stderr), File(Path(path)).import_temporarily() as module:  # A model may print.
+        yield _instantiate_model(path, module, defined)
 
 
 def _instantiate_model(path: str, module: ModuleType, name: str) -> Model:

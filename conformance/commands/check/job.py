@@ -35,7 +35,6 @@ def make_jobs(options: CheckOptions, execution: Execution, *, has_replay: bool =
 
 def make_report_jobs(options: CheckOptions, execution: Execution) -> list[Job]:
     """Return the jobs of `report`, which also tell incidents and replay counterexamples. Raises InvalidInput."""
-
     model = options.model
     has_counterexamples = any(header and header.is_counterexample for header in map(peek_header, options.files))
     if has_counterexamples and model and ".py" in model:  # The file has their model, and none of a client history.
