@@ -22,7 +22,8 @@ def failover(
 ) -> Outcomes[Outages]:
     """Bound and simulate what each failure does to a control plane. There is a result for each failure.
 
-    `files` are its description, or a dump of the cluster with kubeadm's configuration and static pods. Raises InvalidInput.
+    `files` are its description, or a dump of the cluster with kubeadm's configuration and static pods. The limits are for each
+    control plane. Raises InvalidInput.
     """
     from kubeproof.conformance.commands.failover.job import make_jobs
 

@@ -1,7 +1,7 @@
 """`kubeproof manifests`: explores what a rollout, a drain or a lost zone can do to the workloads of a chart or of YAML files.
 
 This module combines the options with the repository's configuration, and prints a result for each event, followed by the notes
-and patches that the events share. `kubeproof verify` reuses that output. The search starts in
+and patches that the events share. The search starts in
 systems/kubernetes/manifests/checking.py.
 """
 
