@@ -9,6 +9,8 @@ from kubeproof.conformance.commands.execution import Execution
 from kubeproof.conformance.commands.job import Job, split_job
 from kubeproof.conformance.commands.prove.options import ProveOptions
 from kubeproof.conformance.commands.prove.presenter import ProofPresenter
+from kubeproof.conformance.run.decision import report_gap
+from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.progress import show_progress
 from kubeproof.conformance.run.verdict import Result
@@ -49,5 +51,12 @@ def prove_specifications(
 
     how = ProofOptions(execution.make_executor(), hints, options.update_hints, opinion, count, resumes=resumes)
     if options.mutants:
-        return check_all_mutants(names, how, limits)
+        return _require_mutant(check_all_mutants(names, how, limits), " ".join(names))
     return prove_all(names, options.property, how, limits, find_ids(options.property or ""))
+
+
+def _require_mutant(results: Iterator[Result], subject: str) -> Iterator[Result]:
+    """Yield the results, or `unknown` if there is none."""
+    gap = Gap(GapKind.UNCHECKED, "there is no mutant, and no guard to remove")
+    yield next(results, report_gap(subject, "mutant", gap))
+    yield from results

@@ -237,3 +237,36 @@ def test_the_table_of_an_entry_uses_the_workers():
 def test_python_rejects_the_numbers_that_the_terminal_rejects(name, arguments):
     with pytest.raises(kubeproof.InvalidInput, match="expected at least"):
         getattr(kubeproof, name)("input", **arguments)
+
+
+UNGUARDED = """
+from kubeproof.spec import Element, Specification, forall
+
+class Node(Element):
+    "A node."
+
+spec = Specification("up", "All nodes stay up.", (Node,))
+up = spec.relation("up", Node, says="the node is up")
+spec.init("all", forall(Node, lambda n: up(n)))
+
+@spec.action
+def start(do, n: Node):
+    "A node starts."
+    do.add(up, n)
+
+@spec.invariant
+def stays_up(n: Node):
+    "Each node is up."
+    return up(n)
+"""
+
+
+@pytest.mark.long
+def test_a_specification_without_mutants_is_unknown():
+    Path("up.py").write_text(UNGUARDED)
+    Path("kubeproof.toml").write_text("prove = {specs = 'up.py', mutants = true}")
+    for words in (["verify"], ["prove", "up.py", "--mutants"]):
+        done = run([*words, "--report", "page.html", "--junit", "junit.xml"])
+        assert done.returncode == 2
+        assert "there is no mutant" in done.stdout
+    assert [outcome.verdict for outcome in kubeproof.prove("up.py", mutants=True)] == ["unknown"]
