@@ -140,7 +140,7 @@ class Explainer:
         if call.release is None or self._store.find_lack(call.began, call.key.namespace):
             return ""
         if self._store.has_start(""):
-            return "; to settle it, log with the policy of --audit-policy"
+            return "; to settle it, add logs that have this"
         return "; to settle it, add the earlier logs, or a snapshot from within the logs and before the write"
 
     def _find_keys(self, call: Call) -> list[Hashable]:

@@ -24,8 +24,11 @@ from kubeproof.impl.client.requests import PODS, REPLICA_SETS, Object, Resource
 from kubeproof.impl.client.view import Index, Key
 from kubeproof.impl.controllers.deployment import DEPLOYMENT
 
+FARTHEST = 100
+"""A whole version is looked for only among so many, which keeps the work for a log without bodies linear."""
 SPEC: Field = ("spec",)
 TEMPLATE: Field = ("spec", "template")
+JOB_TEMPLATE: Field = ("spec", "jobTemplate")
 MIN_READY: Field = ("spec", "minReadySeconds")
 NODE_NAME: Field = ("spec", "nodeName")
 LABELS: Field = ("metadata", "labels")
@@ -138,7 +141,7 @@ class Evidence:
 
 def _have_first_spec(states: Sequence[Object | None], fields: Iterable[Field]) -> bool:
     """Whether some fields have not changed since the creation of a workload, whose generation counts the changes of its spec."""
-    are_first = all(at(state, *TEMPLATE) and at(state, *GENERATION) == 1 for state in states)
+    are_first = all((at(state, *TEMPLATE) or at(state, *JOB_TEMPLATE)) and at(state, *GENERATION) == 1 for state in states)
     return bool(states) and are_first and all(field[:1] == SPEC for field in fields)
 
 
@@ -146,16 +149,16 @@ def _recover(version: Version, versions: Sequence[Version], fields: Sequence[Fie
     """Return a state that has the same values in some fields as a version."""
     if not version.lack:
         return version.value
-    position = versions.index(version)
+    position = versions.index(version, bisect_left(versions, version.began, key=attrgetter("began")))
     if version.value and version.lack == NO_START:
         # The store has derived its value from the first whole response.
-        for later in versions[position + 1 :]:
+        for later in versions[position + 1 : position + FARTHEST]:
             if _overlap(fields, _list_changed(later)):
                 break
             if not later.lack:
                 return version.value
         raise Undetermined
-    for index in reversed(range(position)):
+    for index in reversed(range(max(0, position - FARTHEST), position)):
         if _overlap(fields, _list_changed(versions[index + 1])) or is_deletion(versions[index + 1].call):
             break
         if versions[index].value and not versions[index].lack:

@@ -24,6 +24,7 @@ from kubeproof.impl.scheduler.framework import ObjectInfo, PodInfo
 from kubeproof.impl.scheduler.plugins import DEFAULT_PROFILE
 from kubeproof.impl.scheduler.plugins.node_selectors import required_nodes
 
+NO_REQUESTS: Object = {"containers": [], "initContainers": [], "overhead": {}, "resources": {}}
 TARGET = ("target", "name")
 
 
@@ -47,6 +48,9 @@ def check_node(evidence: Evidence) -> Iterator[Difference]:
     else:
         nodes = evidence.list_values(NODES, Key("", name), LABELS, SPEC, ("status", "allocatable"))
         pods = evidence.list_values(PODS, call.key, ("spec", "tolerations"), ("spec", "containers"), uid=pod.uid)
+        if (NODES, "status") not in evidence.store.written:
+            # The policy may omit the kubelet's reports of further capacity, so the pod's requests prove nothing.
+            pods = [state | {"spec": state["spec"] | NO_REQUESTS} for state in pods]
         if not any(list_possible_nodes(PodInfo(state), [node]) for state in pods for node in nodes):
             yield Difference(TARGET, name, Bound("a node that the pod fits"))
 

@@ -10,7 +10,13 @@ from collections.abc import Callable, Iterable, Iterator
 from kubeproof.conformance.systems.kubernetes.explain.accounts import Bound, Difference
 from kubeproof.conformance.systems.kubernetes.explain.calls import read_revision
 from kubeproof.conformance.systems.kubernetes.explain.comparison import compare_stored, compare_write, decode_body
-from kubeproof.conformance.systems.kubernetes.explain.fields.evidence import MIN_READY, TEMPLATE, Evidence, Undetermined
+from kubeproof.conformance.systems.kubernetes.explain.fields.evidence import (
+    JOB_TEMPLATE,
+    MIN_READY,
+    TEMPLATE,
+    Evidence,
+    Undetermined,
+)
 from kubeproof.conformance.systems.kubernetes.explain.fields.isolation import choose_nearest, create_alone
 from kubeproof.conformance.systems.kubernetes.explain.unknown_versions import Field
 from kubeproof.conformance.systems.kubernetes.objects.fields import at, items
@@ -101,7 +107,7 @@ def check_job(evidence: Evidence) -> list[Difference]:
         copied = {"labels": at(template, "metadata", "labels"), "ownerReferences": [reference_to(owner)]}
         return {"metadata": evidence.call.body["metadata"] | copied, "spec": template["spec"]}
 
-    return _compare(evidence, _list_owners(evidence, CRON_JOBS, ("spec", "jobTemplate")), make_job)
+    return _compare(evidence, _list_owners(evidence, CRON_JOBS, JOB_TEMPLATE), make_job)
 
 
 def check_revision(resource: Resource, evidence: Evidence) -> list[Difference]:

@@ -46,6 +46,8 @@ class Audited:
 
     with_bodies: set[str] = field(default_factory=set)
     without_bodies: set[str] = field(default_factory=set)
+    requested: set[str] = field(default_factory=set)
+    """The resources with any request, which the policy therefore does not omit."""
     is_simulated: bool = False
     provider: str = ""
     """The provider of the managed cluster whose export the logs are."""

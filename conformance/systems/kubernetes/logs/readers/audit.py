@@ -60,6 +60,7 @@ from kubeproof.impl.control_plane.names import CONTROLLER_MANAGER, SCHEDULER
 
 IRRELEVANT = re.compile(
     rb'\{"kind":"Event","apiVersion":"audit.k8s.io/v1","level":"Metadata","auditID":"[^"]*","stage":"[^"]*","requestURI":"'
+    rb'(?!/(?:api|apis/[^/"]*)/\w+/\w+(?:\?limit=500)?")'  # The lists of a snapshot show which kinds the policy logs.
     rb'(?:[^"]*","verb":"(?:watch|list)"|/(?:api/v1|apis/events.k8s.io/v1)/namespaces/[^/"]*/events[/?"])'
 )
 """Matches the start of the many events that say nothing about any version, so that they need not be decoded."""
@@ -175,6 +176,8 @@ class AuditReader:
             began, ended = ended, began
         request = Request(0, place, began, ended, servers.number, verb, actor, 0, "", False, name, reference.subresource)
         resource = qualify_resource(reference.resource, reference.api_group)
+        if not reference.subresource:
+            self._audited.requested.add(reference.resource)
         is_election = resource == "leases" and reference.namespace != NODE_LEASES
         if is_election and verb == "get":
             self._note_lease(event, reference, request)

@@ -129,6 +129,7 @@ class ParallelReader:
         self._context.processes.merge(summary.processes, actors)
         audited.with_bodies |= summary.audited.with_bodies
         audited.without_bodies |= summary.audited.without_bodies
+        audited.requested |= summary.audited.requested
         audited.live_nodes |= summary.audited.live_nodes
         audited.has_trimmed_requests |= summary.audited.has_trimmed_requests
         audited.has_controllers |= summary.audited.has_controllers

@@ -32,22 +32,15 @@ from kubeproof.conformance.systems.kubernetes.logs.snapshots.recorded import Rec
 from kubeproof.conformance.systems.kubernetes.objects.fields import READ_ERRORS, at
 from kubeproof.conformance.systems.kubernetes.objects.validity import find_stored_problem
 from kubeproof.impl.client.requests import (
-    DAEMON_SETS,
-    ENDPOINT_SLICES,
-    ENDPOINTS,
     NAMESPACES,
     NODES,
     PODS,
-    REPLICA_SETS,
-    STATEFUL_SETS,
     Object,
     Resource,
 )
 from kubeproof.impl.client.times import seconds
 from kubeproof.impl.client.view import Key
 
-NOISY = ((PODS,), (REPLICA_SETS, STATEFUL_SETS, DAEMON_SETS), (ENDPOINTS, ENDPOINT_SLICES))
-"""Policies omit these and Leases first. One that logs Leases and a kind of each group is taken to log the writes of all kinds."""
 LISTING_S = 10
 """A snapshot is usually finished within this time of the last renewal in it."""
 Area = str | Resource
@@ -87,8 +80,7 @@ class Baseline:
         self._live_nodes = {Key("", name) for name in recorded.audited.live_nodes}
         if self._live_nodes:
             self._namespaces.add("")
-        has_leases = bool(self._live_nodes) or "leases" in recorded.audited.with_bodies
-        self._logs_all_kinds = has_leases and all(self._resources.intersection(kinds) for kinds in NOISY)
+        self._requested = recorded.audited.requested
         self.listed: dict[tuple[Resource, str], float] = {}
         """As in `Settings`."""
         self.complete: set[tuple[Resource, str]] = set()
@@ -185,12 +177,11 @@ class Baseline:
         return listed.revision + 1 >= self._first.at or listed.time >= self._span.since
 
     def _is_logged(self, resource: Resource, namespace: str) -> bool:
-        """Whether the logs would have a write in a collection. A policy may omit a kind, and a filter a namespace."""
-        if (resource, namespace) in self._mentions.written:
-            return True
-        # A workload that matters to a write gets a new status, so nothing need be assumed about it.
-        is_assumed = self._logs_all_kinds and not resource.group_version.startswith(("/apis/apps/", "/apis/batch/"))
-        return namespace in self._namespaces and (is_assumed or resource in self._resources)
+        """Whether the logs would have a write in a collection. A policy may omit a kind, and a filter a namespace.
+
+        A read suffices, such as that of the snapshot itself: policies omit reads before they omit writes.
+        """
+        return namespace in self._namespaces and resource.plural in self._requested
 
     def _precedes(self, value: Object, mention: Mention) -> bool:
         """Whether the first call about an object can have found it in a state."""

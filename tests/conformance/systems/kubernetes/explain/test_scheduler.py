@@ -192,6 +192,7 @@ def test_only_a_gap_about_its_own_node_excuses_a_binding(uncertain, status):
 def test_a_late_start_excuses_no_binding_to_a_small_or_silent_node(node, live_nodes, status):
     log = Log()
     log.add_node("small", 1)
+    log.add("", "PATCH", NODES, Key("", "small"), "status", {"status": {"phase": "Running"}})
     log.now += 60
     log.add_pod("large", 2)
     log.bind("large", node)

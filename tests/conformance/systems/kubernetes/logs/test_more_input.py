@@ -8,7 +8,6 @@ import pytest
 
 from benchmarks.explain_speed import NAMESPACE, AuditedCluster, build_template
 from benchmarks.mutated_writes import check_log
-from benchmarks.snapshot_speed import list_objects
 from kubeproof.impl.client.requests import (
     DAEMON_SETS,
     DEPLOYMENTS,
@@ -21,7 +20,7 @@ from kubeproof.impl.client.requests import (
     delete_by_name,
 )
 from tests.conformance.systems.kubernetes.logs.test_explanations import select
-from tests.conformance.systems.kubernetes.logs.test_snapshots import as_json, as_transcript
+from tests.conformance.systems.kubernetes.logs.test_snapshots import as_json, as_transcript, take_snapshot
 
 pytestmark = pytest.mark.long
 SEEDS = [*range(4), *[pytest.param(seed, marks=pytest.mark.slow) for seed in range(4, 100)]]
@@ -37,8 +36,7 @@ def record_text():
         for name in ("before", "after"):
             cluster.run_for(8)
             cluster.audit(create(LEASES.path(NAMESPACE), {"metadata": {"name": f"{name}-{len(snapshots)}"}}))
-        listed = [value for value in list_objects(cluster) if not value["apiVersion"].startswith("rbac")]
-        snapshots.append(sorted(listed, key=lambda value: value["kind"] != "Lease"))
+        snapshots.append(take_snapshot(cluster))
 
     agent = build_template("agent", "app:1")
     agent["spec"] |= {"nodeName": "", "tolerations": [{"operator": "Exists"}]}

@@ -12,6 +12,7 @@ import yaml
 
 import kubeproof
 from benchmarks.explain_speed import NAMESPACE, AuditedCluster, write_log
+from benchmarks.mutated_writes import check_log
 from benchmarks.snapshot_speed import list_objects
 from kubeproof.conformance.check import check_file, check_merged
 from kubeproof.conformance.check.grouping import group_paths
@@ -42,6 +43,16 @@ from tests.conformance.systems.kubernetes.logs.test_explanations import select
 pytestmark = pytest.mark.long
 
 
+def take_snapshot(cluster):
+    """Return the objects, and log a request for each of their kinds."""
+    listed = [value for value in list_objects(cluster) if not value["apiVersion"].startswith("rbac")]
+    last = {name: field for name, field in cluster.events[-1].items() if not name.endswith("Object")}
+    for resource in sorted({BY_NAME[value["apiVersion"], value["kind"]].resource for value in listed}):
+        request = {"verb": "list", "requestURI": resource.everywhere, "objectRef": {"resource": resource.plural}}
+        cluster.events.append(last | request | {"auditID": str(len(cluster.events)), "responseStatus": {"code": 200}})
+    return sorted(listed, key=lambda value: value["kind"] != "Lease")
+
+
 @cache
 def record_text():
     cluster = AuditedCluster()
@@ -49,8 +60,7 @@ def record_text():
 
     def pause(name):
         cluster.audit(create(LEASES.path(NAMESPACE), {"metadata": {"name": name}}))
-        listed = [value for value in list_objects(cluster) if not value["apiVersion"].startswith("rbac")]
-        snapshots[name] = sorted(listed, key=lambda value: value["kind"] != "Lease")
+        snapshots[name] = take_snapshot(cluster)
         cluster.audit(create(LEASES.path(NAMESPACE), {"metadata": {"name": f"{name}-listed"}}))
         cluster.run_for(20)
 
@@ -150,6 +160,20 @@ def test_a_snapshot_exposes_a_wrong_write(check, cluster, time):
     line = len(plant_port(events))
     write = check(events, as_json(getattr(cluster, time))).details.unexplained_writes[0]
     assert (write.status, write.line) == ("unexplained", line)
+
+
+def test_the_requests_of_a_snapshot_count_at_the_level_metadata(tmp_path, cluster):
+    plant_port(cluster.events)
+    start = {"kind": "Event", "apiVersion": "audit.k8s.io/v1", "level": "Metadata"}
+    events = [start | event if event["verb"] == "list" else event for event in cluster.events]
+    (tmp_path / "dump").write_text(as_transcript(cluster.during))
+    assert check_log(events, is_eks=False, snapshot=tmp_path / "dump").details.unexplained_writes[0].status == "unexplained"
+
+
+def test_a_service_may_have_changed_if_the_policy_omits_services(check, cluster):
+    plant_port(cluster.events)
+    events = [event for event in cluster.events if event["objectRef"]["resource"] != "services"]
+    assert check(events, as_transcript(cluster.during)).verdict == "holds"
 
 
 def test_a_service_may_have_changed_between_a_snapshot_and_the_log(check, cluster):
