@@ -123,6 +123,23 @@ def test_a_head_that_has_merged_the_target_is_not_compared_with_its_own_parent(o
     assert list_alerts(run_action("pull_request", event)) == ["deploy/new/web.yaml"]
 
 
+@pytest.mark.parametrize("is_right", [True, False])
+def test_a_trace_is_checked_against_its_specification(origin, run_action, is_right):
+    *lines, stale_write = (ROOT / "docs/tutorial/stale-write.ndjson").read_text().splitlines(keepends=True)
+    files = {
+        "deploy/kubeproof.toml": 'check = [{files = ["store.ndjson"], spec = "fencing.py"}]\n',
+        "deploy/fencing.py": (ROOT / "docs/tutorial/fencing.py").read_text(),
+        "deploy/store.ndjson": "".join(lines if is_right else [*lines, stale_write]),
+    }
+    job = run_action("pull_request", open_pull_request(origin, files), {"arguments": "--require follows_specification"})
+    if is_right:
+        assert (job.exit_code, list_alerts(job)) == (0, [])
+    else:
+        assert (job.exit_code, list_alerts(job)) == (1, ["deploy/store.ndjson"])
+        assert f"::error file=deploy/store.ndjson,line={len(lines) + 1}," in job.log
+        assert "not_stale" in job.summary
+
+
 def test_a_broken_configuration_closes_no_alert(origin, run_action):
     before = git(origin, "rev-parse", "HEAD")
     commit(origin, {"deploy/kubeproof.toml": "manifests = ["})
