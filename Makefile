@@ -127,7 +127,8 @@ test-ray: compiled .venv/ray  ## run the tests that need a ray cluster, with one
 
 # The client is kept apart, since kopf would use it in the tests of operators.
 test-electors: .venv/electors  ## test the elector of the official Python client
-	PYTHONPATH=.venv/electors $(RUN) pytest -q -m '' tests/conformance/conform/elector/test_official_client.py
+	PYTHONPATH='$(CURDIR)/.venv/electors' $(RUN) pytest -q -m '' \
+		tests/conformance/conform/elector/test_official_client.py tests/guides/test_official_client.py
 
 check: setup  ## format, lint, types
 	$(RUN) ruff format --check .

@@ -1,6 +1,5 @@
 """Invariants in `kubeproof verify`, and those of the manual."""
 
-import re
 import tomllib
 from contextlib import nullcontext
 from pathlib import Path
@@ -15,6 +14,7 @@ from kubeproof.conformance.systems.kubernetes.invariants.static import assess
 from kubeproof.conformance.systems.kubernetes.manifests.exploration import explore
 from kubeproof.conformance.systems.kubernetes.manifests.problem import Problem
 from kubeproof.conformance.systems.kubernetes.manifests.world.traits import ALL
+from tests.blocks import read_block
 from tests.conformance.cli.test_manifests_command import invoke
 from tests.conformance.cli.test_pull_requests import commit, configure, folder  # noqa: F401 (a fixture)
 from tests.conformance.cli.test_repositories import write
@@ -22,8 +22,8 @@ from tests.conformance.systems.kubernetes.inputs.test_gitops import make_applica
 from tests.conformance.systems.kubernetes.manifests import builders as b
 
 pytestmark = pytest.mark.long
-PAGE = (Path(__file__).parents[3] / "docs/invariants.md").read_text()
-FIRST, TEN = (tomllib.loads(text)["invariants"] for text in re.findall(r"```toml\n(.*?)```", PAGE, re.DOTALL))
+FIRST = tomllib.loads(read_block("docs/invariants.md", "[invariants.pinned]"))["invariants"]
+TEN = tomllib.loads(read_block("docs/invariants.md", "[invariants.two_zones]"))["invariants"]
 RECREATE = {"type": "Recreate"}
 BUDGET = b.budget("web", maxUnavailable=1)
 

@@ -2,7 +2,6 @@
 
 import json
 import os
-import re
 import shlex
 import shutil
 import subprocess
@@ -13,11 +12,11 @@ from xml.etree import ElementTree
 import pytest
 
 from kubeproof.conformance.operators.harness.inputs import EVENTS
+from tests.blocks import read_block
 
 pytestmark = [pytest.mark.long, pytest.mark.xdist_group("processes")]
 
 
-MANUAL = Path(__file__).parents[3] / "docs/conform.md"
 WITHOUT_RACES = f"^(?!fail-read|next-step|touch|.*batch|{'|'.join(EVENTS)})"
 
 
@@ -64,7 +63,7 @@ def test_a_release_withstands_everyday_events(component, plan):
 
 
 def test_the_example_of_the_manual_finds_the_deleted_claim():
-    [arguments] = re.findall(r"^kubeproof conform (.* --forbid .*)$", MANUAL.read_text(), re.MULTILINE)
+    arguments = read_block("docs/conform.md", "--forbid").removeprefix("kubeproof conform ")
     result = conform(*shlex.split(arguments))
     assert (result["verdict"], result["properties"]["claims_are_kept"]) == ("violated", "violated")
 

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import Any
@@ -19,6 +18,7 @@ from kubeproof.conformance.nodes.protocol import STANDARD_EVENTS, Greeting, Situ
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.raft.model.member import _EFFECTS
 from kubeproof.conformance.systems.raft.model.setup import Setup
+from tests.blocks import read_block
 from tests.conformance.nodes.programs import MENDED, MY_RAFT, cluster, edited
 from tools.schemas import STORED_NODE, formatted, node_schema
 
@@ -32,7 +32,7 @@ CALL, ANSWER = [Draft202012Validator({"$ref": f"#/$defs/{name}", "$defs": SCHEMA
 
 def documented() -> Iterator[tuple[bytes, bytes]]:
     """The calls of the page, with their answers."""
-    [block] = re.findall(r"^```conversation\n(.*?)^```$", PAGE.read_text(), re.MULTILINE | re.DOTALL)
+    block = read_block("docs/node-protocol.md", "hello")
     lines = block.encode().splitlines()
     for call, answer in zip(lines[::2], lines[1::2], strict=True):
         assert (call[:2], answer[:2]) == (b"> ", b"< ")

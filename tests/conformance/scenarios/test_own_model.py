@@ -19,6 +19,7 @@ from kubeproof.conformance.scenarios.explore import How, explore_scenario
 from kubeproof.conformance.scenarios.own_model import import_model
 from kubeproof.conformance.scenarios.replay import replay
 from kubeproof.conformance.scenarios.walk import walk
+from tests.blocks import read_block
 from tests.timing import TIMEOUT_S
 
 pytestmark = pytest.mark.long
@@ -54,7 +55,7 @@ def _everything_goes_elsewhere(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) 
 
 
 def test_the_page_shows_the_example() -> None:
-    assert f"```python\n{TEXT}```\n" in (ROOT / "docs" / "exploring.md").read_text()
+    assert read_block("docs/exploring.md", "class Lock") == TEXT
 
 
 def test_the_count_is_that_of_a_plain_search() -> None:

@@ -17,6 +17,8 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.run import RunReader
 from kubeproof.conformance.run.verdict import Result, Verdict
 from kubeproof.conformance.systems.raft.trace import raft_events
+from tests import commands
+from tests.blocks import read_block
 from tests.conformance.systems.raft.trace.samples import ROOT
 from tests.conformance.systems.raft.trace.with_tla import Record, with_tla, write_trace
 
@@ -140,6 +142,14 @@ def test_only_traces_can_be_merged(tmp_path: Path) -> None:
     result = check_merged(paths, None, Limits())
     assert result.verdict is Verdict.INVALID
     assert "expected a trace of the format etcd-raft with --merge, got run" in result.message
+
+
+@pytest.mark.long
+def test_the_command_of_the_guide(tmp_path: Path) -> None:
+    for number, records in enumerate(by_node(trace("good-plain")), 1):
+        write_trace(tmp_path / f"server-{number}.log", records)
+    done = commands.run(read_block("docs/checking-traces.md", "server-1.log").split()[1:], tmp_path)
+    assert done.stdout.startswith("HOLDS"), done.stdout
 
 
 def test_a_file_that_is_cut_off_is_named(tmp_path: Path) -> None:

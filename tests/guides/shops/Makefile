@@ -1,0 +1,3 @@
+build:
+	mkdir -p bin
+	install manager.py bin/manager

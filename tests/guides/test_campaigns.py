@@ -1,0 +1,96 @@
+"""The blocks of the guides that test an operator or a component. Each runs a part of its campaign."""
+
+import shutil
+
+import pytest
+
+from tests.blocks import ROOT, read_block
+from tests.conformance.systems.kubernetes.manifests import builders as b
+from tests.guides.terminal import add_options, fill_in, needs
+
+pytestmark = [pytest.mark.long, pytest.mark.slow, pytest.mark.xdist_group("processes")]
+
+needs_components = needs("etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler")
+BINDING = ROOT / "conformance/conform/plans/scheduler/binding.yaml"
+GATE = {"MyGate": "ContextualLogging"}
+ALL_PLANS, FORK, OWN_SCHEDULER, UPGRADE, SCRIPTS = fill_in(read_block("docs/conform.md", "--scripts"), GATE).splitlines()
+SERVERS, FORKED_SERVERS, KINE = fill_in(read_block("docs/conform-apiserver.md", "--store"), GATE).splitlines()
+
+
+def link(terminal, name, program):
+    """Let a released component stand for the reader's own."""
+    (terminal.folder / name).parent.mkdir(exist_ok=True)
+    (terminal.folder / name).symlink_to(shutil.which(program))
+
+
+@pytest.fixture
+def author(terminal):
+    """A terminal in the repository of an operator."""
+    terminal.copy(ROOT / "tests/guides/shops", ".")
+    return terminal
+
+
+@needs("kustomize", "make")
+def test_the_plan_of_an_operator(author):
+    author.write("plan.yaml", read_block("docs/operators.md", "deploy: config/default"))
+    author.write("password.yaml", {"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "password"}})
+    author.run("make build")
+    [result] = author.collect_results("kubeproof operator plan.yaml --only '^kill-before.*#1$' -- bin/manager")
+    assert (result["properties"]["few_pods"], result["properties"]["all_ready"]) == ("holds", "holds")
+
+
+@needs("kustomize", "make")
+def test_the_first_plan_and_an_accepted_effect(author):
+    prepare, test = read_block("docs/operators.md", "make build").splitlines()
+    author.run(prepare)
+    assert "HOLDS" in author.run(add_options(test, "--only '^kill-before.*#1$'"))
+    author.run(read_block("docs/operators.md", "--accept"))
+    assert "same_state-1a2b3c@down+expire" in author.read("plan.yaml")
+
+
+@needs_components
+@pytest.mark.parametrize(
+    ("command", "selection"),
+    [
+        pytest.param(ALL_PLANS, "statefulset-scaling --only '^down'", id="release"),
+        pytest.param(FORK, "--only '^down'", id="fork"),
+        pytest.param(OWN_SCHEDULER, "--only '^down'", id="scheduler"),
+        pytest.param(UPGRADE, "statefulset-scaling --only '^upgrade 1$'", id="upgrade"),
+    ],
+)
+def test_a_component(terminal, command, selection):
+    link(terminal, "my-fork", "kube-controller-manager")
+    link(terminal, "old/kube-controller-manager", "kube-controller-manager")
+    link(terminal, "my-scheduler", "kube-scheduler")
+    terminal.copy(BINDING, "my-plan.yaml")
+    terminal.write("scheduler.yaml", {"apiVersion": "kubescheduler.config.k8s.io/v1", "kind": "KubeSchedulerConfiguration"})
+    assert "HOLDS" in terminal.run(add_options(command, selection))
+
+
+def test_the_scripts_are_listed(terminal):
+    """No option selects one of them."""
+    assert "scripted-scheduled-replicas" in terminal.run(add_options(SCRIPTS, "--list"))
+
+
+@needs_components
+def test_the_plan_of_a_component(terminal):
+    terminal.write("plan.yaml", read_block("docs/conform.md", "replaces:"))
+    terminal.write("web.yaml", b.workload("web", 2, "ReplicaSet"))
+    assert "Two leaders each create" in terminal.run("kubeproof conform controller-manager plan.yaml --only '^pause' -v")
+
+
+@needs_components
+def test_generated_plans(terminal):
+    link(terminal, "old/kube-scheduler", "kube-scheduler")
+    link(terminal, "my-scheduler", "kube-scheduler")
+    for command in (read_block("docs/generated-plans.md", "--out"), read_block("docs/generated-plans.md", "--baseline")):
+        assert "HOLDS" in terminal.run(fill_in(command, {"300": 2}))
+
+
+@needs_components
+@pytest.mark.parametrize(
+    "command", [SERVERS, FORKED_SERVERS, pytest.param(KINE, marks=needs("kine"))], ids=["release", "fork", "kine"]
+)
+def test_api_servers(terminal, command):
+    link(terminal, "my-fork", "kube-apiserver")
+    assert "HOLDS" in terminal.run(add_options(command, "--faults none --no-races --resource configmaps --seed 1"))

@@ -1,0 +1,68 @@
+"""A test takes each code block of the README and the guides, unless `NOT_RUN` says why none does."""
+
+import re
+
+import pytest
+
+from tests.blocks import ROOT, list_blocks, read_block
+
+GUIDES = [ROOT / "README.md", *sorted(ROOT.glob("docs/*.md")), *sorted(ROOT.glob("docs/tutorial/*.md"))]
+NOT_RUN = {
+    ("README.md", "make verify"): "It runs these tests. CI has both targets, with `verify-full` for `verify`.",
+    ("docs/after-a-failover.md", "aws logs"): "It needs an account of AWS.",
+    ("docs/after-a-failover.md", "gcloud logging"): "It needs an account of Google Cloud.",
+    ("docs/after-a-failover.md", "az storage"): "It needs an account of Azure.",
+    ("docs/ci.md", "ray start"): "It would call the cloud's metadata service. `make test-ray` has a cluster that does not.",
+    ("docs/conform-apiserver.md", "that fault ends"): "It is output, whose requests differ between runs.",
+    ("docs/control-plane.md", "go test"): "It needs a build of controller-runtime.",
+    ("docs/proofs.md", "--mutants"): "It proves the link again for each mutant.",
+    ("docs/recording-raft.md", "RecordedNode::new"): "It is a fragment. The recorder's fault runs have the whole loop.",
+    ("docs/recording-raft.md", "kubeproof_openraft::record"): "It is a fragment. The recorder's fault runs make this call.",
+    ("docs/systems.md", "lease duration > "): "It is a formula, which models/election.py proves.",
+}
+SELF_TESTING = re.compile(r"```console( session)?( exit=\d+)?|```\w+ \S+\.\w+")
+"""The opening fences of the blocks that test_documentation.py finds."""
+FROM_WHEEL = re.compile(r"```console wheel( exit=\d+)?")
+"""Those that packaging/test_wheel.py finds in the README."""
+CALL = re.compile(r'\bread_block\(\s*"([^"]+)",\s*"([^"]+)"')
+
+
+def list_untested(page, markdown, taken):
+    """Return the place of each block that no test finds, and whose text is not among those `taken`."""
+    lines = markdown.splitlines()
+    places = []
+    for block in list_blocks(markdown):
+        fence = lines[block.line - 1]
+        is_found = SELF_TESTING.fullmatch(fence) or (page == "README.md" and FROM_WHEEL.fullmatch(fence))
+        lacks_prompt = block.label.startswith("console") and not block.text.startswith("$ ")
+        if (lacks_prompt or not is_found) and block.text not in taken:
+            places.append(f"{page}:{block.line}")
+    return places
+
+
+def test_every_block_is_run():
+    sources = [path.read_text() for path in ROOT.glob("tests/**/test_*.py")]
+    calls = [call for source in sources if "read_block" in source for call in CALL.findall(source)]
+    untested = []
+    for path in GUIDES:
+        page = str(path.relative_to(ROOT))
+        taken = {read_block(page, part) for name, part in (*calls, *NOT_RUN) if name == page}
+        untested += list_untested(page, path.read_text(), taken)
+    assert not untested, f"make these `console` blocks, or run them with `read_block` (tests/README.md): {untested}"
+
+
+@pytest.mark.parametrize(
+    "block",
+    [
+        "```sh\nkubeproof new\n```",
+        "```\nkubeproof new\n```",
+        "    kubeproof new",
+        "  ```console\n  $ kubeproof new\n  ```",
+        "```console\nkubeproof new\n```",
+        "```console sesion\n$ kubeproof new\n```",
+        "```console wheel\n$ kubeproof new\n```",
+    ],
+)
+def test_a_new_block_is_noticed(block):
+    markdown = f"# Guide\n\n{block}\n\n```console\n$ kubeproof doctor\n```\n\n```sh\nkubeproof old\n```\n"
+    assert list_untested("docs/new.md", markdown, {"kubeproof old\n"}) == ["docs/new.md:3"]
