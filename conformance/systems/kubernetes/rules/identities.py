@@ -189,7 +189,8 @@ def ordinals_end_in_order(write: Write, history: History) -> Check:
     pod = write.value
     owner = controller(pod)
     ordinal = _parse_ordinal(pod)
-    if any(map(has_ended, history.list_namesakes("pods", make_object_key(pod)))):
+    namesakes = history.list_namesakes("pods", make_object_key(pod))
+    if any(has_ended(other) and controller(other) in (owner, "") for other in namesakes):
         return None
 
     def iter_caches() -> Iterator[dict[int, Object]]:

@@ -51,7 +51,7 @@ class Reading(Struct, gc=False):
     observed: int = 0
     monotone: Collection[str] = ()
     queries: list[tuple[str, Collection[Key]]] = []
-    """The kind and the objects of each query."""
+    """The kind and the objects of each query that has succeeded."""
     doubt: tuple[str, Key] | None = None
     """An object of which the logs may lack a version."""
     partial: str = ""
@@ -169,23 +169,22 @@ class RecordedStore(Store):
         reading = self.reading
         if among is None:
             among = self.index.get((kind, index, value), {}) if index else self.latest[kind]
-        reading.queries.append((kind, among))
         if not self._has_all(kind, index, value):
             if kind not in reading.monotone:
-                self._fail_query()
+                self._fail_query(kind)
             reading.partial = kind
+        reading.queries.append((kind, among))
         if reading.doubt is None and (uncertain := self._uncertain[kind]):
             doubted = [key for key in uncertain.keys() & among.keys() if uncertain[key] > reading.observed]
             if doubted:
                 reading.doubt = kind, min(doubted)
 
     def require_object(self, kind: str, key: Key) -> None:
-        is_uncertain = self._uncertain[kind].get(key, 0) > self.reading.observed
-        if is_uncertain or key in self.latest[kind]:  # Otherwise it is a query of absence.
+        if key in self.latest[kind]:  # Otherwise it is a query of absence.
             self.reading.queries.append((kind, (key,)))
-        if is_uncertain:
+        if self._uncertain[kind].get(key, 0) > self.reading.observed:
             if key not in self.latest[kind]:
-                self._fail_query()
+                self._fail_query(kind)
             self.reading.doubt = kind, key
 
     def require_previous(self, write: Write, number: int) -> None:
@@ -195,19 +194,21 @@ class RecordedStore(Store):
             self.reading.doubt = write.kind, key
 
     def require_absence(self, kind: str, key: Key | None = None) -> None:
+        self._confirm_absence(kind, key)
         self.reading.queries.append((kind, ()))
+
+    def _confirm_absence(self, kind: str, key: Key | None) -> None:
         if key is not None and self.reading.doubt == (kind, key):
             return  # The state precedes the object's first response.
         if self._has_all(kind, IN, key[0]) if key else self._has_all(kind, "", ""):
             return
         if key is None or kind != "nodes" or not self.reading.seeks_excuse or (ON, key[1]) not in self._created:
-            self._fail_query()
+            self._fail_query(kind)
         self.reading.doubt = kind, ("", key[1])  # The state precedes the node's creation.
 
-    def _fail_query(self) -> NoReturn:
-        """Withdraw the latest query, since no result rests on it."""
-        self.reading.missing, _ = self.reading.queries.pop()
-        raise Unrecorded(self.reading.missing)
+    def _fail_query(self, kind: str) -> NoReturn:
+        self.reading.missing = kind
+        raise Unrecorded(kind)
 
     def list_read(self, reading: Reading) -> list[Version]:
         """Return the latest versions of the objects that a rule has read."""

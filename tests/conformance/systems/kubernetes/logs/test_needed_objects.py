@@ -3,7 +3,7 @@
 import pytest
 
 from kubeproof.conformance.systems.kubernetes.objects.fields import REQUIRED, ZONE
-from tests.conformance.systems.kubernetes.logs.cluster_logs import Logs, pod_spec
+from tests.conformance.systems.kubernetes.logs.cluster_logs import STEP_S, Logs, pod_spec
 from tests.conformance.systems.kubernetes.logs.variants import check_events, pad
 
 ACCOUNT = "system:serviceaccount:kube-system:"
@@ -178,3 +178,29 @@ def test_missing_objects_excuse_only_what_they_could_justify(rule, act):
 
     assert decide(is_wrong=True) == "violated"
     assert decide(is_wrong=False) == ("holds" if act is omit_min_ready_seconds else "not checked")
+
+
+@pytest.mark.parametrize("is_deleted", [False, True])
+def test_a_cache_may_have_a_predecessor_from_before_its_first_logged_write(is_deleted):
+    logs = Logs()
+    owned = add_workload(logs, "StatefulSet")
+    add_pod(logs, "db-0", owned)
+    logs.audit.pop()
+    if is_deleted:
+        logs.delete("admin", "pods", "team/db-0")
+    else:
+        add_pod(logs, "db-0", owned, is_ready=False)
+    logs.now -= STEP_S - 2
+    add_pod(logs, "db-1", owned, SETS, hostname="db-1")
+    assert "ordinals_start_in_order" not in check_events(pad(logs.audit)).properties
+
+
+@pytest.mark.parametrize(("phase", "verdict"), [("Failed", None), ("Running", "violated")])
+def test_a_pod_below_the_partition_may_have_ended_before_the_log(phase, verdict):
+    logs = Logs()
+    owned = add_workload(logs, "StatefulSet", updateStrategy={"rollingUpdate": {"partition": 2}})
+    for _ in range(2):
+        logs.write("admin", "pods", "team/db-1", metadata=owned, spec=pod_spec(), status={"phase": phase})
+    del logs.audit[-2]
+    logs.delete(SETS, "pods", "team/db-1")
+    assert check_events(pad(logs.audit)).properties.get("ordinals_end_in_order") == verdict
