@@ -122,6 +122,8 @@ def draw_tenures(tenures: Sequence[Tenure], timeline: Timeline, place: Callable[
         what = f"{name} updates Lease {lease}, after {gap}"
         if bisect_left(logged, first.time - CLOCKS_DIFFER_S) < bisect_right(logged, first.time + CLOCKS_DIFFER_S):
             severity = Severity.NONE  # The new leader's own log has this failover already.
+            if tenure.holder != previous.holder:
+                what += f" by {_strip_uuid(previous.holder)}"
         elif tenure.is_anonymous and tenure.holder == previous.holder:
             what += "; the audit log does not tell whether its holder has changed"
             severity = Severity.FAILOVER if seconds >= LEASE_S else Severity.WARNING
