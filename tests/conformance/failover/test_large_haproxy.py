@@ -46,3 +46,8 @@ def test_work_is_linear(shape):
 def test_limits_are_stated(setting, count, expected):
     with pytest.raises(InvalidInput, match=f"haproxy.cfg:1: .*at most {expected}"):
         read(HAPROXY.replace("defaults\n", f"defaults\n{setting * count}\n"))
+
+
+def test_the_options_of_servers_are_limited():
+    with pytest.raises(InvalidInput, match="default-server: expected at most 500"):
+        read(HAPROXY.replace("inter 5s", " ".join(map(str, range(MAX_INHERITED + 1)))))

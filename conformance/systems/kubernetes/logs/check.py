@@ -141,7 +141,7 @@ def _open_all(
             sources.append(found)
     has_audit_log = any(source.reader is AuditReader for source in sources)
     if has_audit_log and not has_invariants:
-        return sources, dumps
+        return sources, [Recording(path, read_ahead(path, blocks)) for path, blocks in dumps]
     supplements = []
     for path, blocks in dumps:
         own = blocks

@@ -37,6 +37,8 @@ def _is_literal(text: str, type_: Type) -> bool:
 
 @cache
 def _select_fields(type_: Type) -> Mapping[str, Type]:
+    if type_.name == "apps.v1.RollingUpdateDaemonSet":
+        return {}  # With the strategy OnDelete it is stored without validation (ValidateDaemonSetUpdateStrategy).
     return {name: field.type for name, field in type_.fields.items() if _may_have_unquoted(field.type)}
 
 

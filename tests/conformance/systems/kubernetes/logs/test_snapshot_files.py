@@ -55,3 +55,10 @@ def test_a_large_snapshot_is_refused_even_if_no_write_needs_it(tmp_path, monkeyp
     result = check_merged([str(story().save(tmp_path) / log), str(tmp_path / "dump.gz")], None, Limits())
     assert result.verdict == "invalid"
     assert "dump.gz: expected at most 1000 bytes" in result.message
+
+
+def test_quotes_that_a_server_stores_are_read():
+    spec = {"updateStrategy": {"type": "OnDelete", "rollingUpdate": {"maxUnavailable": "1"}}}
+    value = SERVICE | {"apiVersion": "apps/v1", "kind": "DaemonSet", "spec": spec}
+    snapshot = read_snapshot(Recording("dump", iter([json.dumps([value]).encode()])), Limits())
+    assert [*snapshot.lists[0].objects.values()] == [value]
