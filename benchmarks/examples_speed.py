@@ -12,7 +12,7 @@ from statistics import median
 
 from benchmarks.against_baseline import measure_both
 
-ROUNDS = 5
+ROUNDS = 3
 FOLDER = "{root}/conformance/cli/examples"
 EXAMPLES = (
     f"manifests {FOLDER}/chart.yaml --nodes 3 --event rollout --report rollout.html",
