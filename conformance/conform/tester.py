@@ -128,7 +128,7 @@ def list_findings(record: Record) -> list[Effect]:
     """Return what is wrong in a test, apart from invariants. End states may differ: either of two pods may get the last node."""
     found = [*list_rule_findings(record), *check_ending(record)]
     if record.ending.reason == "step-rejected":
-        found.append(make_effect(STEPS_ACCEPTED, [STEPS_ACCEPTED], record.ending.message, record.ending.step))
+        found.append(make_effect(STEPS_ACCEPTED, [STEPS_ACCEPTED], record.conceal(record.ending.message), record.ending.step))
     return found
 
 

@@ -264,7 +264,7 @@ class Campaign(ABC):
             denied = join_with_and(sorted({*map(format_denied_request, outcome.record.denied)}))
             message = f"RBAC denies the operator to {denied}; {message}"
         line = self.plan.lines[step - 1] if step else None
-        raise InvalidInput(self.plan.file, line, f"without any fault, {message}")
+        raise InvalidInput(self.plan.file, line, f"without any fault, {outcome.record.conceal(message)}")
 
     # ---- with faults
 
@@ -304,7 +304,7 @@ class Campaign(ABC):
         self.older_samples = [run.record for run in self._run_tasks([self._make_task(case) for _ in range(FAULT_FREE_RUNS)])]
         for record in self.older_samples:
             if not list_triggered_faults(record):
-                raise InvalidInput("--upgrade-from", None, f"before the upgrade, {record.ending.message}")
+                raise InvalidInput("--upgrade-from", None, f"before the upgrade, {record.conceal(record.ending.message)}")
         return list_upgrades(self.operator, self.older_samples)
 
     def _test(self, cases: Sequence[Case]) -> None:

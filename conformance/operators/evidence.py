@@ -87,7 +87,8 @@ def find_failing_requests(record: Record) -> Iterator[Effect]:
         is_last = all(write.actor == OPERATOR or write.step > failed.step for write in record.writes[failed.position :])
         lacks_namespace_or_kind = failed.code == 404 and failed.request.verb == "create"
         if failed.code in MALFORMED or lacks_namespace_or_kind or (is_last and failed.attempts >= FAILURES_MIN):
-            effect = f"`{failed.request}` keeps failing in step {failed.step}: {failed.code} {shortened(failed.message)}"
+            message = record.conceal(failed.message)
+            effect = f"`{failed.request}` keeps failing in step {failed.step}: {failed.code} {shortened(message)}"
             verb_and_resource = failed.request.verb, failed.request.resource
             yield make_effect(KEEPS_FAILING, verb_and_resource, effect, failed.step)
 

@@ -27,6 +27,7 @@ from kubeproof.conformance.run.decision import Account, decide
 from kubeproof.conformance.run.details.campaign import CampaignEvent, FailureGroup
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.verdict import shortened
+from kubeproof.conformance.systems.kubernetes.objects.confidential import Concealer
 from kubeproof.conformance.systems.kubernetes.objects.sentences import compose_sentence, describe_object_change, join_with_and
 
 EVENTS_MAX = 400
@@ -134,7 +135,10 @@ def find_simplest(members: Sequence[Entry]) -> Entry:
 
 def merge_timeline(record: Record) -> Iterator[CampaignEvent]:
     """Return all writes, steps, faults and log lines in order. The user's writes appear only as steps."""
-    entries = ((entry.position, 0, CampaignEvent(entry.step, entry.kind, shortened(entry.text))) for entry in record.timeline)
+    conceal = Concealer(known=record.confidential).conceal
+    entries = (
+        (entry.position, 0, CampaignEvent(entry.step, entry.kind, shortened(conceal(entry.text)))) for entry in record.timeline
+    )
     writes = ((position, 1, describe_write(write, record)) for position, write in enumerate(record.writes) if write.actor != USER)
     return (event for _, _, event in merge(entries, writes, key=lambda item: item[:2]))
 

@@ -27,7 +27,6 @@ from kubeproof.conformance.operators.properties import (
 from kubeproof.conformance.operators.reference import Reference
 from kubeproof.conformance.operators.states import Normaliser
 from kubeproof.conformance.run.verdict import shortened
-from kubeproof.conformance.systems.kubernetes.objects.confidential import Concealer
 from kubeproof.impl.apiserver.strategy import Object
 
 READY_COLUMN = re.compile(r"""conditions\[\?\(@\.type *== *["']Ready["']\)\]""")
@@ -47,7 +46,7 @@ def list_doubts(plan: Plan, reference: Reference, samples: Sequence[Record]) -> 
     """Return the signs that the operator does not work, as far as all complete runs have them. A plan can accept each."""
     runs = [
         {
-            identify(doubt): doubt._replace(message=Concealer(known=record.confidential).conceal(doubt.message))
+            identify(doubt): doubt._replace(message=record.conceal(doubt.message))
             for doubt in _find_doubts(plan, reference, record)
         }
         for record in samples

@@ -88,7 +88,11 @@ class Oracles(NamedTuple):
                 notes += harmless
         if record.ending.reason == "step-rejected":
             step = record.ending.step
-            findings.append(make_effect(properties.SAME_STATE, ["step", self.steps[step - 1].verb], record.ending.message, step))
+            findings.append(
+                make_effect(
+                    properties.SAME_STATE, ["step", self.steps[step - 1].verb], record.conceal(record.ending.message), step
+                )
+            )
         if record.cut:  # The test has ended before its step has converged.
             return findings, sorted(set(notes))
         if detour:  # It rightly makes the operator create, delete and generate more.
@@ -363,7 +367,9 @@ def check_ending(record: Record) -> Iterator[Effect]:
     """Yield a finding if the operator has exited, has not started again, or has not converged."""
     for reason, step, message, _ in (*record.exits, record.ending):
         if reason in ("exit", "no-start", "no-convergence"):
-            yield make_effect(properties.NO_EXIT if reason == "exit" else properties.CONVERGES, [reason], message, step)
+            yield make_effect(
+                properties.NO_EXIT if reason == "exit" else properties.CONVERGES, [reason], record.conceal(message), step
+            )
 
 
 def format_denied_request(denied: Denied) -> str:

@@ -4,6 +4,10 @@ import json
 
 import pytest
 
+from kubeproof.conformance.operators.harness.concealing import note_confidential
+from kubeproof.conformance.operators.harness.inputs import Operator, OperatorTest
+from kubeproof.conformance.operators.harness.record import Ending, Entry, Record
+from kubeproof.conformance.operators.oracles import check_ending
 from kubeproof.conformance.run.run import Event
 from kubeproof.conformance.systems.etcd.histories.operations import Value
 from kubeproof.conformance.systems.kubernetes.concealing import conceal_events
@@ -73,3 +77,16 @@ def test_a_fix_of_a_container_and_the_replicas_repeats_no_value():
         "containers": [{"name": "web", "image": "web:2"}]
     }
     assert patches.derive_patch(old, patches.restore_containers(old, new)) == {"spec": {"replicas": 3}}
+
+
+def test_a_password_may_start_like_a_placeholder():
+    assert conceal(f"password=<{PREFIX} token=<hidden 7>") == "password=<hidden 1> token=<hidden 7>"
+
+
+def test_the_oracles_read_the_true_output_of_an_operator():
+    line = Entry(1, 0, "log", "connection refused", 0)
+    record = Record(OperatorTest(), Ending("exit", 1, line.text), timeline=(line,))
+    noted = note_confidential(record, Operator(("manager",), (), (), environment={"LOGIN": "refused"}))
+    assert noted._replace(confidential=frozenset()) == record
+    [plain], [hidden] = check_ending(record), check_ending(noted)
+    assert hidden == plain._replace(message="connection <hidden 1>")

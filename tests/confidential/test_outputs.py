@@ -31,7 +31,7 @@ WITHOUT_OBJECTS = {
     "spec",
 }
 EXEMPT = {
-    "conform": "it creates its own objects, and describes those of a plan with the code of `operator`",
+    "conform": "it describes objects with the code of `operator` and `check`, and the manual lists the Runs with `--object`",
     "record": "the manual lists its files, and its own tests cover the fields that it omits",
 }
 

@@ -14,6 +14,7 @@ from kubeproof.conformance.conform.apiserver.journal import FAULT, FIRST_LINE, R
 from kubeproof.conformance.run.details.apiserver import LaneStep
 from kubeproof.conformance.run.verdict import shortened
 from kubeproof.conformance.systems.kubernetes.logs.readers.trials import STORE
+from kubeproof.conformance.systems.kubernetes.objects.confidential import conceal
 from kubeproof.conformance.systems.kubernetes.objects.fields import at
 
 UNIMPORTANT_OPTIONS = ("watch", "timeoutSeconds", "force")
@@ -69,7 +70,7 @@ def _describe_request(body: Any) -> str:
 
 def _describe_response(body: Any) -> str:
     if at(body, "kind") == "Status":
-        return _join(body.get("message") or body.get("status"), _describe_metadata(body.get("details")))
+        return _join(conceal(body.get("message")) or body.get("status"), _describe_metadata(body.get("details")))
     if isinstance(body, dict) and "items" in body:
         return _describe_list(at(body, "metadata", "resourceVersion"), list_items(body))
     return _join(at(body, "metadata", "name"), _describe_metadata(at(body, "metadata")))

@@ -76,7 +76,7 @@ class Runner:
         plan = GeneratedPlan(0, 0, family.name, 1)
         [record] = Processes(1).map_unordered(self._start_alone, [plan], limits.check)
         if record.ending.reason != "completed":
-            raise InvalidInput(self.subject.command[0], None, record.ending.message)
+            raise InvalidInput(self.subject.command[0], None, record.conceal(record.ending.message))
         self.version = find_version(record)
         self.own_release = identify_release(self._make_operator(plan), record)
         self.release = choose_release(self.release, self.version)

@@ -15,6 +15,7 @@ from typing import Literal, NamedTuple, Protocol
 from kubeproof.conformance.operators.harness.inputs import THE_OPERATOR, OperatorTest, Point
 from kubeproof.conformance.run.findings import AnyFinding, Finding
 from kubeproof.conformance.run.gaps import Gap
+from kubeproof.conformance.systems.kubernetes.objects.confidential import Concealer
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_object_name
 from kubeproof.conformance.systems.kubernetes.objects.writes import Served, Write
 from kubeproof.impl.apiserver.strategy import Object
@@ -299,6 +300,10 @@ class Record(NamedTuple):
     cut: Cut | None = None
     confidential: frozenset[str] = frozenset()
     """The confidential values that the operator may repeat in its output, or copy into other fields."""
+
+    def conceal(self, text: str) -> str:
+        """Return a text that quotes the operator or the API server, without confidential values."""
+        return str(Concealer(known=self.confidential).conceal(text))
 
 
 class OnlineChecker(Protocol):

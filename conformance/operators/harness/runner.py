@@ -16,7 +16,7 @@ from tempfile import TemporaryDirectory
 from typing import Self
 
 from kubeproof.conformance.operators.harness.cluster import Cluster
-from kubeproof.conformance.operators.harness.concealing import conceal_output
+from kubeproof.conformance.operators.harness.concealing import note_confidential
 from kubeproof.conformance.operators.harness.deployment import Site
 from kubeproof.conformance.operators.harness.event_loop import EventLoop
 from kubeproof.conformance.operators.harness.in_process import REFERENCE
@@ -88,7 +88,7 @@ class Harness:
             runner.run(execution.run(choose))
         if crash := cluster.handler.first_crash or loop.first_crash:
             raise crash
-        record = conceal_output(execution.build_record(), operator)
+        record = note_confidential(execution.build_record(), operator)
         if record.ending.reason == "no-start":
             lacking = (*self._lost, *(operator.container.notes if operator.container else ()))
             record = record._replace(ending=record.ending._replace(message="; ".join((record.ending.message, *lacking))))

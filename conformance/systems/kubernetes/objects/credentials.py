@@ -31,6 +31,7 @@ _FORMS = (
 )
 CREDENTIAL = "|".join(_FORMS)
 """Each form ends with one group, which is the credential. It is compiled on its first use, which takes milliseconds."""
+_PLACEHOLDER = re.compile(r"<hidden(?: \d+)?>")
 MAY_HAVE_CREDENTIAL = re.compile(r"[ =]|:\D|eyJ")
 """Names, ids and times, which most strings of an object are, need no closer look."""
 PRINTED_FIELD = re.compile(
@@ -58,5 +59,5 @@ def replace_unmistakable(text: str, replace: Callable[[str], str]) -> str:
 def _replace_group(replace: Callable[[str], str], found: re.Match[str]) -> str:
     assert found.lastindex
     credential = found[found.lastindex]
-    is_placeholder = credential.startswith("<")
+    is_placeholder = _PLACEHOLDER.match(found.string, found.start(found.lastindex))
     return found[0] if is_placeholder else found[0].removesuffix(credential) + replace(credential)
