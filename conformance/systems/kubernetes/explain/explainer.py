@@ -23,7 +23,7 @@ from kubeproof.conformance.systems.kubernetes.explain.caches import Cache
 from kubeproof.conformance.systems.kubernetes.explain.calls import Call
 from kubeproof.conformance.systems.kubernetes.explain.comparison import changes_nothing, compare_stored, is_volatile, matters
 from kubeproof.conformance.systems.kubernetes.explain.dependence import Dependence, UnfitValue, may_share_sync
-from kubeproof.conformance.systems.kubernetes.explain.fields.proofs import find_wrong_fields
+from kubeproof.conformance.systems.kubernetes.explain.fields.proofs import SUSPICIONS, find_wrong_fields
 from kubeproof.conformance.systems.kubernetes.explain.search import Miss, Search
 from kubeproof.conformance.systems.kubernetes.explain.store import Store
 from kubeproof.conformance.systems.kubernetes.explain.subject import Subject
@@ -102,10 +102,13 @@ class Explainer:
             yield call, deviation
 
     def _prove_fields(self, call: Call, deviation: Deviation) -> Deviation | None:
-        """Return a write as a violation, if one of its fields is wrong whatever its gap hides."""
+        """Return a write as a violation, if one of its fields is wrong whatever its gap hides, or as probably wrong."""
         writes = next((self._queues[key] for key in self._positions[call]), [])
         if wrong := find_wrong_fields(self._store, call, writes):
             return deviation._replace(status=Status.UNEXPLAINED, reference=deviation.request, differences=wrong, gap=None)
+        if deviation.status is Status.UNDECIDED and (changed := find_wrong_fields(self._store, call, writes, SUSPICIONS)):
+            gap = Gap(GapKind.UNSETTLED, f"it differs from the last write without a logged cause{self._advise(call)}")
+            return deviation._replace(status=Status.UNEXPLAINED, reference=deviation.request, differences=changed, gap=gap)
         return None
 
     def _examine_lack(self, call: Call, deviation: Deviation) -> Deviation | None:

@@ -91,6 +91,34 @@ def check_omitted(evidence: Evidence) -> Iterator[Difference]:
                 yield Difference((field, f"[{key.name}]"), None, Bound("an address of this pod"))
 
 
+def list_uncaused(evidence: Evidence) -> Iterator[Difference]:
+    """Yield the ports and addresses that differ from those in the last write, although their Service or pod was not written."""
+    call = evidence.call
+    for earlier in [witness for witness in evidence.list_witnesses() if witness.call is not call][-1:]:
+        old = _index_ports(earlier)
+        for (name, uid), (endpoint, ports) in _index_ports(evidence).items():
+            if (name, uid) not in old:
+                continue
+            former, former_ports = old[name, uid]
+            if not earlier.seems_steady(SERVICES, _find_service(evidence), call.began):
+                return
+            if ports != former_ports:
+                yield Difference((*endpoint.path[:-2], "ports"), sorted(ports), sorted(former_ports))
+            if evidence.store.has_kubelets and earlier.seems_steady(PODS, Key(call.key.namespace, name), call.began):
+                for field in ("ip", "addresses"):
+                    yield from endpoint.expect((field,), [former.value.get(field)])
+
+
+def _index_ports(evidence: Evidence) -> dict[tuple[str, str], tuple[_Endpoint, set[int]]]:
+    """Return an endpoint for the name and the uid of each pod, with its ports in all subsets."""
+    found: dict[tuple[str, str], tuple[_Endpoint, set[int]]] = {}
+    for endpoint in _list_endpoints(evidence):
+        target = endpoint.value["targetRef"]
+        _, ports = found.setdefault((target["name"], target.get("uid")), (endpoint, set()))
+        ports.update(port.get("port", 0) for port in items(endpoint.group, "ports"))
+    return found
+
+
 def _is_only_slice(evidence: Evidence) -> bool:
     """Whether an updated slice has all endpoints of its Service. A sync creates slices before it updates any (finalize)."""
     call = evidence.call

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from bisect import bisect_left
 from collections.abc import Hashable, Iterable, Sequence
-from itertools import product
+from itertools import pairwise, product
 from math import inf
 from operator import attrgetter
 
@@ -19,6 +19,7 @@ from kubeproof.conformance.systems.kubernetes.explain.effects import is_deletion
 from kubeproof.conformance.systems.kubernetes.explain.store import SELF_WRITTEN, Store
 from kubeproof.conformance.systems.kubernetes.explain.unknown_versions import ANYTHING, GENERATION, SCALE, STATUS, Field
 from kubeproof.conformance.systems.kubernetes.explain.versions import NO_BODY, NO_START, NO_WRITE, Version
+from kubeproof.conformance.systems.kubernetes.objects.edges import UNLOGGED_S
 from kubeproof.conformance.systems.kubernetes.objects.fields import at
 from kubeproof.impl.client.requests import PODS, REPLICA_SETS, Object, Resource
 from kubeproof.impl.client.view import Index, Key
@@ -66,13 +67,14 @@ class Evidence:
         if store.has_unbounded_lag(call.began):
             self.since = min(self.since, store.start)
         self._until = call.began + store.settings.skew_s
-        self._may_lack_writes = bool(store.find_lack(call.began, call.key.namespace)) or store.may_lack_cause(call)
+        self._has_holes = bool(store.find_lack(call.began, call.key.namespace))
+        self._may_lack_writes = self._has_holes or store.may_lack_cause(call)
 
     def list_states(self, resource: Resource, key: Key, *fields: Field) -> list[Object | None]:
         """Return each state that the sync may have read, with None for an absence. Only `fields` are reliable in them."""
         store = self.store
         versions = store.list_versions(resource, key)
-        if self._may_lack_writes:
+        if self._has_holes or (self._may_lack_writes and not self._is_confirmed(versions)):
             raise Undetermined
         if not versions:
             cache = self._make_cache()
@@ -117,6 +119,16 @@ class Evidence:
         is_covered = not self._may_lack_writes and not self._predates_logs
         return is_covered and not self.store.has_unknown_change(self.call.key.namespace, since, until)
 
+    def find_next_write(self) -> Call | None:
+        """Return the write for the same key that follows, unless it is too late for the same sync."""
+        following = self._writes[self._position + 1 : self._position + 2]
+        return next((other for other in following if may_share_sync(self.call, other, self.store)), None)
+
+    def seems_steady(self, resource: Resource, key: Key, until: float) -> bool:
+        """Whether the logs have no write of an object from the oldest cache up to a time."""
+        recent = self.store.list_recent(resource, key, self.since, until)
+        return not (self._has_holes or self._predates_logs) and all(version.ended < self.since for version in recent)
+
     def list_witnesses(self) -> list[Evidence]:
         """Return the evidence for this write and the last accepted ones to its path."""
         near = self._writes[max(0, self._position - NEIGHBOURS) : self._position + 1]
@@ -125,6 +137,18 @@ class Evidence:
 
     def _make_cache(self) -> Cache:
         return Cache(self.store, self.release, self.call.key.namespace, self.since, self._until, {})
+
+    def _is_confirmed(self, versions: Sequence[Version]) -> bool:
+        """Whether each recent version was replaced by an update that names it, so that no write can still have been in flight."""
+        first, last = (
+            bisect_left(versions, time, key=attrgetter("began")) for time in (self.call.began - UNLOGGED_S, self._until)
+        )
+        chain = versions[max(0, first - 1) : last + 1]
+        return (
+            0 < last < len(versions)
+            and all(new.lack or old.low == new.call.base for old, new in pairwise(chain))
+            and not versions[last].lack
+        )
 
     def _is_followed(self, pod: Object | None) -> bool:
         """Whether the logs have the client that writes a pod next. A policy may omit it, or it may use another API server."""

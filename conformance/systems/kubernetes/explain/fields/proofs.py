@@ -20,7 +20,8 @@ Check = Callable[[Evidence], Iterable[Difference]]
 
 _STATUS = (counts.check_subsets, counts.check_generation, counts.check_dependents)
 _ENDPOINTS = (endpoints.check_endpoints, endpoints.check_omitted, endpoints.check_labels)
-CHECKS: dict[str, dict[str, Sequence[Check]]] = {
+Table = dict[str, dict[str, Sequence[Check]]]
+CHECKS: Table = {
     "replicaset-controller": {
         "POST pods": (templates.check_owned, partial(templates.check_replica, REPLICA_SETS)),
         "DELETE pods": (partial(targets.check_own, REPLICA_SETS),),
@@ -38,6 +39,7 @@ CHECKS: dict[str, dict[str, Sequence[Check]]] = {
     },
     "statefulset-controller": {
         "POST pods": (templates.check_owned, templates.check_member),
+        "POST persistentvolumeclaims": (templates.check_claim,),
         "POST controllerrevisions": (templates.check_owned, partial(templates.check_revision, STATEFUL_SETS)),
         "DELETE pods": (partial(targets.check_own, STATEFUL_SETS),),
         "PUT statefulsets/status": _STATUS,
@@ -61,11 +63,16 @@ CHECKS: dict[str, dict[str, Sequence[Check]]] = {
     SCHEDULER: {"POST pods/binding": (targets.check_node,)},
 }
 """By controller and request. A method alone stands for all resources."""
+SUSPICIONS: Table = {
+    "endpoint-controller": {"PUT endpoints": (endpoints.list_uncaused,)},
+    "endpointslice-controller": {"PUT endpointslices": (endpoints.list_uncaused,)},
+}
+"""These find fields that have changed without a logged cause. That proves nothing: the earlier write may be the wrong one."""
 
 
-def find_wrong_fields(store: Store, call: Call, writes: Sequence[Call]) -> tuple[Difference, ...]:
-    """Return the fields of a write that nothing unknown could make right. `writes` are all for the key of its sync."""
-    own = CHECKS.get(call.sender, {})
+def find_wrong_fields(store: Store, call: Call, writes: Sequence[Call], table: Table = CHECKS) -> tuple[Difference, ...]:
+    """Return the fields of a write that the checks of a table find. `writes` are all for the key of its sync."""
+    own = table.get(call.sender, {})
     checks = own.get(f"{call.method} {call.resource.plural}/{call.subresource}".removesuffix("/")) or own.get(call.method)
     # A journal has no gaps, and its faults hold caches back for any time.
     if not checks or not call.is_accepted or call.release is None or store.settings.is_complete:

@@ -36,10 +36,10 @@ from kubeproof.impl.client.view import Key
 from kubeproof.impl.controllers.bugs import AS_RELEASED
 from kubeproof.impl.controllers.daemon_pods import GENERATION, GENERATION_LABEL, new_pod, target_of
 from kubeproof.impl.controllers.deployment import deployment_controller
-from kubeproof.impl.controllers.deployment_revisions import max_size
+from kubeproof.impl.controllers.deployment_revisions import max_size, revision_of
 from kubeproof.impl.controllers.job import JOB
 from kubeproof.impl.controllers.job_pods import index_of
-from kubeproof.impl.controllers.pods import pod_of, reference_to
+from kubeproof.impl.controllers.pods import condition, pod_of, reference_to
 from kubeproof.impl.controllers.revisions import REVISION_LABEL, data_of, template_in
 from kubeproof.impl.controllers.rollout import size
 from kubeproof.impl.controllers.stateful_set import ordinal_of, stateful_set
@@ -74,16 +74,25 @@ def check_member(evidence: Evidence) -> list[Difference]:
         raise Undetermined
     stored = evidence.list_shown(CONTROLLER_REVISIONS, Key(evidence.call.key.namespace, revision))
     templates = [template_in(value) for value in stored if at(value, "data", *TEMPLATE)]
-    for owner in owners:
-        is_observed = at(owner, "status", "observedGeneration") == owner["metadata"]["generation"]
-        if is_observed and at(owner, "status", "updateRevision") == revision and at(owner, *TEMPLATE) not in templates:
-            templates.append(at(owner, *TEMPLATE))
+    templates += [at(owner, *TEMPLATE) for owner in owners if _has_revision(owner, revision)][:1]
 
     def make_pod(template: Object) -> Object:
         owner = _renew(owners[0], template=template, replicas=1, ordinals={"start": ordinal_of(pod)})
         return create_alone(evidence, STATEFUL_SET, {STATEFUL_SETS: owner})
 
     return _compare(evidence, templates, make_pod, REVISION_LABEL)
+
+
+def check_claim(evidence: Evidence) -> list[Difference]:
+    """Compare a new claim, which is called TEMPLATE-SET-ORDINAL, with its immutable template."""
+    call = evidence.call
+    prefix = call.key.name.rpartition("-")[0]
+    specs = []
+    for key in evidence.store.list_keys(STATEFUL_SETS, call.key.namespace):
+        for owner in evidence.list_values(STATEFUL_SETS, key) if prefix.endswith(f"-{key.name}") else ():
+            templates = items(owner, "spec", "volumeClaimTemplates")
+            specs += [template["spec"] for template in templates if prefix == f"{at(template, 'metadata', 'name')}-{key.name}"]
+    return _compare(evidence, specs, lambda spec: call.body | {"spec": spec})
 
 
 def check_worker(evidence: Evidence) -> list[Difference]:
@@ -112,7 +121,8 @@ def check_job(evidence: Evidence) -> list[Difference]:
 
 def check_revision(resource: Resource, evidence: Evidence) -> list[Difference]:
     """Compare a new ControllerRevision with the template of its owner."""
-    owners = _list_owners(evidence, resource, TEMPLATE)
+    owners = [owner for owner in _list_shown_owners(evidence, resource) if _has_revision(owner, evidence.call.key.name)]
+    owners = owners or _list_owners(evidence, resource, TEMPLATE)
     return _compare(evidence, owners, lambda owner: evidence.call.body | {"data": data_of(owner)})
 
 
@@ -123,7 +133,8 @@ def check_replica_set(evidence: Evidence) -> list[Difference]:
     def make_replica_set(owner: Object) -> Object:
         return create_alone(evidence, controller, {DEPLOYMENTS: _renew(owner, paused=False)})
 
-    return _compare(evidence, _list_owners(evidence, DEPLOYMENTS, TEMPLATE, MIN_READY), make_replica_set, "replicas")
+    owners = _list_reported(evidence) or _list_owners(evidence, DEPLOYMENTS, TEMPLATE, MIN_READY)
+    return _compare(evidence, owners, make_replica_set, "replicas")
 
 
 def check_size(evidence: Evidence) -> Iterator[Difference]:
@@ -153,6 +164,21 @@ def check_owned(evidence: Evidence) -> Iterator[Difference]:
     # A log shipper may have removed the field from all objects.
     if not any(owner.get("controller") for owner in owners) and evidence.store.has_owners:
         yield Difference(("metadata", "ownerReferences"), owners or None, Bound("a controlling owner"))
+
+
+def _has_revision(owner: Object, revision: str) -> bool:
+    """Whether the status of a StatefulSet names a revision as that of its present template."""
+    is_observed = at(owner, "status", "observedGeneration") == owner["metadata"]["generation"]
+    return bool(is_observed and at(owner, "status", "updateRevision") == revision)
+
+
+def _list_reported(evidence: Evidence) -> list[Object]:
+    """Return the cached Deployment that a sync sends whole when it reports its new ReplicaSet (getNewReplicaSet)."""
+    report = evidence.find_next_write()
+    if report is None or (report.method, report.resource) != ("PUT", DEPLOYMENTS) or not at(report.body, "kind"):
+        return []
+    is_of_creation = at(condition(report.body, "Progressing"), "reason") == "NewReplicaSetCreated"
+    return [report.body] if is_of_creation and revision_of(report.body) == revision_of(evidence.call.body) else []
 
 
 def _find_owner(evidence: Evidence, resource: Resource) -> tuple[Key, str]:

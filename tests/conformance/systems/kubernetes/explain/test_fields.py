@@ -36,6 +36,7 @@ from tests.conformance.systems.kubernetes.logs.test_explanations import select
 from tests.recorded import TESTDATA, needs_recordings
 
 RELEASED = sorted(Path(__file__).with_name("released").iterdir())
+CLAIM = {"metadata": {"name": "data"}, "spec": {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}}
 IMAGE = "spec.containers.0.image"
 
 
@@ -63,7 +64,7 @@ def record_text():
     for resource, name in (STATEFUL_SETS, "db"), (DAEMON_SETS, "agent"):
         template = build_template(name, "app:1")
         template["spec"]["tolerations"] = [{"operator": "Exists"}]
-        cluster.create(resource, name, selector={"matchLabels": {"app": name}}, template=template)
+        cluster.create(resource, name, selector={"matchLabels": {"app": name}}, template=template, volumeClaimTemplates=[CLAIM])
     template = build_template("work", "app:1")
     template["spec"]["restartPolicy"] = "Never"
     cluster.start("cron", lambda _, notify: ControllerManager([CRON_JOB], cluster.audit, notify, release=Release.V1_36))
@@ -82,6 +83,8 @@ def record_text():
     [
         *[(f"{sender} create pods", IMAGE, "wrong") for sender in ("replicaset", "statefulset", "daemon-set", "job")],
         ("replicaset create pods", "metadata.ownerReferences", []),
+        ("statefulset create persistentvolumeclaims", "spec.resources.requests.storage", "1Mi"),
+        ("statefulset create controllerrevisions", f"data.spec.template.{IMAGE}", "wrong"),
         ("cronjob create jobs", f"spec.template.{IMAGE}", "wrong"),
         ("daemon-set create controllerrevisions", f"data.spec.template.{IMAGE}", "wrong"),
         ("deployment create replicasets", f"spec.template.{IMAGE}", "wrong"),
@@ -143,10 +146,11 @@ def test_a_snapshot_does_not_stand_in_for_omitted_writes(omitted):
 
 
 @pytest.mark.long
-def test_a_template_that_the_first_write_has_replaced_is_unknown(prove):
+def test_a_template_that_the_first_write_has_replaced_is_known_only_from_the_status(prove):
     events = record_running()
     select(events, "create", "replicasets")[0]["requestObject"]["spec"]["template"]["spec"]["containers"][0]["image"] = "older"
-    assert prove(events) == []
+    assert len(prove(events)) == 1
+    assert prove([event for event in events if event not in select(events, "update", "deployments", "status")]) == []
 
 
 @pytest.mark.parametrize(

@@ -122,6 +122,8 @@ def test_a_cut_may_separate_an_owner_from_what_it_has_caused(verb, resource, rou
 def test_a_wrong_write_at_the_end_is_named_and_later_lines_prove_it(routine):
     events = keep_accepted_writes(record())[:-1]
     line = plant_image(events)
+    assert check(events, routine=routine).verdict == "violated"  # The next status confirms the version of the ReplicaSet.
+    events = events[:line]
     result = check(events, routine=routine)
     assert (result.verdict, result.details.unexplained_writes[0].line) == ("unknown", line)
     assert check(events, rest_s=6, routine=routine).verdict == "violated"

@@ -136,6 +136,11 @@ def check(tmp_path):
     return check_both
 
 
+def change_port(objects):
+    [service] = [value for value in objects if (value["kind"], value["metadata"]["name"]) == ("Service", "web")]
+    service["spec"]["ports"][0]["targetPort"] = 99
+
+
 def plant_port(events):
     """Give Endpoints another port than their Service has, which the log never mentions. Return the log up to that write."""
     event = select(events, "update", "endpoints")[1]
@@ -154,7 +159,7 @@ def test_a_snapshot_explains_all_writes(check, cluster, form, time):
     assert not result.details.snapshot_command
 
 
-@pytest.mark.parametrize("time", ["during", "after"])
+@pytest.mark.parametrize("time", ["before", "during", "after"])
 def test_a_snapshot_exposes_a_wrong_write(check, cluster, time):
     events = cluster.events
     line = len(plant_port(events))
@@ -163,21 +168,21 @@ def test_a_snapshot_exposes_a_wrong_write(check, cluster, time):
 
 
 def test_the_requests_of_a_snapshot_count_at_the_level_metadata(tmp_path, cluster):
-    plant_port(cluster.events)
+    change_port(cluster.during)
     start = {"kind": "Event", "apiVersion": "audit.k8s.io/v1", "level": "Metadata"}
     events = [start | event if event["verb"] == "list" else event for event in cluster.events]
     (tmp_path / "dump").write_text(as_transcript(cluster.during))
-    assert check_log(events, is_eks=False, snapshot=tmp_path / "dump").details.unexplained_writes[0].status == "unexplained"
+    assert check_log(events, is_eks=False, snapshot=tmp_path / "dump").verdict == "violated"
 
 
 def test_a_service_may_have_changed_if_the_policy_omits_services(check, cluster):
-    plant_port(cluster.events)
+    change_port(cluster.during)
     events = [event for event in cluster.events if event["objectRef"]["resource"] != "services"]
     assert check(events, as_transcript(cluster.during)).verdict == "holds"
 
 
 def test_a_service_may_have_changed_between_a_snapshot_and_the_log(check, cluster):
-    plant_port(cluster.events)
+    change_port(cluster.before)
     assert check(cluster.events, as_transcript(cluster.before)).verdict == "holds"
 
 
