@@ -179,10 +179,10 @@ runs:
         # An old violation gets no annotation, and does not fail the job.
         GITHUB_ACTIONS=false "$RUNNER_TEMP/kubeproof/bin/kubeproof" verify --no-shipped "${arguments[@]}" \
           --base "" --out "$folder" --sarif "$folder/kubeproof.sarif" || code=$?
-        if [[ $code -le 3 && -s $folder/kubeproof.sarif ]]; then
+        if [[ $code -le 3 && -s $folder/kubeproof.sarif ]] && ! grep -q '"executionSuccessful": false' "$folder/kubeproof.sarif"; then
           echo "sarif=$folder/kubeproof.sarif" >> "$GITHUB_OUTPUT"
         else
-          echo "::warning::kubeproof could not check the branch (exit code $code), so code scanning keeps its alerts."
+          echo "::warning::kubeproof could not check all of the branch (exit code $code), so code scanning keeps its alerts."
         fi
 
     - id: verify

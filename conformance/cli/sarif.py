@@ -20,6 +20,7 @@ from kubeproof.conformance.report.hazards import explain_hazard
 from kubeproof.conformance.report.presenter import AnyPresenter
 from kubeproof.conformance.run.details.exploration import ExploredHazard
 from kubeproof.conformance.run.details.manifests import Place
+from kubeproof.conformance.run.gaps import GapKind
 from kubeproof.conformance.run.properties import format_property_counts, list_checked, list_unchecked
 from kubeproof.conformance.run.verdict import Result, Verdict
 
@@ -30,6 +31,8 @@ _TEXTS = {
     Verdict.INVALID: ("The input cannot be checked", "Correct the file, line and field that the message names."),
     Verdict.UNKNOWN: ("{} was not checked", "Raise the limit, or supply the data, that the message names."),
 }
+_INTERRUPTIONS = GapKind.LIMIT, GapKind.FAILED_WORK, GapKind.INTERNAL_ERROR
+"""After one of these, a finding that the file lacks may still exist."""
 _WARNING_RULE: dict[str, object] = {
     "id": "manifests/warning",
     "shortDescription": {"text": "A change may need a second look"},
@@ -64,6 +67,8 @@ def write_sarif(file: BinaryIO, presenters: Sequence[AnyPresenter]) -> None:
         "results": [*map(_describe_finding, failed), *starmap(_describe_hazard, hazards), *warnings],
         "properties": {"subjects": subjects},
     }
+    if any(gap.kind in _INTERRUPTIONS for presenter in presenters for gap in presenter.result.gaps):
+        run["invocations"] = [{"executionSuccessful": False}]
     file.write(json.dumps({"$schema": SCHEMA, "version": "2.1.0", "runs": [run]}, indent=2).encode())
 
 

@@ -140,6 +140,14 @@ def test_a_trace_is_checked_against_its_specification(origin, run_action, is_rig
         assert "not_stale" in job.summary
 
 
+def test_a_limit_closes_no_alert(origin, run_action):
+    before = git(origin, "rev-parse", "HEAD")
+    commit(origin, {"README": "No manifest changes."})
+    job = run_action("push", {"before": before}, {"arguments": "--time-limit 0"})
+    assert job.sarif is None
+    assert "(exit code 2), so code scanning keeps its alerts" in job.log
+
+
 def test_a_broken_configuration_closes_no_alert(origin, run_action):
     before = git(origin, "rev-parse", "HEAD")
     commit(origin, {"deploy/kubeproof.toml": "manifests = ["})
