@@ -1,4 +1,4 @@
-"""Finds what a change takes from programs and their clients: replicas, memory, permissions, connections, addresses and claims.
+"""Finds what a change takes from programs and their clients, such as replicas, memory, permissions and addresses.
 
 Only the program knows whether it needs what it loses, and most withdrawals are intended. So they are warnings.
 """
@@ -17,6 +17,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.app_version import AppVe
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.workloads import ROLLING
 from kubeproof.conformance.systems.kubernetes.manifests.fields import permissions, policies
 from kubeproof.conformance.systems.kubernetes.manifests.risks import Risk, locate, make_withdrawal
+from kubeproof.conformance.systems.kubernetes.manifests.traffic import HAZARDS, find_pod_hazards, find_serving
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref
 from kubeproof.impl.apiserver.quantities import parse
 
@@ -38,6 +39,7 @@ def find_withdrawals(old: AppVersion, new: AppVersion, pruned: Collection[Ref]) 
             continue
         if ref.kind == "Service":
             yield from _compare_services(before, after)
+            yield from _compare_backends(old, new, after)
         elif find_pod_template(after.value):
             yield from _compare_memory(before, after)
             yield from permissions.find_withdrawn(old, applied, ref)
@@ -72,6 +74,18 @@ def _compare_services(before: Found, after: Found) -> Iterator[Risk]:
         yield make_withdrawal(after.ref, locate(after.origin, "spec", "type"), f"removes its {old['type']}", "type")
     for port in sorted(_list_ports(old) - _list_ports(new)):
         yield make_withdrawal(after.ref, locate(after.origin, "spec", "ports"), f"removes the port {port}", ("port", port))
+
+
+def _compare_backends(old: AppVersion, new: AppVersion, service: Found) -> Iterator[Risk]:
+    """Yield a warning for each workload behind a Service that loses its readiness probe or its preStop hook."""
+    for workload in new.selected.get(service.ref, ()):
+        ref = workload.ref
+        if ref.kind not in ROLLING or ref not in old.by_ref or not find_serving(old.get_pod(ref), service.value):
+            continue
+        before, after = [{*find_pod_hazards(ref.kind, version.get_pod(ref), service.value)} for version in (old, new)]
+        for hazard in sorted(after - before):
+            action = f"removes a safeguard: it now {HAZARDS[hazard]}"
+            yield make_withdrawal(ref, locate(workload.origin, "spec", "template", "spec", "containers"), action, hazard)
 
 
 def _list_ports(spec: Json) -> set[str]:
