@@ -106,7 +106,7 @@ def _locate(violation: ManifestViolation, fields: Sequence[_Field], lines: Seque
         is_routine = field.keys[:1] == ("metadata",) or not ROUTINE.isdisjoint(field.keys)
         is_related = is_own or field.ref.name in told or field.ref.kind not in BUILT_IN
         is_written = not field.keys or f'"{field.keys[-1]}"' in inputs.origins[field.ref].text
-        return is_related and (is_quoted or not is_routine), is_written, is_own, is_named or is_quoted, is_blocking
+        return is_related and (is_quoted or not is_routine), is_own, is_written, is_named or is_quoted, is_blocking
 
     field = max(fields, key=rank, default=None)
     if field is None or not rank(field)[0]:  # The cause is an object that is not explored, such as a ConfigMap.

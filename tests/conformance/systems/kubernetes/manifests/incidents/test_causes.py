@@ -145,3 +145,11 @@ def test_each_resource_of_a_limit_range_is_a_cause(compare):
 def test_a_loosened_rule_that_is_still_too_strict_is_no_new_cause(compare):
     old, new = [[b.workload("web", 2, pod=b.apart("web", key) | {"nodeSelector": {b.HOST: "a"}})] for key in (b.ZONE, b.HOST)]
     assert not compare(old, new, "install")
+
+
+@pytest.mark.long
+def test_a_removed_field_is_blamed_before_that_of_another_workload(tmp_path):
+    old, new = [build("web", ["volume"], replicas=1) + build("pod", [], replicas=count) for count in (1, 2)]
+    old[0]["spec"]["strategy"] = {"type": "Recreate"}
+    [result] = explored(tmp_path, new, "--from", saved(tmp_path, old, "old.yaml"), "--event", "next_rollout", "--zones", 1)
+    assert result["violations"][0]["change"]["what"].startswith("spec.strategy")
