@@ -10,18 +10,21 @@ from dataclasses import replace
 
 from kubeproof.conformance.systems.kubernetes.inputs.decoding import Found, find_pod_template
 from kubeproof.conformance.systems.kubernetes.inputs.documents import Key
-from kubeproof.conformance.systems.kubernetes.inputs.fields import walk
+from kubeproof.conformance.systems.kubernetes.inputs.fields import get_field, walk
 from kubeproof.conformance.systems.kubernetes.inputs.references import Reference
 from kubeproof.conformance.systems.kubernetes.inputs.replicas import collect_replicas, find_autoscalers
 from kubeproof.conformance.systems.kubernetes.manifests.app_version import AppVersion
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.workloads import ROLLING
 from kubeproof.conformance.systems.kubernetes.manifests.fields import permissions, policies
 from kubeproof.conformance.systems.kubernetes.manifests.risks import Risk, locate, make_withdrawal
-from kubeproof.conformance.systems.kubernetes.manifests.traffic import HAZARDS, find_pod_hazards, find_serving
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref
 from kubeproof.impl.apiserver.quantities import parse
 
 EXPOSED = ("NodePort", "LoadBalancer")
+SAFEGUARDS = {
+    ("readinessProbe",): "which may then get requests before it can serve them",
+    ("lifecycle", "preStop"): "which may then stop while it still gets requests",
+}
 
 
 def find_withdrawals(old: AppVersion, new: AppVersion, pruned: Collection[Ref]) -> Iterator[Risk]:
@@ -77,15 +80,20 @@ def _compare_services(before: Found, after: Found) -> Iterator[Risk]:
 
 
 def _compare_backends(old: AppVersion, new: AppVersion, service: Found) -> Iterator[Risk]:
-    """Yield a warning for each workload behind a Service that loses its readiness probe or its preStop hook."""
+    """Yield a warning for each container behind a Service that loses its readiness probe or its preStop hook."""
     for workload in new.selected.get(service.ref, ()):
         ref = workload.ref
-        if ref.kind not in ROLLING or ref not in old.by_ref or not find_serving(old.get_pod(ref), service.value):
+        if ref.kind not in ROLLING or ref not in old.by_ref:
             continue
-        before, after = [{*find_pod_hazards(ref.kind, version.get_pod(ref), service.value)} for version in (old, new)]
-        for hazard in sorted(after - before):
-            action = f"removes a safeguard: it now {HAZARDS[hazard]}"
-            yield make_withdrawal(ref, locate(workload.origin, "spec", "template", "spec", "containers"), action, hazard)
+        former = {container["name"]: container for container in old.get_pod(ref)["containers"]}
+        for index, container in enumerate(new.get_pod(ref)["containers"]):
+            name = container["name"]
+            for keys, effect in SAFEGUARDS.items():
+                if get_field(former.get(name), keys) and not get_field(container, keys):
+                    location = locate(workload.origin, "spec", "template", "spec", "containers", index)
+                    yield make_withdrawal(
+                        ref, location, f"removes the {keys[-1]} of the container {name}, {effect}", (keys, name)
+                    )
 
 
 def _list_ports(spec: Json) -> set[str]:

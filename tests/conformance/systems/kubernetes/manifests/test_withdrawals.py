@@ -40,8 +40,8 @@ def compare(old, new):
 
 
 CASES = {
-    "no preStop hook": ({"preStop": {"sleep": {"seconds": 5}}}, {}, lambda x: [web(lifecycle=x), service(80)]),
-    "no readiness probe": ({"tcpSocket": {"port": 80}}, None, lambda x: [web(readinessProbe=x), service(80)]),
+    "the preStop": ({"preStop": {"sleep": {"seconds": 5}}}, {}, lambda x: [web(lifecycle=x), service(80)]),
+    "the readinessProbe": ({"tcpSocket": {"port": 80}}, None, lambda x: [web(readinessProbe=x), service(80)]),
     "from 3 to 1": (3, 1, lambda x: [b.workload("web", x)]),
     "from 1 to 0": (1, 0, lambda x: [b.workload("web", x)]),
     "from 2 to 1": (2, 1, lambda x: [b.workload("web", 3), b.autoscaler("web", x, 5)]),
