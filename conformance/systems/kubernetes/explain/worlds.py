@@ -221,8 +221,9 @@ class World(Cache):
             known = [make_revision(self._owner, "unknown")]
         if not known and resource == PODS and self._synced:
             known = [pod for pod in infer_pods(self._synced) if value in index(pod)]
-        if resource == PODS and reads_owners(self._synced) and not any(map(controller_of, known)):
-            known = []  # An unseen pod may have an owner of any size.
+        if resource == PODS and reads_owners(self._synced):
+            # A later pod may have an owner that does not exist yet. Without a known owner, an unseen one may have any size.
+            known = [*filter(controller_of, members)]
         if not known:
             # The twin of an owner needs no dependents of its own.
             if not str(value).startswith(TWIN):

@@ -18,7 +18,16 @@ from kubeproof.conformance.systems.kubernetes.explain import worlds
 from kubeproof.conformance.systems.kubernetes.explain.calls import Call, Settings
 from kubeproof.conformance.systems.kubernetes.explain.store import Store
 from kubeproof.conformance.systems.kubernetes.explain.unknown_versions import STATUS, vary_fields
-from kubeproof.impl.client.requests import DAEMON_SETS, DEPLOYMENTS, JOBS, PODS, REPLICA_SETS, SERVICES, STATEFUL_SETS
+from kubeproof.impl.client.requests import (
+    DAEMON_SETS,
+    DEPLOYMENTS,
+    JOBS,
+    POD_DISRUPTION_BUDGETS,
+    PODS,
+    REPLICA_SETS,
+    SERVICES,
+    STATEFUL_SETS,
+)
 from kubeproof.impl.client.times import timestamp
 from kubeproof.impl.client.view import Key
 from kubeproof.impl.controllers.job_indexes import parse_indexes
@@ -100,6 +109,21 @@ def test_a_slice_that_is_first_seen_when_it_is_reused_had_other_ports():
     cluster.change(SERVICES, "web", ports=[{"port": 81}])
     result = check([event for event in cluster.events if event not in earlier])
     assert result.details.writes["endpointslice-controller"].explained == 1
+
+
+def test_an_unseen_pod_of_a_budget_has_no_owner_that_is_created_later():
+    cluster = AuditedCluster()
+    cluster.create(POD_DISRUPTION_BUDGETS, "web", selector={"matchLabels": {"app": "web"}}, maxUnavailable=1)
+    cluster.roll_out("web")
+    cluster.events.clear()
+    for replicas in (3, 4, 5):
+        cluster.run_for(20)
+        cluster.change(DEPLOYMENTS, "web", replicas=replicas)
+    cluster.run_for(3)
+    start = len(cluster.events)
+    cluster.change(DEPLOYMENTS, "web", template=build_template("web", "app:3"))
+    end = cluster.events.index(select(cluster.events[start:], "create", "pods")[0])
+    assert check(cluster.events[: end + 1]).details.writes["disruption-controller"].unexplained == 0
 
 
 def test_neighbouring_statuses_rule_out_unseen_objects():
