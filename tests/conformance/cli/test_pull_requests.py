@@ -403,3 +403,13 @@ def test_a_log_gets_the_progress_of_both_sides(monkeypatch):
     write({"web.yaml": SINGLE.replace("image: ", "image: other-")})
     done = CliRunner().invoke(cli, ["verify", "--base", "HEAD", "--json"])
     assert done.stderr.splitlines() == ["1 of 1 searches have finished", "2 of 2 searches have finished"]
+
+
+def test_a_project_refuses_a_namespace_once_for_all_its_objects():
+    root = make_shop() + make_project(destinations=[{"server": "*", "namespace": "shop"}])
+    first, second = [make("ConfigMap", name, metadata={"name": name, "namespace": "other"}) for name in "ab"]
+    commit({"argo/all.yaml": root, "web/map.yaml": first})
+    write({"web/map.yaml": second})
+    assert invoke("verify --base HEAD")[0] == 0
+    write({"web/map.yaml": first + second.replace("other", "third")})
+    assert invoke("verify --base HEAD")[0] == 2

@@ -63,7 +63,7 @@ def _list_refused(application: Application, spec: Json, project: Json) -> Iterat
             yield f"the kind {manifest.value['kind']}"
         namespace = manifest.metadata.get("namespace")
         if is_namespaced and namespace and not _is_permitted(str(namespace), namespaces):
-            yield f"the namespace {namespace} of {manifest} (destinations)"
+            yield f"the namespace {namespace} (destinations)"
 
 
 def _normalize_url(url: str) -> str:
