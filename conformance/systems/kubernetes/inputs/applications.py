@@ -380,6 +380,8 @@ def _find_values(chart: Path, charts: Sequence[Path], others: Sequence[Path]) ->
     inside += chart.glob("values/*.y*ml")
     outside = []
     for file in others:
+        if (file.parent / "templates").is_dir() and file.stem == "values":  # Another chart's Chart.yaml may be generated.
+            continue
         is_named = chart.name in (*file.parent.parts[-2:], file.stem, VALUES.sub("", file.name))
         if (VALUES.search(file.name) or file.parent.name == "values") and (is_named or len(charts) == 1):
             outside.append(file)

@@ -367,3 +367,10 @@ def test_an_upgrade_has_the_next_revision(root, revisions):
     found = deploy(root, {})
     jobs = [*list_objects(found, "Job"), *list_objects(found.advance(), "Job")]
     assert [job["metadata"]["name"] for job in jobs] == [f"job-{revision}" for revision in revisions]
+
+
+def test_a_chart_does_not_get_the_defaults_of_another():
+    found = follow(CHART | {"other/values.yaml": "a: b", "other/templates/NOTES.txt": "", "live/values.yaml": "a: b"})
+    assert {"live/values.yaml", "other/values.yaml"} & {file for each in found for file in each.chart.values} == {
+        "live/values.yaml"
+    }
