@@ -12,6 +12,7 @@ import json
 import re
 import shutil
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 import click
 
@@ -21,6 +22,9 @@ from kubeproof.conformance.report.results import make_printable
 from kubeproof.conformance.run.files import write_atomically
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
+
+if TYPE_CHECKING:
+    from kubeproof.conformance.systems.kubernetes.inputs.applications import Application
 
 RECORDINGS = """\
 # What `kubeproof verify` checks. Files may be patterns.
@@ -66,11 +70,11 @@ def init(examples: bool) -> int:
     if applications := _find_applications(folder):
         text += MANIFESTS
         for application in applications:
-            print_text([make_printable(f"{name}: `kubeproof verify` explores {application}")])
+            print_text([make_printable(f"{name}: `kubeproof verify` explores {application.name}")])
     for key, patterns in _find_inputs(folder).items():
         text += f"{key} = {json.dumps(patterns, ensure_ascii=False)}\n"
         print_text([make_printable(f"{name}: `kubeproof verify` checks {', '.join(patterns)} ({key})")])
-    text += _write_plan(folder, name)
+    text += _write_plan(folder, name, is_gitops=any(application.owner for application in applications))
     if text:
         _append(folder / name, f"{TABLE}\n{text}" if name == FILE else text)
         return 0
@@ -81,14 +85,14 @@ def init(examples: bool) -> int:
     return 0
 
 
-def _find_applications(root: Path) -> list[str]:
-    """Return the names of today's applications that may have pods."""
+def _find_applications(root: Path) -> list[Application]:
+    """Return today's applications that may have pods."""
     from kubeproof.conformance.systems.kubernetes.inputs.applications import search_folder
     from kubeproof.conformance.systems.kubernetes.inputs.charts import ChartStore
     from kubeproof.conformance.systems.kubernetes.inputs.gitops.following import follow_owners
 
     found = follow_owners(search_folder(root, Limits()), [str(root)], Limits(), ChartStore())
-    return [application.name for application in found if application.may_have_pods()]
+    return [application for application in found if application.may_have_pods()]
 
 
 def _find_inputs(root: Path) -> dict[str, list[str]]:
@@ -141,7 +145,7 @@ def _find_traces(root: Path) -> list[str]:
     return sorted(patterns)
 
 
-def _write_plan(folder: Path, configuration: str) -> str:
+def _write_plan(folder: Path, configuration: str, *, is_gitops: bool) -> str:
     """Write a first plan for the repository's operator, or say why there is none. Return its lines for the configuration."""
     from kubeproof.conformance.operators.scaffold import PLAN, SETUP, NoPlan, generate_first_plan
 
@@ -151,6 +155,12 @@ def _write_plan(folder: Path, configuration: str) -> str:
         print_text([make_printable(f"no plan for an operator is written: {reason}")])
         return ""
     if plan is None:
+        return ""
+    # A repository that deploys a cluster has the manifests of many controllers, and seldom builds one of them.
+    if is_gitops and not ((folder / plan.executable).exists() or (folder / "config/crd").is_dir()):
+        print_text(
+            [f"no plan for an operator is written: Flux or Argo CD deploys this repository, and it has no {plan.executable}"]
+        )
         return ""
     if not (folder / PLAN).exists():
         if plan.setup and not (folder / SETUP).exists():

@@ -8,6 +8,8 @@ import pytest
 from kubeproof.conformance.operators.changes import find_patch, postpone_schedules
 from kubeproof.conformance.operators.plan import read_plan
 from kubeproof.conformance.operators.scaffold import PLAN, SETUP, NoPlan, generate_first_plan
+from tests import commands
+from tests.conformance.systems.kubernetes.inputs.test_gitops import make_remote_release
 
 NUMBER, TEXT = {"type": "integer", "format": "int32"}, {"type": "string"}
 FIXED = {"x-kubernetes-validations": [{"rule": "self == oldSelf"}]}
@@ -193,3 +195,14 @@ def test_what_the_samples_refer_to_exists(project):
     plan = write_plan(project)
     assert plan.steps[0].value["metadata"]["name"] == "main"
     assert "Namespace app" in map(str, plan.setup)
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("is_gitops", [False, True])
+def test_a_repository_that_deploys_a_cluster_is_not_taken_for_an_operator(tmp_path, is_gitops):
+    write_project(tmp_path)
+    (tmp_path / "config").rename(tmp_path / "deploy")
+    (tmp_path / "main.py").write_text("import kopf")
+    (tmp_path / "release.yaml").write_text(make_remote_release("1.0.0") if is_gitops else "")
+    commands.run(["init"], tmp_path)
+    assert ("operators =" in (tmp_path / "kubeproof.toml").read_text()) != is_gitops
