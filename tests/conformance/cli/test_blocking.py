@@ -334,3 +334,11 @@ def test_a_selector_that_another_name_of_the_release_would_match_is_a_gap():
     write({"web.yaml": pods.replace("image: ", "image: other-")})
     code, results = invoke("verify --base HEAD")
     assert (code, results[0]["properties"]) == (0, {"rendered": "holds"})
+
+
+def test_a_budget_that_awaits_pruning_gets_a_warning():
+    files = {"argo/web.yaml": make_application("web"), "web/web.yaml": yaml.safe_dump(web())}
+    commit(files | {"web/budget.yaml": yaml.safe_dump(b.budget("web", maxUnavailable=1))})
+    Path("web/budget.yaml").unlink()
+    code, results = invoke("verify --base HEAD")
+    assert (code, [warning["file"] for warning in results[0]["warnings"]]) == (0, ["web/budget.yaml"])

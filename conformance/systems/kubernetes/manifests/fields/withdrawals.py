@@ -38,6 +38,8 @@ def find_withdrawals(old: AppVersion, new: AppVersion, pruned: Collection[Ref]) 
         if ref in pruned and ref.kind in (*ROLLING, "Service", "PersistentVolumeClaim"):
             users = [*[found.ref for found in old.selected.get(ref, ())], *old.users.get(Reference(ref), ())]
             yield make_withdrawal(ref, locate(before.origin), "removes it", "removed", next(iter(users), None))
+        if ref in pruned and ref.kind == "PodDisruptionBudget":
+            yield from _find_unprotected(before, old, new)
         if not after or after.is_saved:
             continue
         if ref.kind == "Service":
@@ -68,6 +70,15 @@ def _find_fewest_replicas(version: AppVersion) -> dict[Ref, int]:
     fewest = {ref: replicas for ref, replicas in collect_replicas(version.objects).items() if ref.kind in ROLLING}
     autoscalers = find_autoscalers(version.objects)
     return fewest | {ref: spec.get("minReplicas") or 1 for ref, spec in autoscalers.items() if fewest.get(ref)}
+
+
+def _find_unprotected(budget: Found, old: AppVersion, new: AppVersion) -> Iterator[Risk]:
+    """Yield a warning for each workload that loses its last budget. The search still has one that awaits pruning by hand."""
+    protected = {found.ref for other in new.list_kind("PodDisruptionBudget") for found in new.selected[other.ref]}
+    for workload in old.selected[budget.ref]:
+        if workload.ref in new.by_ref and workload.ref not in protected:
+            action = f"removes it, so once it is pruned, drains may evict all pods of {workload.ref}"
+            yield make_withdrawal(budget.ref, locate(budget.origin), action, "removed", workload.ref)
 
 
 def _compare_services(before: Found, after: Found) -> Iterator[Risk]:
