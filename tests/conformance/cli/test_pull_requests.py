@@ -25,6 +25,7 @@ from tests.conformance.systems.kubernetes.inputs.test_gitops import (
     make_application,
     make_kustomization,
 )
+from tests.conformance.systems.kubernetes.manifests import builders as b
 from tests.conformance.systems.kubernetes.manifests.test_reading import APART, BOTH, BUDGET, WEB
 
 pytestmark = pytest.mark.long
@@ -413,3 +414,15 @@ def test_a_project_refuses_a_namespace_once_for_all_its_objects():
     assert invoke("verify --base HEAD")[0] == 0
     write({"web/map.yaml": first + second.replace("other", "third")})
     assert invoke("verify --base HEAD")[0] == 2
+
+
+@needs_helm
+def test_the_template_of_another_object_is_not_blamed():
+    def render(name, replicas):
+        value = yaml.safe_dump_all([b.workload(name, replicas), b.budget(name, minAvailable=1)][: 2 if name == "web" else 1])
+        return {f"chart/templates/{name}.yaml": value.replace("  replicas: null\n", "")}
+
+    commit({"chart/Chart.yaml": "{apiVersion: v2, name: shop, version: 1.0.0}"} | render("web", 2) | render("other", 2))
+    write(render("web", None) | render("other", 1))
+    _, [result, _] = invoke("verify --base HEAD")
+    assert result["violations"][0]["file"] == "chart/templates/web.yaml"

@@ -116,6 +116,8 @@ def _locate(violation: ManifestViolation, fields: Sequence[_Field], lines: Seque
     if not origin.is_rendered and (field.keys or field.value is not None):
         return Place(what, origin.file, origin.find_line(*field.keys), origin.foreign_source)
     if field.keys:
+        templates = {other.file for other in inputs.origins.values() if other.source} - {origin.file}
+        lines = [line for line in lines if line.file not in templates] or lines
         return _choose_line(what, lines, _split(json.dumps([field.keys[-2:], field.value])), origin.file)
     if field.value is not None and not origin.source:  # An overlay has added it, or has started to include its file.
         own = [line for line in lines if line.file == origin.file]
