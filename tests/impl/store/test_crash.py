@@ -96,7 +96,7 @@ def crash_everywhere(log: list[Request]) -> int:
             applied = []
             try:
                 for index in run(server, log):
-                    applied.append(index)
+                    applied.append(index)  # noqa: PERF402
                 return commits - 1
             except Crash:
                 backend.crash()
