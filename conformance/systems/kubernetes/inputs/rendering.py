@@ -46,6 +46,8 @@ POLL_S = 0.2
 ERROR_MAX = 400
 """A message quotes at most this many characters of a command's error output."""
 ISOLATED = {"HELM_NO_PLUGINS": "1", "KUBECONFIG": os.devnull, "GIT_ALLOW_PROTOCOL": "none"}
+LAZY_GC = {"GOGC": "400"}
+"""Helm and kustomize exit soon, so most of the work of Go's garbage collector would be wasted."""
 WITHHELD = {
     "must specify --enable-helm": ("it has helmCharts, which kustomize would download", "--enable-helm"),
     "is not in or below": ("it reads a file outside of its folder", "--load-restrictor LoadRestrictionsNone"),
@@ -203,7 +205,7 @@ def _run_helm(chart: Chart, whole: Path, scratch: Path, limits: Limits) -> bytes
         # Helm reads this option as CSV, so an unquoted comma would start another file or a URL.
         arguments += ["--values", '"' + _format_path_argument(values_file).replace('"', '""') + '"']
     try:
-        return run_program([*arguments, "--", chart.release, _format_path_argument(str(whole))], limits, ISOLATED)
+        return run_program([*arguments, "--", chart.release, _format_path_argument(str(whole))], limits, ISOLATED | LAZY_GC)
     except InvalidInput as error:
         advice = "give the values that it needs with --values, or as `values` in kubeproof.toml"
         if chart.inline:
@@ -271,7 +273,7 @@ def _run_kustomize(
     arguments = [*program, _format_path_argument(folder), *options]
     command = shlex.join(arguments).replace(mirror, "")
     try:
-        return Printed(command, run_program(arguments, limits, ISOLATED))
+        return Printed(command, run_program(arguments, limits, ISOLATED | LAZY_GC))
     except InvalidInput as error:
         if NEEDS_PLUGIN in error.args[2]:
             raise Unavailable(file, line, f"it needs a plugin of kustomize; {ADVICE}") from error
