@@ -14,10 +14,6 @@ NOT_RUN = {
     ("docs/after-a-failover.md", "az storage"): "It needs an account of Azure.",
     ("docs/ci.md", "ray start"): "It would call the cloud's metadata service. `make test-ray` has a cluster that does not.",
     ("docs/conform-apiserver.md", "that fault ends"): "It is output, whose requests differ between runs.",
-    ("docs/control-plane.md", "go test"): "It needs a build of controller-runtime.",
-    ("docs/proofs.md", "--mutants"): "It proves the link again for each mutant.",
-    ("docs/recording-raft.md", "RecordedNode::new"): "It is a fragment. The recorder's fault runs have the whole loop.",
-    ("docs/recording-raft.md", "kubeproof_openraft::record"): "It is a fragment. The recorder's fault runs make this call.",
     ("docs/systems.md", "lease duration > "): "It is a formula, which models/election.py proves.",
 }
 SELF_TESTING = re.compile(r"```console( session)?( exit=\d+)?|```\w+ \S+\.\w+")

@@ -179,3 +179,10 @@ def test_the_configuration_with_every_key_is_accepted(terminal):
     """Its checks would take many minutes. The tests of each command run such entries."""
     terminal.write("pyproject.toml", read_block("docs/ci.md", "[tool.kubeproof]"))
     assert [*read_project(terminal.folder).require] == ["election_safety"]
+
+
+@pytest.mark.slow
+def test_a_link_and_its_mutants(terminal):
+    show, prove = read_block("docs/proofs.md", "--mutants").splitlines()
+    assert "end_to_end" in terminal.run(show)
+    assert "as expected" in terminal.run(prove)
