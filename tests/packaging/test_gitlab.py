@@ -35,7 +35,7 @@ def variables(request, user_variables, tmp_path_factory):
     image = tmp_path_factory.mktemp("image")
     subprocess.run([sys.executable, "-m", "venv", image], check=True)
     variables = user_variables | {"PATH": f"{image}/bin:{user_variables['PATH']}"}
-    source = request.getfixturevalue("published").as_uri()
+    source = request.getfixturevalue("published").as_uri().replace("file://", "file://localhost")  # pip 23.0 requires a host.
     done = run_script(INSTALL.replace("https://github.com/OWNER/kubeproof@REF", f"{source}@main"), image, variables)
     assert done.returncode == 0, done.stderr
     return variables
