@@ -9,7 +9,7 @@ from uuid import uuid4
 
 import pytest
 
-from kubeproof.conformance.commands.explore.cli import explore
+from kubeproof.conformance.library.exploring import explore
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput, Verdict
 from kubeproof.conformance.scenarios.explore import explore_scenario
