@@ -97,7 +97,7 @@ class GivenEndpoint(Struct, rename="kebab"):
     through: Literal["local", "service"] | None = None
 
 
-class Step(Struct):
+class GivenStep(Struct):
     """A step of a story. It has exactly one verb, with its targets."""
 
     at: Duration = 0.0
@@ -134,7 +134,7 @@ class Description(Struct, rename="kebab"):
     operators: dict[str, GivenOperator] = {}
     service_clients: bool = False
     failures: list[str] | None = None
-    stories: dict[str, list[Step]] = {}
+    stories: dict[str, list[GivenStep]] = {}
     require: dict[str, Duration] = {}
     accept: dict[str, str] | list[str] = []
     always: dict[str, str] = {}

@@ -8,7 +8,7 @@ from dataclasses import replace
 from itertools import combinations
 from typing import NamedTuple
 
-from kubeproof.conformance.failover.description import Step, read_seconds
+from kubeproof.conformance.failover.description import GivenStep, read_seconds
 from kubeproof.conformance.failover.faults import Fault, Manner, Schedule, find_losing_side, read_schedule
 from kubeproof.conformance.failover.periods import format_seconds
 from kubeproof.conformance.failover.plane import Plane
@@ -45,7 +45,7 @@ class Failure(NamedTuple):
     """One schedule, or two of which either may start at any time during the other."""
     equals: Mapping[str, Sequence[str]] = {}
     """For a machine that fails alone, all those that it stands for."""
-    steps: Sequence[Step] = ()
+    steps: Sequence[GivenStep] = ()
     """A schedule as the user wrote it. In a changed cluster, its zones have other machines."""
 
     @property
@@ -74,7 +74,7 @@ def read_kind(text: str, keys: Keys) -> Kind:
     return Kind(name, read_seconds(length, keys)) if length else Kind(name)
 
 
-def read_scripted(plane: Plane, name: str, steps: Sequence[Step]) -> Failure:
+def read_scripted(plane: Plane, name: str, steps: Sequence[GivenStep]) -> Failure:
     """Read an entry of `stories`. Raises InvalidKey."""
     return Failure(name, (), (read_schedule(plane, steps, ("stories", name)),), steps=steps)
 

@@ -8,9 +8,10 @@ from itertools import product
 from math import inf, prod
 from typing import NamedTuple
 
-from kubeproof.conformance.failover.description import Step, read_seconds
+from kubeproof.conformance.failover.description import GivenStep, read_seconds
 from kubeproof.conformance.failover.plane import Plane
 from kubeproof.conformance.failover.records import ELECTED, ENDPOINT, ETCD
+from kubeproof.conformance.failover.steps import Step
 from kubeproof.conformance.run.configuration import Keys, reject_key
 from kubeproof.conformance.run.names import explain_unknown_value
 from kubeproof.conformance.systems.kubernetes.outages import has_majority
@@ -31,11 +32,13 @@ class Manner(Enum):
     """Processes run on, and packets are dropped."""
     STALLED = "stalled"
     """The disk of etcd completes no write."""
+    PLANNED = "planned"
+    """It is a step of maintenance, which takes no time and hits no process."""
 
     @property
     def ends_processes(self) -> bool:
         """Whether processes have to start again afterwards."""
-        return self not in (Manner.ISOLATED, Manner.STALLED)
+        return self in (Manner.RESET, Manner.GRACEFUL, Manner.SILENT)
 
     @property
     def drops_packets(self) -> bool:
@@ -51,10 +54,11 @@ class Fault(NamedTuple):
     component: str | None = None
     start: float = 0.0
     end: float = inf
+    step: Step | None = None
 
     def hits(self, host: str, component: str) -> bool:
         """Whether it concerns a process."""
-        return self.component in (None, component) and host in self.hosts
+        return host in self.hosts and self.component in (None, component) and self.step is None
 
     def delay(self, seconds: float) -> Fault:
         """Return the same fault at a later time."""
@@ -76,7 +80,17 @@ RESTARTING = ("crash", "restart")
 """The verbs after which a process starts again by itself."""
 
 
-def read_schedule(plane: Plane, steps: Sequence[Step], keys: Keys) -> Schedule:
+def plan_step(step: Step, time: float) -> Fault:
+    """Return a step as an entry of a schedule."""
+    return Fault(Manner.PLANNED, (step.host,), None, time, time, step=step)
+
+
+def list_steps(schedule: Schedule) -> list[Step]:
+    """Return the steps of maintenance in a schedule."""
+    return [fault.step for fault in schedule if fault.step]
+
+
+def read_schedule(plane: Plane, steps: Sequence[GivenStep], keys: Keys) -> Schedule:
     """Return the faults of a user's schedule, in the order of time. Raises InvalidKey."""
     schedule = [fault for number, step in enumerate(steps) for fault in _read_step(plane, step, (*keys, number))]
     if not schedule:
@@ -86,7 +100,7 @@ def read_schedule(plane: Plane, steps: Sequence[Step], keys: Keys) -> Schedule:
     return tuple(sorted(schedule, key=lambda fault: fault.start))
 
 
-def list_targets(steps: Sequence[Step]) -> list[str]:
+def list_targets(steps: Sequence[GivenStep]) -> list[str]:
     """Return the targets of a schedule as they are written."""
     return [target for step in steps for verb in VERBS for target in getattr(step, verb)]
 
@@ -110,7 +124,7 @@ def _list_choices(plane: Plane, fault: Fault) -> list[Fault]:
     return [fault._replace(hosts=(host,)) for host in plane.list_hosts(fault.component)]
 
 
-def _read_step(plane: Plane, step: Step, keys: Keys) -> Iterator[Fault]:
+def _read_step(plane: Plane, step: GivenStep, keys: Keys) -> Iterator[Fault]:
     verbs = [verb for verb in VERBS if getattr(step, verb)]
     if len(verbs) != 1:
         raise reject_key(keys, f"expected one of {', '.join(VERBS)}, got {len(verbs)}")

@@ -9,7 +9,7 @@ from random import Random
 import pytest
 
 from kubeproof.conformance.commands.failover.outages import format_cluster
-from kubeproof.conformance.failover.description import Step
+from kubeproof.conformance.failover.description import GivenStep
 from kubeproof.conformance.failover.failures import read_scripted
 from kubeproof.conformance.failover.faults import Fault, Manner
 from kubeproof.conformance.failover.outages import bound_failure
@@ -88,7 +88,7 @@ def draw_steps(random, plane):
         process = random.choice([own for own in plane.processes if own.component != KUBELET])
         verb = random.choice(["lose", "stop", "silence", "isolate", *(["stall"] if process.component == ETCD else [])])
         target = random.choice([process.host, f"{process.component} on {process.host}"])
-        yield Step(at, random.choice([None, None, 3, 12, 35]), **{verb: [target]})
+        yield GivenStep(at, random.choice([None, None, 3, 12, 35]), **{verb: [target]})
 
 
 def draw_case(folder, seed):
