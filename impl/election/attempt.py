@@ -1,5 +1,7 @@
 """One attempt to acquire or renew the lease: client-go's tryAcquireOrRenew, split where it waits for the API server.
 
+With Options.coordinated it is tryCoordinatedRenew, which has no fast path.
+
 Whether the lease has expired is decided for the start of the attempt, however long the responses take.
 """
 
@@ -57,7 +59,7 @@ def begin(identity: str, options: Options, state: ElectorState) -> ElectorState:
     """Send the first request of an attempt: an update if the elector holds a valid lease (the fast path), else a get."""
     draft = LeaderElectionRecord(identity, options.lease_duration, state.wall_time, state.wall_time)
     expired = _has_expired(options, state)
-    if options.fast_path and is_leader(state, identity) and not expired:
+    if options.fast_path and not options.coordinated and is_leader(state, identity) and not expired:
         observed = state.observed_record
         draft = draft._replace(acquire_time=observed.acquire_time, leader_transitions=observed.leader_transitions)
         # without a remembered Lease the update fails before it is sent
@@ -103,7 +105,7 @@ def _decide(
     if answer.outcome is Outcome.NOT_FOUND:
         if renews_only:
             return state, Verdict.LOST
-        if _context_has_ended(state):
+        if options.coordinated or _context_has_ended(state):
             return state, Verdict.FAILED
         return send(identity, options, state, Verb.CREATE, draft), Verdict.PENDING
     record = answer.record
@@ -111,15 +113,23 @@ def _decide(
     state, expired = _observe(options, state, record, answer.resource_version, draft.renew_time, expired)
     if renews_only and not is_leader(state, identity):
         return state, Verdict.LOST
-    if record.holder_identity and not expired and not is_leader(state, identity):
+    if not may_write(identity, options, record, expired=expired) or _context_has_ended(state):
         return state, Verdict.FAILED
-    if _context_has_ended(state):
-        return state, Verdict.FAILED
+    if options.coordinated:
+        draft = draft._replace(strategy=record.strategy)
     if is_leader(state, identity):
         draft = draft._replace(acquire_time=record.acquire_time, leader_transitions=record.leader_transitions)
     else:
         draft = draft._replace(leader_transitions=record.leader_transitions + 1)
     return _send_update(identity, options, state, draft), Verdict.PENDING
+
+
+def may_write(identity: str, options: Options, record: LeaderElectionRecord, *, expired: bool) -> bool:
+    """Return whether an elector updates the record that it has read. `expired`: it has known it for the record's duration."""
+    is_holder = record.holder_identity == identity
+    if options.coordinated:
+        return is_holder and not expired and not record.preferred_holder
+    return is_holder or expired or not record.holder_identity
 
 
 def _observe(

@@ -32,6 +32,7 @@ class Options:
     - `release_gets_first` makes a release read the Lease first, as in client-go since v0.34 (k/k#132849). Earlier versions
       update immediately, with the remembered version.
     - `release_retries` repeats such a release after a conflict, as client-go does since v0.37.
+    - `coordinated` only renews a Lease that the API server has granted (coordinator.py), and never creates or takes one.
     - `recovery` (v0.38, alpha) keeps Run going after a lost renewal: it tries to renew the lease, but never to acquire it
       again, for at most `recovery_deadline` (0 means no limit). The guarded context continues in the meantime.
     - `write_gate` (v0.38, alpha) sends the writes of the guarded work through clients that reject them while the elector does
@@ -71,6 +72,7 @@ class Options:
     response_delay_max: int = 0
     bugs: Bugs = NO_BUGS
     release_retries: bool = True
+    coordinated: bool = False
 
     def __post_init__(self) -> None:
         problems = (

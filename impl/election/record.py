@@ -20,6 +20,9 @@ class LeaderElectionRecord(NamedTuple):
     acquire_time: int | None = None
     renew_time: int | None = None
     leader_transitions: int = 0
+    preferred_holder: str = NO_IDENTITY
+    """In coordinated leader election: the candidate for which the holder is to step down."""
+    strategy: str = ""
 
 
 EMPTY_RECORD = LeaderElectionRecord()
