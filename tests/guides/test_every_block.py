@@ -61,4 +61,4 @@ def test_every_block_is_run():
 )
 def test_a_new_block_is_noticed(block):
     markdown = f"# Guide\n\n{block}\n\n```console\n$ kubeproof doctor\n```\n\n```sh\nkubeproof old\n```\n"
-    assert list_untested("docs/new.md", markdown, {"kubeproof old\n"}) == ["docs/new.md:3"]
+    assert list_untested("new.md", markdown, {"kubeproof old\n"}) == ["new.md:3"]
