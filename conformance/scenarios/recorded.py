@@ -15,7 +15,7 @@ from typing import Annotated, Any
 import msgspec
 
 from kubeproof.conformance.explore.plain import GlobalState, generate_successors, make_initial_state
-from kubeproof.conformance.explore.system import Action, Model, Narrated
+from kubeproof.conformance.explore.system import Action, Message, Model, Narrated
 from kubeproof.conformance.nodes.catalogue import require_no_program
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.ndjson import explain_validation_error
@@ -23,6 +23,7 @@ from kubeproof.conformance.run.releases import GivenRelease
 from kubeproof.conformance.run.run import Event, Header, LineSink, write_run
 from kubeproof.conformance.run.verdict import InvalidInput, Verdict
 from kubeproof.conformance.scenarios.own_model import OwnModel, is_own
+from kubeproof.conformance.scenarios.own_system import CheckedSystem
 from kubeproof.conformance.scenarios.reading import locate_errors
 from kubeproof.conformance.scenarios.scenario import Scenario, forbid_hazards, validate_scenario
 
@@ -200,6 +201,14 @@ def describe_action(model: Model, action: Action, before: GlobalState, after: Gl
     changed = [component for component in concerned if before.locals[component] != after.locals[component]]
     if len(changed) < 2:
         component = changed[0] if changed else action.component
-        return f"{names[action.component]}: {action.name}{message} -> {model.describe(after.locals[component])}"
+        return f"{names[action.component]}: {name_action(model, action)}{message} -> {model.describe(after.locals[component])}"
     states = "; ".join(f"{names[component]} -> {model.describe(after.locals[component])}" for component in changed)
-    return f"{names[action.component]}: {action.name}{message}: {states}"
+    return f"{names[action.component]}: {name_action(model, action)}{message}: {states}"
+
+
+def name_action(model: Model, action: Action) -> str:
+    """Return the name of an action, with the arguments of its events in a user's model. Those of our own are mere indices."""
+    if not isinstance(model.system, CheckedSystem):
+        return action.name
+    arguments = [taken.cause.argument for taken in action.taken if not isinstance(taken.cause, Message)]
+    return " ".join([action.name, *[str(argument) for argument in arguments if argument is not None]])

@@ -20,6 +20,7 @@ from kubeproof.conformance.scenarios.own_model import import_model
 from kubeproof.conformance.scenarios.replay import replay
 from kubeproof.conformance.scenarios.walk import walk
 from tests.blocks import read_block
+from tests.commands import run
 from tests.timing import TIMEOUT_S
 
 pytestmark = pytest.mark.long
@@ -262,3 +263,10 @@ def test_wrong_calls_are_rejected(arguments: tuple[str, ...]) -> None:
     done = kubeproof("explore", "--model", str(LOCK), *arguments)
     assert done.returncode == 3
     assert "expected" in done.stderr
+
+
+@pytest.mark.parametrize("argument", [0, (1, "write")])
+def test_a_counterexample_shows_the_argument_of_an_event(tmp_path, argument):
+    path = written(tmp_path, ('Event("acquire")', f'Event("acquire", {argument})'))
+    done = run(["explore", "--model", str(path), "--set", "expires=true"], tmp_path)
+    assert f"client 1: acquire {argument} -> waiting" in done.stdout
