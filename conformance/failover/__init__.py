@@ -8,6 +8,7 @@
     replacement  workloads  spare_nodes         when pods are replaced, and whether they find a node at all
     simulation  simulated_plane                 the same faults on impl/control_plane, for typical times and to witness an excess
     addresses  idling                           the further processes of that simulation
+    skew  upgrades                              the version skew policy, before and during an upgrade
     outages  result                             both times of each outage, and the entry point
     fixes  changes  hazards  caveats            what to change, and what else can happen
     search/                                     `kubeproof explore failover` for the same files: every interleaving, without time

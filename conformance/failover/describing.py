@@ -14,7 +14,7 @@ from kubeproof.conformance.failover.records import KUBELET, Process
 from kubeproof.conformance.failover.spec import ClusterSpec
 from kubeproof.conformance.run.details.failover import PlaneLayout, ProcessLayout
 
-FIRST_KEYS = ("release", "distribution", "machines", "etcd", "endpoint", "node-endpoint", "flags")
+FIRST_KEYS = ("release", "versions", "distribution", "machines", "etcd", "endpoint", "node-endpoint", "flags")
 PLAIN = re.compile(r"(?!(?i:y|n|yes|no|on|off|true|false|null)$)[A-Za-z/][\w./+-]*|\d+(ms|s|m|h)|\d+(\.\d+){3}", re.ASCII)
 """The texts that YAML takes for texts without quotes."""
 TIMES = ("every", "timeout", "idle-timeout", "machine", "process", "lease-duration", "renew-deadline", "retry-period")

@@ -116,6 +116,7 @@ class Description(Struct, rename="kebab"):
     """The whole file."""
 
     release: GivenRelease = None
+    versions: dict[str, str | float] = {}
     distribution: Distribution | None = None
     sources: list[str] = field(default=[], name="from")
     zones: dict[str, Zone] = {}

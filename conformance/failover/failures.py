@@ -109,9 +109,9 @@ def _classify_hosts(plane: Plane) -> dict[Host, int]:
     groups = {frozenset(plane.endpoint.backends)}
     for process in plane.processes:
         if process.is_local:
-            records[process.host].add(replace(process, host="", members=(), endpoint=None))
+            records[process.host].add(replace(process, host="", minor=None, members=(), endpoint=None))
         else:
-            records[process.host].add(replace(process, host="", members=tuple(sorted(process.members))))
+            records[process.host].add(replace(process, host="", minor=None, members=tuple(sorted(process.members))))
             groups.add(frozenset(process.endpoint.backends if process.endpoint else process.members))
     numbers: dict[Hashable, int] = {}
     roles = {}

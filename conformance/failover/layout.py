@@ -25,18 +25,24 @@ from kubeproof.conformance.failover.records import (
     Setting,
     point_to,
 )
-from kubeproof.conformance.failover.versions import Version, parse_version
+from kubeproof.conformance.failover.versions import UNKNOWN, VERSIONED, Version, list_version_keys, parse_minor, parse_version
 from kubeproof.conformance.run.configuration import reject_key
 from kubeproof.conformance.run.names import explain_unknown_value
 from kubeproof.impl.control_plane.cluster import API_SERVER
 from kubeproof.impl.release import Older
+
+Minors = dict[tuple[str, str], int | None]
+"""The minor version of each process, by its machine and its component."""
 
 
 def build_plane(given: Description, tree: Tree) -> Plane:
     """Return the plane of a long form. `tree` is the same with its origins. Raises InvalidKey and InvalidInput."""
     version = parse_version(given.release, given.distribution)
     hosts = [Host(name, machine.zone) for name, machine in given.machines.items()]
-    processes = [process for name, machine in given.machines.items() for process in _list_processes(name, machine, tree, version)]
+    minors = _read_minors(given, version)
+    processes = [
+        process for name, machine in given.machines.items() for process in _list_processes(name, machine, tree, version, minors)
+    ]
     if given.etcd == "managed":
         hosts.append(Host(DATASTORE, "", is_reliable=True))
         processes.append(Process(ETCD, DATASTORE))
@@ -71,15 +77,36 @@ def list_unmodelled(plane: Plane) -> Iterator[tuple[str, str]]:
         yield KUBELET, "a node-monitor-grace-period within the interval of heartbeats, with which healthy nodes flap"
 
 
-def _list_processes(name: str, machine: GivenMachine, tree: Tree, version: Version) -> Iterator[Process]:
+def _read_minors(given: Description, version: Version) -> Minors:
+    keys_of = {
+        (name, str(component)): list_version_keys(name, component)
+        for name, machine in given.machines.items()
+        for component in machine.runs
+        if component in VERSIONED
+    }
+    known = dict.fromkeys(key for keys in keys_of.values() for key in keys)
+    written = {}
+    for key, text in given.versions.items():
+        if key not in known:
+            raise reject_key(("versions", key), explain_unknown_value(key, [*known]))
+        try:
+            written[key] = None if text == UNKNOWN else parse_minor(text)
+        except ValueError as error:
+            raise reject_key(("versions", key), str(error)) from None
+    return {process: next((written[key] for key in keys if key in written), version.minor) for process, keys in keys_of.items()}
+
+
+def _list_processes(name: str, machine: GivenMachine, tree: Tree, version: Version, minors: Minors) -> Iterator[Process]:
     own = tree["machines"][name]
     for component in dict.fromkeys([*machine.runs, *machine.down]):
         values = tree.get("flags", {}).get(component, {}) | own.get("flags", {}).get(component, {})
-        timers, flags = read_timers(component, {flag: Setting(*value) for flag, value in values.items()}, version)
+        minor = minors.get((name, component))
+        own_version = version._replace(minor=minor or version.minor)
+        timers, flags = read_timers(component, {flag: Setting(*value) for flag, value in values.items()}, own_version)
         if component == API_SERVER and machine.liveness is not None:
             seconds = inf if machine.liveness == "never" else read_seconds(machine.liveness, ("machines", name, LIVENESS))
             timers = timers._replace(liveness=seconds)
-        process = Process(component, name, timers=timers, flags=flags, source=own["runs"].source)
+        process = Process(component, name, timers=timers, minor=minor, flags=flags, source=own["runs"].source)
         if component in ELECTED:
             process = replace(process, lease=read_lease(component, name, flags))
         if machine.unreachable:

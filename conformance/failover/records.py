@@ -135,6 +135,8 @@ class Process:
     """The address at which a kubelet or a candidate for a Lease reaches the API."""
     lease: str = ""
     """The Lease of a candidate, unless it is the usual one. Candidates with different Leases lead at the same time."""
+    minor: int | None = None
+    """Its own minor version of Kubernetes, if that is known."""
     symptom: str = field(default="", compare=False)
     """Why it is not up, such as CrashLoopBackOff, for output only."""
     flags: Mapping[str, Setting] = field(default_factory=dict, compare=False)

@@ -44,6 +44,7 @@ from kubeproof.conformance.failover.reading import read_spec
 from kubeproof.conformance.failover.records import ELECTED, KUBELET
 from kubeproof.conformance.failover.simulated_plane import Goal
 from kubeproof.conformance.failover.simulation import Observation, compute_read_chance, simulate
+from kubeproof.conformance.failover.skew import VERSION_SKEW, check_skew, list_minors
 from kubeproof.conformance.failover.spec import API_WRITES, LEADER, PODS_REPLACED, SERVICE_WRITES, ClusterSpec
 from kubeproof.conformance.failover.workloads import Loss
 from kubeproof.conformance.run.collector import throttle_collector
@@ -178,6 +179,9 @@ class Checker:
             runs.append(self.observe(failure, failure.schedule, len(runs)))
         objections = [*self._check_limits(failure, [*outages.values()], runs), *self._check_invariants(failure, outages)]
         account = Account(checked=[*spec.limits, *[invariant.name for invariant in spec.invariants]])
+        versions = check_skew(spec.plane, failure.schedule)
+        account.extend(versions.coverage)
+        objections += [_Objection(VERSION_SKEW, None, [], *skew) for skew in versions.skews]
         if unread := [*spec.unmodelled, *spec.unresolved]:
             account.gaps.append(Gap(GapKind.UNREAD, shortened(f"not modelled: {'; '.join(unread)}")))
         account.findings += [Finding(LEADER, text) for text in list_split_elections(spec.plane)]
@@ -202,6 +206,7 @@ class Checker:
             not_modelled=[*unread, *spec.omitted],
             layout=summarize_plane(spec) if with_layout else None,
             operators=spec.plane.operators,
+            versions=[f"1.{minor}" for minor in list_minors(spec.plane)],
             degraded=[*list_defects(spec.plane)],
             accepted=spec.accepted.get(failure.name) if any(finding.excuse for finding in account.findings) else None,
         )

@@ -8,7 +8,12 @@ from __future__ import annotations
 import re
 from typing import NamedTuple
 
+from kubeproof.conformance.failover.records import KUBELET, SERVING
 from kubeproof.impl.release import MIXED, SUPPORTED, Older, Release
+
+VERSIONED = (*SERVING, KUBELET)
+"""The components that have a version of Kubernetes."""
+UNKNOWN = "unknown"
 
 
 class Version(NamedTuple):
@@ -38,10 +43,23 @@ def parse_version(given: str | float | None, distribution: str | None = None) ->
     version = Version(distribution=distribution or "kubeadm")
     if given is None:
         return version
+    try:
+        minor = parse_minor(given)
+    except ValueError:
+        return version._replace(release=Release.parse(given).api)
+    oldest = int(SUPPORTED[0].partition(".")[2])
+    return Version(Release.parse(f"1.{max(minor, oldest)}"), minor, version.distribution)
+
+
+def parse_minor(given: str | float) -> int:
+    """Return the minor number of a version. Raises ValueError."""
     text = f"{given:.2f}" if isinstance(given, float) else given.strip()  # YAML drops a trailing zero.
     found = re.fullmatch(r"[vV]?1\.(\d{1,3})(\.(\d+|x))?([-+][\w.+-]+)?", text)
     if not found:
-        return version._replace(release=Release.parse(text).api)
-    minor = int(found[1])
-    oldest = int(SUPPORTED[0].partition(".")[2])
-    return Version(Release.parse(f"1.{max(minor, oldest)}"), minor, version.distribution)
+        raise ValueError("expected a version of Kubernetes, such as 1.35 or v1.35.2")
+    return int(found[1])
+
+
+def list_version_keys(host: str, component: str) -> tuple[str, ...]:
+    """Return the keys of `versions` that apply to a process. The first overrides the others."""
+    return f"{component} on {host}", host, component

@@ -91,6 +91,8 @@ class ExplorationPresenter(Presenter[ExplorationDetails]):
             return f"prevented by: {self.details.prevention}"
         if self.details.as_expected:
             return f"next: nothing to fix, as this scenario demonstrates the violation; {point_to_help(self.result)}"
+        if self.details.searches and not any(search.property for search in self.details.searches):
+            return "next: correct that in your files, and explore them again"
         return "next: change the system or its settings so that these steps cannot happen, and explore it again"
 
     def format_text(self) -> list[str]:

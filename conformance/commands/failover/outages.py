@@ -14,7 +14,7 @@ from kubeproof.conformance.run.decision import Account, account_for, decide
 from kubeproof.conformance.run.details.failover import FailoverDetails, OutageTimes
 from kubeproof.conformance.run.gaps import GapKind
 from kubeproof.conformance.run.verdict import Result, Verdict
-from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
+from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count, join_with_and
 
 HEADS = {
     "api-writes": "API writes",
@@ -41,7 +41,8 @@ def format_cluster(results: Sequence[Result]) -> list[str]:
         return others
     verdict, outcome = summarize_cluster(results)
     seconds = sum(result.seconds for result in results)
-    figures = f"{format_count(len(rows), 'failure')}, Kubernetes {rows[0].release}, {seconds:.2f} s"
+    versions = join_with_and(rows[0].versions or [rows[0].release])
+    figures = f"{format_count(len(rows), 'failure')}, Kubernetes {versions}, {seconds:.2f} s"
     heading = f"{results[0].subject}  ({figures})  {outcome}".rstrip()
     # No cell stands for these, such as a required property that was not checked.
     unchecked = dict.fromkeys(

@@ -12,6 +12,7 @@ from kubeproof.conformance.failover.merging.endpoints import choose_endpoint, ov
 from kubeproof.conformance.failover.merging.machines import Inventory
 from kubeproof.conformance.failover.merging.members import place_members, resolve_members
 from kubeproof.conformance.failover.merging.processes import FlagTable, require_distinct_flags
+from kubeproof.conformance.failover.merging.versions import find_oldest_server, merge_versions
 from kubeproof.conformance.failover.readers.addresses import LOCALHOST, is_name, parse_host
 from kubeproof.conformance.failover.readers.facts import Facts, Machine, Tree, Value, add_source, strip_sources
 from kubeproof.conformance.failover.readers.talos import KUBE_PRISM
@@ -48,6 +49,8 @@ def build_long_form(given: Description, written: Field, facts: Facts, release: s
         tree[ETCD] = _locate(written.get(ETCD))
     elif ETCD in tree:
         given = structs.replace(given, etcd="managed")
+    if "release" not in stated and (oldest := find_oldest_server(facts)):
+        tree["release"] = oldest
     version = _choose_version(tree, stated, facts)
     inventory = Inventory(given, written, facts)
     table = FlagTable(inventory, given, written, facts, version)
@@ -60,6 +63,7 @@ def build_long_form(given: Description, written: Field, facts: Facts, release: s
         name: _describe_machine(machine) | _describe_processes(machine, inventory, table, facts, given)
         for name, machine in inventory.machines.items()
     }
+    tree["versions"] = merge_versions(inventory, facts, stated, version)
     _hoist_common(tree)
     for name, texts in given.unread.items():
         facts.gaps.setdefault(name, dict.fromkeys(texts))

@@ -75,7 +75,7 @@ def read_all(facts: Facts, nodes: Sequence[Field], pods: Sequence[Field]) -> Non
             _read_health(facts, pod, component)
             hosts.setdefault(component, set()).add(name)
     for node in nodes:
-        facts.add_version(node.get("status", "nodeInfo", "kubeletVersion"))
+        _read_version(facts, node)
     _place_processes(facts, hosts)
 
 
@@ -100,6 +100,16 @@ def _read_node(facts: Facts, node: Field) -> None:
         if arguments := node.get("metadata", "annotations", f"{distribution}.io/node-args"):
             facts.keys["distribution"] = Value(distribution, arguments.source)
             k3s.read_node_arguments(facts, arguments, machine)
+
+
+def _read_version(facts: Facts, node: Field) -> None:
+    """Read the version of a kubelet. In k3s and RKE2, the same program brings the other components of its node."""
+    machine = facts.running[node.get("metadata", "name").text]
+    version = node.get("status", "nodeInfo", "kubeletVersion")
+    components = [KUBELET]
+    if any(f"+{distribution}" in version.text for distribution in k3s.SIGNS):
+        components += [component for component in SERVING if component in machine.runs]
+    facts.add_version(version, machine.name, components)
 
 
 def _get_readiness(owner: Field) -> str:
@@ -164,8 +174,10 @@ def _read_container(facts: Facts, component: str, container: Field, node: str) -
         if "config-file" in flags and GENERATED.fullmatch(flags["config-file"].text):
             del flags["config-file"]
             extent = Extent.PART
-    else:
+    elif "emulated-version" in flags:  # Its image does not tell how it behaves.
         facts.add_version(container.get("image"))
+    else:
+        facts.add_version(container.get("image"), node, [component])
     advertised = flags.get("advertise-address") or flags.get("advertise-client-urls")
     own = parse_hosts(advertised.text) if advertised else []
     if node in facts.running:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from enum import Enum, auto
 from typing import Any, NamedTuple
@@ -130,6 +130,8 @@ class Facts:
     """The static pods of balancers and of keepalived, whose settings are in other files."""
     keys: Tree = field(default_factory=dict)
     """The keys of our own file that need no resolution, such as `release`."""
+    versions: dict[tuple[str, str], Value] = field(default_factory=dict)
+    """The versions that processes run, by machine and component. An empty name stands for all machines."""
     embedded: list[Text] = field(default_factory=list)
     """The files inside other files that are still to be read."""
     recognised: list[Source] = field(default_factory=list)
@@ -154,10 +156,15 @@ class Facts:
             flags = {name: flag for name, flag in flags.items() if name in KUBELET_FLAGS}
         self.flag_sets.append(FlagSet(component, flags, extent, machine))
 
-    def add_version(self, version: Field) -> None:
-        """Note the version of Kubernetes in a field, which may be an image. The first one counts."""
-        if found := re.search(r"(?:^v?|:v)(\d+\.\d+(\.\d+)?([-+](k3s|rke2r)\d+)?)", version.text):
-            self.keys.setdefault("release", Value(f"v{found[1].replace('-', '+')}", version.source))
+    def add_version(self, version: Field, machine: str = "", components: Iterable[str] = ()) -> None:
+        """Note the version of Kubernetes in a field, which may be an image. Without components, it is an installer's goal."""
+        found = re.search(r"(?:^v?|:v)(1\.\d{1,3}(\.\d+)?([-+](k3s|rke2r)\d+)?)", version.text)
+        if not found:
+            return
+        value = Value(f"v{found[1].replace('-', '+')}", version.source)
+        self.keys.setdefault("release", value)
+        for component in components:
+            self.versions.setdefault((machine, component), value)
 
     def add_api_address(self, address: Field) -> None:
         """Note the address that clients use, if a field has one."""

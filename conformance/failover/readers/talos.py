@@ -66,7 +66,7 @@ def _read_configuration(facts: Facts, document: Field) -> None:
             _read_component(facts, component, cluster.get(key), Extent.WHOLE if is_whole else Extent.PATCH, machine.name)
     if own.get("type") or own.get("controlPlane"):
         facts.configured.append(machine)
-    facts.add_version(own.get("kubelet", "image"))
+    facts.add_version(own.get("kubelet", "image"), machine.name, [KUBELET])
     facts.add_flags(KUBELET, own.get("kubelet", "extraArgs").read_entries(), machine=machine.name)
     kubeadm.read_kubelet(facts, own.get("kubelet", "extraConfig"), machine.name)
     facts.add_api_address(cluster.get("controlPlane", "endpoint"))
@@ -83,7 +83,7 @@ def _read_configuration(facts: Facts, document: Field) -> None:
 
 def _read_component(facts: Facts, component: str, section: Field, extent: Extent, machine: str) -> None:
     if component != ETCD:
-        facts.add_version(section.get("image"))
+        facts.add_version(section.get("image"), machine, [component])
     if component == SCHEDULER:
         kubeadm.read_scheduler(facts, section.get("config"), machine)
     if section.get("enabled").text == "false":

@@ -14,9 +14,10 @@ from kubeproof.conformance.failover.plane import Plane
 from kubeproof.conformance.failover.readers.facts import ENDPOINT_TIMERS, TRACK_SCRIPT
 from kubeproof.conformance.failover.records import ELECTED, ENDPOINT, ETCD
 from kubeproof.conformance.failover.search.reading import ClusterFiles
+from kubeproof.conformance.failover.skew import list_minors
 from kubeproof.conformance.systems.kubernetes.model.failover.faults import EXTERNAL, STACKED
 from kubeproof.conformance.systems.kubernetes.model.failover.gates import CONSISTENCY, WATCH_LIST
-from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
+from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count, join_with_and
 from kubeproof.impl.control_plane.cluster import API_SERVER
 from kubeproof.impl.control_plane.names import CONTROLLER_MANAGER, SCHEDULER
 
@@ -48,6 +49,9 @@ def translate_plane(cluster: ClusterFiles) -> PlaneModel:
     modelled.gaps += _list_unelected(plane)
     if any(name == GATES_FLAG for name, _ in cluster.gaps):
         _read_gates(cluster, modelled)
+    if others := [f"1.{minor}" for minor in list_minors(plane) if minor != plane.version.minor]:
+        modelled.summary += f", with processes of {join_with_and(others)}"
+        modelled.reductions.append(f"the controllers of all versions are searched as those of {plane.version.label}")
     if plane.version.label != plane.release.label:
         modelled.reductions.append(f"Kubernetes {plane.version.label} is searched as {plane.release}, the oldest modelled")
     return modelled

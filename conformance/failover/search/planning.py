@@ -13,7 +13,9 @@ from msgspec.structs import replace
 from kubeproof.conformance.failover.search import invariants as of_invariants
 from kubeproof.conformance.failover.search.control_plane import PlaneModel, translate_plane
 from kubeproof.conformance.failover.search.reading import ClusterFiles
+from kubeproof.conformance.failover.skew import VERSION_SKEW, check_skew
 from kubeproof.conformance.run.decision import Account
+from kubeproof.conformance.run.findings import Finding
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.names import explain_unknown_value
@@ -81,6 +83,10 @@ def plan_searches(cluster: ClusterFiles, scenario: Scenario, stated: Collection[
     plan = SearchPlan(modelled, reductions=[*modelled.reductions])
     plan.account.gaps += [Gap(GapKind.UNREAD, f"not modelled: {text}") for text in modelled.gaps]
     plan.account.gaps += [Gap(GapKind.UNREAD, text) for name, text in cluster.gaps if name == "workloads"]
+    if cluster.plane:
+        versions = check_skew(cluster.plane)
+        plan.account.extend(versions.coverage)
+        plan.account.findings += [Finding(VERSION_SKEW, f"{skew.cause}: {skew.fix}") for skew in versions.skews]
     if cluster.left_out:
         plan.account.gaps.append(report_left_out(cluster.left_out))
     base = _apply_settings(scenario, modelled.settings, stated)

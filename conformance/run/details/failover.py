@@ -135,3 +135,5 @@ class FailoverDetails(Details):
     """The user's reason, which may be empty, for accepting the excesses of this failure; null if there are none or they count."""
     layout: PlaneLayout | None = None
     """The control plane, in the first result of each cluster."""
+    versions: list[str] = field(default_factory=list)
+    """The minor versions that its processes are known to run, the oldest first."""

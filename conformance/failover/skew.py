@@ -1,0 +1,149 @@
+"""Checks Kubernetes' version skew policy (https://kubernetes.io/releases/version-skew-policy/).
+
+A client is compared with every API server that its address leads to, since a failover can take it to any of them.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import NamedTuple
+
+from kubeproof.conformance.failover.caveats import name_some
+from kubeproof.conformance.failover.faults import Schedule
+from kubeproof.conformance.failover.plane import Plane
+from kubeproof.conformance.failover.records import ELECTED, KUBELET, Health, Process
+from kubeproof.conformance.failover.upgrades import list_stages
+from kubeproof.conformance.failover.versions import VERSIONED
+from kubeproof.conformance.run.decision import Account
+from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
+from kubeproof.impl.control_plane.cluster import API_SERVER
+
+VERSION_SKEW = "version-skew"
+LOCAL_KUBELET_SINCE = 33
+"""Since this version, kubeadm points the kubelet of a control-plane node to its own API server (ControlPlaneKubeletLocalMode)."""
+LONG_KUBELET_LAG_SINCE = 25
+"""An older kubelet may lag by only two minor versions."""
+
+
+class Skew(NamedTuple):
+    """A breach of the policy, and what to do about it."""
+
+    cause: str
+    fix: str
+
+
+class SkewCheck(NamedTuple):
+    """What the policy says about a cluster."""
+
+    skews: list[Skew]
+    coverage: Account
+    """Whether the policy was checked. It says nothing about a cluster that has a single version."""
+
+
+def check_skew(plane: Plane, schedule: Schedule = ()) -> SkewCheck:
+    """Check a cluster as it is, and after each step of a schedule. Only the first stage with a breach is reported."""
+    coverage = Account()
+    before = plane
+    for step, stage in list_stages(plane, schedule):
+        skews = [*_list_leaps(before, stage), *_list_skews(stage)]
+        if skews:
+            prefix = f"after the step `{step}`, " if step else ""
+            return SkewCheck([skew._replace(cause=prefix + skew.cause) for skew in skews], coverage)
+        if step or len(list_minors(stage)) > 1:
+            coverage.checked = [VERSION_SKEW]
+            for reason in _list_unknown(stage):
+                coverage.outside.setdefault(VERSION_SKEW, reason)
+        before = stage
+    return SkewCheck([], coverage)
+
+
+def list_minors(plane: Plane) -> list[int]:
+    """Return the minor versions that some process is known to have."""
+    return sorted({minor for component in VERSIONED for minor in _group_by_version(plane, component)})
+
+
+def _list_unknown(plane: Plane) -> Iterator[str]:
+    for component in VERSIONED:
+        if hosts := [process.host for process in _list_present(plane, component) if process.minor is None]:
+            yield f"the version of {component} on {name_some(hosts)} is not in the input (write it in `versions`)"
+
+
+def _list_skews(plane: Plane) -> Iterator[Skew]:
+    """Yield the breaches among the processes whose versions are known."""
+    servers = {minor: [server.host for server in own] for minor, own in _group_by_version(plane, API_SERVER).items()}
+    if servers and max(servers) - min(servers) > 1:
+        yield _explain_servers(servers)
+    for component in (*ELECTED, KUBELET):
+        for minor, clients in _group_by_version(plane, component).items():
+            for server_minor, hosts in servers.items():
+                if 0 <= server_minor - minor <= _get_allowed_lag(component, minor):
+                    continue
+                pairs = [(client.host, host) for client in clients for host in _list_reachable(plane, client) if host in hosts]
+                if pairs:
+                    yield _explain_client(component, minor, server_minor, pairs)
+
+
+def _list_leaps(before: Plane, after: Plane) -> Iterator[Skew]:
+    """Yield the API servers that skip a minor version, which not even a single one may do."""
+    for old in before.list_processes(API_SERVER):
+        new = after.get(old.host, API_SERVER)
+        if new and new.minor and old.minor and new.minor > old.minor + 1:
+            yield Skew(
+                f"{API_SERVER} on {old.host} goes from 1.{old.minor} to 1.{new.minor}, "
+                "but the version skew policy lets it skip no minor version",
+                f"upgrade the cluster to 1.{old.minor + 1} first",
+            )
+
+
+def _list_present(plane: Plane, component: str) -> list[Process]:
+    """Return the processes on machines that respond. One that is down counts, since its version may be the reason."""
+    return [process for process in plane.list_processes(component) if process.health is not Health.UNREACHABLE]
+
+
+def _group_by_version(plane: Plane, component: str) -> dict[int, list[Process]]:
+    groups: dict[int, list[Process]] = {}
+    for process in _list_present(plane, component):
+        if process.minor is not None:
+            groups.setdefault(process.minor, []).append(process)
+    return groups
+
+
+def _get_allowed_lag(component: str, minor: int) -> int:
+    if component != KUBELET:
+        return 1
+    return 3 if minor >= LONG_KUBELET_LAG_SINCE else 2
+
+
+def _list_reachable(plane: Plane, client: Process) -> tuple[str, ...]:
+    backends = plane.get_endpoint(client).backends
+    if client.component == KUBELET and client.host in backends:
+        distribution = plane.version.distribution
+        if distribution in ("k3s", "rke2") or (distribution == "kubeadm" and (client.minor or 0) >= LOCAL_KUBELET_SINCE):
+            return (client.host,)
+    return backends
+
+
+def _explain_servers(servers: dict[int, list[str]]) -> Skew:
+    oldest = min(servers)
+    newest = max(servers)
+    return Skew(
+        f"{API_SERVER} is 1.{newest} on {name_some(servers[newest])} and 1.{oldest} on {name_some(servers[oldest])}, "
+        "but the version skew policy allows only one minor version between API servers",
+        f"bring all API servers to 1.{oldest + 1} before any runs 1.{oldest + 2}",
+    )
+
+
+def _explain_client(component: str, minor: int, server_minor: int, pairs: list[tuple[str, str]]) -> Skew:
+    clients = name_some([*dict.fromkeys(client for client, _ in pairs)])
+    servers = name_some([*dict.fromkeys(server for _, server in pairs)])
+    reach = f"{component} 1.{minor} on {clients} can reach {API_SERVER} 1.{server_minor} on {servers}"
+    if minor > server_minor:
+        return Skew(
+            f"{reach}, but the version skew policy allows no {component} that is newer than its API server",
+            f"upgrade {API_SERVER} on {servers} before {component} on {clients}",
+        )
+    lag = format_count(_get_allowed_lag(component, minor), "minor version")
+    return Skew(
+        f"{reach}, but the version skew policy allows it to be only {lag} older",
+        f"upgrade {component} on {clients} before {API_SERVER} on {servers}",
+    )

@@ -1,0 +1,112 @@
+"""The version skew policy, with the examples of its page as the oracle."""
+
+import json
+
+import pytest
+
+from kubeproof.conformance.failover.describing import format_description
+from kubeproof.conformance.failover.reading import read_spec
+from kubeproof.conformance.failover.result import check_failover
+from kubeproof.conformance.failover.skew import VERSION_SKEW, check_skew
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.verdict import InvalidInput, Verdict
+from tests.commands import run
+from tests.conformance.failover.clusters import BALANCER, MANAGER, SCHEDULER, check, read, write
+
+SERVER = "kube-apiserver"
+SHARED = BALANCER | {"used-by": [MANAGER, SCHEDULER]}
+
+
+@pytest.mark.parametrize(
+    ("servers", "component", "supported"),
+    [
+        ((35, 35), MANAGER, [34, 35]),
+        ((35, 35), SCHEDULER, [34, 35]),
+        ((35, 34), MANAGER, [34]),
+        ((35, 35), "kubelet", [32, 33, 34, 35]),
+        ((35, 34), "kubelet", [32, 33, 34]),
+        ((27, 27), "kubelet", [25, 26, 27]),
+        ((28, 28), "kubelet", [25, 26, 27, 28]),
+        ((35, 33), "kubelet", []),
+    ],
+)
+def test_the_supported_versions_are_those_of_the_policy(tmp_path, servers, component, supported):
+    newest, oldest = servers
+
+    def is_supported(minor):
+        versions = {f"{SERVER} on cp-1": f"1.{newest}", component: f"1.{minor}"}
+        return not check_skew(read(tmp_path, release=f"1.{oldest}", versions=versions, endpoint=SHARED).plane).skews
+
+    assert [*filter(is_supported, range(newest - 4, newest + 2))] == supported
+
+
+def test_a_newer_manager_may_use_its_own_server_but_no_balancer(tmp_path):
+    keys = {"versions": {"cp-1": "1.35"}, "failures": ["machine"]}
+    (local,) = check(tmp_path, **keys)
+    assert local.details.properties[VERSION_SKEW] is Verdict.HOLDS
+    assert local.details.versions == ["1.34", "1.35"]
+    (balanced,) = check(tmp_path, endpoint=SHARED, **keys)
+    assert balanced.property == VERSION_SKEW
+    assert f"{MANAGER} 1.35 on cp-1 can reach {SERVER} 1.34 on cp-2 and cp-3" in balanced.message
+
+
+def test_the_kubelet_of_an_older_kubeadm_uses_the_balancer(tmp_path):
+    (skew,) = check_skew(read(tmp_path, release="1.30", versions={"cp-1": "1.31"}).plane).skews
+    assert skew.fix == f"upgrade {SERVER} on cp-2 and cp-3 before kubelet on cp-1"
+
+
+def test_a_manager_has_the_defaults_of_its_own_version(tmp_path):
+    plane = read(tmp_path, release="1.31", versions={"cp-1": "1.32"}).plane
+    assert [own.timers.controllers.node_monitor_grace_period for own in plane.list_processes(MANAGER)] == [50, 40, 40]
+
+
+@pytest.mark.parametrize("versions", [{"cp-9": "1.35"}, {"etcd": "1.35"}, {f"{SERVER} on worker-1": "1.35"}, {"cp-1": "new"}])
+def test_a_wrong_entry_is_invalid(tmp_path, versions):
+    with pytest.raises(InvalidInput, match=r"versions.*expected"):
+        read(tmp_path, versions=versions)
+
+
+def write_dump(folder, kubelets, servers=()):
+    items = []
+    for number, version in enumerate(kubelets):
+        labels = {"node-role.kubernetes.io/control-plane": "", "node-role.kubernetes.io/etcd": "true"}
+        status = {"nodeInfo": {"kubeletVersion": version}}
+        items.append({"apiVersion": "v1", "kind": "Node", "metadata": {"name": f"m{number}", "labels": labels}, "status": status})
+    for number, version in enumerate(servers):
+        for component in (SERVER, MANAGER, SCHEDULER):
+            owner = {"apiVersion": "v1", "kind": "Node", "name": f"m{number}", "uid": "1", "controller": True}
+            metadata = {"name": f"{component}-m{number}", "namespace": "kube-system", "ownerReferences": [owner]}
+            spec = {"nodeName": f"m{number}", "containers": [{"name": component, "image": f"{component}:{version}"}]}
+            items.append({"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": spec})
+    (folder / "dump.json").write_text(json.dumps({"apiVersion": "v1", "kind": "List", "items": items}))
+    (folder / "rest.yaml").write_text("endpoint: balancer\nfailures: [machine]\n")
+    return [str(folder / "dump.json"), str(folder / "rest.yaml")]
+
+
+@pytest.mark.parametrize(
+    ("kubelets", "servers", "release", "verdict"),
+    [
+        (["v1.34.1"] * 3, ["v1.36.0", "v1.34.1", "v1.34.1"], None, Verdict.VIOLATED),
+        (["v1.34.1"] * 3, ["v1.36.0", "v1.34.1", "v1.34.1"], "1.36", Verdict.VIOLATED),
+        (["v1.34.1"] * 3, ["v1.36.0", "latest", "v1.34.1"], None, Verdict.VIOLATED),
+        (["v1.34.1"] * 3, ["v1.35.0", "v1.34.1", "v1.34.1"], None, Verdict.HOLDS),
+        (["v1.34.1"] * 3, ["v1.35.0", "latest", "v1.34.1"], None, None),
+        (["v1.34.1"] * 3, ["v1.34.2"] * 3, "1.36", None),
+        (["v1.34.1", "v1.36.0", "v1.36.0"], [], None, None),
+        (["v1.34.1+k3s1", "v1.36.0+k3s1", "v1.36.0+k3s1"], [], None, Verdict.VIOLATED),
+    ],
+)
+def test_a_dump_and_its_description_have_the_version_of_each_process(tmp_path, kubelets, servers, release, verdict):
+    paths = write_dump(tmp_path, kubelets, servers)
+    described = tmp_path / "described.yaml"
+    described.write_text("\n".join(format_description(read_spec(paths, Limits(), release))))
+    for files in (paths, [str(described)]):
+        (result,) = check_failover(files, Limits(), seeds=0, release=release)
+        assert result.details.properties.get(VERSION_SKEW) is verdict
+
+
+@pytest.mark.long
+def test_the_search_reports_a_skew(tmp_path):
+    done = run(["explore", "failover", write(tmp_path, versions={"cp-1": "1.36"}), "--set", "fault=crash"], tmp_path)
+    assert done.returncode == 1
+    assert "is 1.36 on cp-1 and 1.34 on cp-2 and cp-3" in " ".join(done.stdout.split())
