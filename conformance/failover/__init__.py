@@ -7,6 +7,7 @@
     periods  servers  routing  bounds           the longest outages of etcd, API servers, their clients and leaders
     replacement  workloads  spare_nodes         when pods are replaced, and whether they find a node at all
     simulation  simulated_plane                 the same faults on impl/control_plane, for typical times and to witness an excess
+    simulated_steps  simulated_members          maintenance in that simulation, on the members of its Raft
     addresses  idling                           the further processes of that simulation
     skew  upgrades                              the version skew policy, before and during an upgrade
     outages  result                             both times of each outage, and the entry point

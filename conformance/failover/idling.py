@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from typing import Any
 
 from kubeproof.conformance.systems.kubernetes.outages import has_majority
@@ -61,4 +61,7 @@ class QuiescentMember(EtcdProcess):
                     other.member.log.last_index(),
                     other.member.server.kv.store.revision,
                 )
-        return has_majority(len(views), len(self.cluster)) and len({*views.values()}) == 1 and views[self.id][0] in views
+        return len({*views.values()}) == 1 and views[self.id][0] in views and self._is_quorum(views)
+
+    def _is_quorum(self, ids: Collection[int]) -> bool:
+        return has_majority(len(ids), len(self.cluster))

@@ -11,13 +11,15 @@ from typing import NamedTuple
 
 from kubeproof.conformance.failover import records
 from kubeproof.conformance.failover.addresses import ElectedAddress, Keepalived, ServiceProxy, Session
-from kubeproof.conformance.failover.faults import Fault, Manner, Schedule
+from kubeproof.conformance.failover.faults import Fault, Manner, Schedule, list_steps
 from kubeproof.conformance.failover.idling import LeanApiServer, QuiescentMember
 from kubeproof.conformance.failover.plane import Plane
 from kubeproof.conformance.failover.records import ELECTED, ENDPOINT, ETCD, KUBELET, Endpoint, Health, Vrrp
 from kubeproof.conformance.failover.routing import get_warning_seconds
 from kubeproof.conformance.failover.servers import STORAGE_WAIT_S
+from kubeproof.conformance.failover.simulated_members import ChangingMember
 from kubeproof.conformance.failover.spec import API_WRITES, SERVICE_WRITES
+from kubeproof.conformance.failover.steps import Action
 from kubeproof.impl.apiserver.server_endpoints import VALID_S
 from kubeproof.impl.client import candidate
 from kubeproof.impl.client.manager import ControllerManager
@@ -88,6 +90,9 @@ class SimulatedPlane(Unobserved):
         """When each API server ends if it has no etcd until then."""
         self._nodes = {f"node-{number}": fault for number, fault in enumerate(goal.faults, 1)}
         self._processes: dict[tuple[str, str], Process] = {}
+        self._steps = list_steps(schedule)
+        self._created = {step.host for step in self._steps if step.action is Action.CREATE}
+        self._unstarted = {(process.host, process.component) for process in plane.processes if process.host in self._created}
         self._members = self._add_members()
         self._servers = self._add_servers()
         self._balancers: dict[Endpoint, Balancer] = {}
@@ -114,7 +119,8 @@ class SimulatedPlane(Unobserved):
         """After those of an order, put first the machine on which a component fails, or else one on which anything does."""
         own = [host for fault in self._schedule for host in fault.hosts if fault.hits(host, component)]
         others = [host for fault in self._schedule for host in fault.hosts]
-        return [host for host in dict.fromkeys([*order, *own, *others, *hosts]) if host in hosts]
+        ordered = [host for host in dict.fromkeys([*order, *own, *others, *hosts]) if host in hosts]
+        return sorted(ordered, key=self._created.__contains__)
 
     def _list_records(self, component: str) -> list[records.Process]:
         by_host = {process.host: process for process in self._plane.list_processes(component)}
@@ -126,12 +132,14 @@ class SimulatedPlane(Unobserved):
 
     def _add_members(self) -> dict[str, QuiescentMember]:
         numbered = dict(enumerate(self._list_records(ETCD), 1))
-        peers = [Member(id_, f"etcd-{id_}", (f"https://etcd-{id_}:2380",)) for id_ in numbered]
+        founders = [id_ for id_, record in numbered.items() if record.host not in self._created]
+        peers = [Member(id_, f"etcd-{id_}", (f"https://etcd-{id_}:2380",)) for id_ in founders]
+        kind = ChangingMember if self._steps else QuiescentMember
         members = {}
         for id_, record in numbered.items():
             tick_ms = max(1, round(1000 * record.timers.etcd_election / ELECTION_TICKS))
             options = MemberOptions(ServerOptions(StoreOptions(election_timeout_ms=ELECTION_TICKS * tick_ms)), tick_ms=tick_ms)
-            member = QuiescentMember(id_, Machine(self._world, record.host), self._connections, options, peers)
+            member = kind(id_, Machine(self._world, record.host), self._connections, options, peers)
             members[record.host] = self._processes[record.host, ETCD] = member
         for member in members.values():
             member.cluster = [*members.values()]
@@ -283,6 +291,7 @@ class SimulatedPlane(Unobserved):
 
     def _elect(self, groups: Sequence[Sequence[Elected | Session]]) -> None:
         """Let the first candidate of each group lead that can, and start the others at random phases."""
+        groups = [[process for process in group if process.machine.name not in self._created] for group in groups]
         for turn in range(max(map(len, groups), default=0)):
             starting = [group[turn] for group in groups if turn < len(group) and not any(process.leads for process in group)]
             for process in starting:
@@ -338,6 +347,7 @@ class SimulatedPlane(Unobserved):
 
     def _is_lost(self, host: str) -> bool:
         is_hit = any(fault.component is None and host in fault.hosts for fault in self._active)
+        is_hit |= (host, ENDPOINT) in self._unstarted
         return is_hit or Health.UNREACHABLE in (self._get_health(host, ENDPOINT), self._get_health(host, API_SERVER))
 
     def _is_cut(self, host: str, component: str) -> bool:
@@ -352,7 +362,9 @@ class SimulatedPlane(Unobserved):
                 continue
             host = self._connections.processes[server.store].machine.name
             starts = [fault.start for fault in self._active if fault.manner.drops_packets and fault.hits(host, ETCD)]
-            if starts and (server.api is None or self._now >= min(starts) + patience_s):
+            is_silent = starts and (server.api is None or self._now >= min(starts) + patience_s)
+            # The client of etcd repeats a request that a learner rejects on the next member.
+            if is_silent or self._members[host].is_learner:
                 self._connections.reset(server.name, server.store)
 
     def _seek_stalled_members(self) -> None:
@@ -372,8 +384,9 @@ class SimulatedPlane(Unobserved):
         elif isinstance(process, Session):
             process.resign()
         elif isinstance(process, EtcdProcess) and process.member:
-            others = [member.id for member in self._members.values() if member.is_running and member is not process]
-            if others and process.member.server.leadership.leader == process.id:
+            voters = [member for member in self._members.values() if member.is_running and not member.is_learner]
+            others = [member.id for member in voters if member is not process]
+            if others and process.is_leader:
                 process.member.transfer_leadership(others[-1])
             self._world.after(HANDOVER_MS, process.crash)
         else:
@@ -406,8 +419,7 @@ class SimulatedPlane(Unobserved):
     def _find_leader(self, component: str | None) -> tuple[str, ...]:
         if component and component != ETCD:
             return tuple(host for host, process in self._candidates.get(component, {}).items() if process.leads)[-1:]
-        members = self._members.items()
-        return tuple(host for host, own in members if own.member and own.member.server.leadership.leader == own.id)[-1:]
+        return tuple(host for host, member in self._members.items() if member.is_leader)[-1:]
 
     def _restart(self, host: str, component: str) -> None:
         self._start_after(self._plane.durations.restart, host, component)
@@ -423,7 +435,7 @@ class SimulatedPlane(Unobserved):
         process = self._processes[host, component]
         for balancer in self._balancers.values():
             balancer.stopping.discard(process.name)
-        if self._get_health(host, component) is Health.UP:
+        if self._get_health(host, component) is Health.UP and (host, component) not in self._unstarted:
             process.start()
 
     def _probe_liveness(self) -> None:

@@ -19,7 +19,8 @@ from kubeproof.conformance.failover.faults import Fault, Schedule
 from kubeproof.conformance.failover.periods import Period, unite
 from kubeproof.conformance.failover.plane import Plane
 from kubeproof.conformance.failover.records import ENDPOINT, ETCD, Endpoint, Health, Timers
-from kubeproof.conformance.failover.simulated_plane import STEP_S, Goal, SimulatedPlane
+from kubeproof.conformance.failover.simulated_plane import STEP_S, Goal
+from kubeproof.conformance.failover.simulated_steps import MaintainedPlane
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.impl.apiserver.messages import Response
 from kubeproof.impl.client import candidate
@@ -35,6 +36,8 @@ IN_FLIGHT_S = 0.15
 MEAN_RETRY = 1.6
 """client-go waits for 1 to 2.2 retry periods."""
 MOMENTS_MAX = 30
+AFTER_STEP_S = 30.0
+"""A run may last so long after a step, even if the bounds expect no outage from it."""
 
 
 class Observation(NamedTuple):
@@ -47,6 +50,8 @@ class Observation(NamedTuple):
     heartbeats: dict[Fault, list[float]]
     takeovers: list[float]
     """When the controller manager got a new leader."""
+    refused: list[Fault]
+    """The steps that etcd has rejected, or not confirmed in time."""
 
 
 def compute_read_chance(candidates: int) -> float:
@@ -80,7 +85,7 @@ def _shrink(plane: Plane, schedule: Schedule) -> Plane:
     return replace(plane, processes=tuple(processes))
 
 
-class _Simulation(SimulatedPlane):
+class _Simulation(MaintainedPlane):
     """Runs a plane through its faults, and observes the responses of its API servers."""
 
     def __init__(self, plane: Plane, schedule: Schedule, goal: Goal, seed: int) -> None:
@@ -90,7 +95,7 @@ class _Simulation(SimulatedPlane):
         self._read_leases: set[str] = set()
         """Those that a candidate without a fault has read since their last renewal."""
         self._tainted: set[str] = set()
-        self._seen = Observation({}, {fault: [] for fault in goal.faults}, {fault: [] for fault in goal.faults}, [])
+        self._seen = Observation({}, {fault: [] for fault in goal.faults}, {fault: [] for fault in goal.faults}, [], [])
         self._doomed = {self._processes[key].name for fault in schedule for key in self._list_hit(fault)}
 
     def run(self, limits: Limits) -> Observation:
@@ -101,15 +106,16 @@ class _Simulation(SimulatedPlane):
         lead_s = max((seconds for seconds, _, _, _ in warnings), default=0.0)
         self._zero_ms = self._world.now_ms + round(1000 * lead_s)
         for fault in self._schedule:
-            if fault.start + lead_s > STEP_S:
+            if fault.start + lead_s > STEP_S and not fault.step:
                 self._at(fault.start - STEP_S, self._write_all)
             if fault.start > 2 * STEP_S and self._goal.is_unlucky:
                 self._at(fault.start - 2 * STEP_S, self._reconnect)
-            self._at(fault.start, self._inject, fault)
+            self._plan(fault)
         for seconds, fault, balancer, server in warnings:
             self._at(fault.start - seconds, balancer.stopping.add, server)
         self._pass(lead_s + 0.05)
-        while self._now < self._goal.horizon_s and not self._is_done():
+        horizon_s = max([self._goal.horizon_s, *[fault.start + AFTER_STEP_S for fault in self._schedule if fault.step]])
+        while self._now < horizon_s and not self._is_done():
             limits.check()
             start = self._find_last_start(self._now)
             for endpoint in dict.fromkeys(own for name, own in self._probed.items() if not self._has_recovered(name, start)):
@@ -118,9 +124,11 @@ class _Simulation(SimulatedPlane):
             if self._goal.is_unlucky:
                 self._seek_stalled_members()
             self._probe_liveness()
+            self._update_backends()
             self._retire_candidates()
             self._pass(STEP_S)
-        return self._seen._replace(outages={name: self._list_outages(name) for name in self._goal.names})
+        outages = {name: self._list_outages(name) for name in self._goal.names}
+        return self._seen._replace(outages=outages, refused=self._administrator.refused)
 
     def _warm_up(self) -> None:
         """Start the first member and the first candidates ahead of the others, so that they are the leaders."""
@@ -208,7 +216,10 @@ class _Simulation(SimulatedPlane):
             self._seen.taints[self._nodes[name]].append(self._now)
 
     def _find_last_start(self, time: float) -> float:
-        return max((fault.start for fault in self._schedule if fault.start <= time), default=-inf)
+        starts = [*[fault.start for fault in self._schedule], *self._completions]
+        if self._administrator.is_busy:
+            starts.append(self._now)
+        return max((start for start in starts if start <= time), default=-inf)
 
     def _find_recovery(self, name: str, start: float) -> float:
         """Return the first success after a fault. One that was in flight does not count."""
@@ -227,4 +238,8 @@ class _Simulation(SimulatedPlane):
         )
 
     def _list_outages(self, name: str) -> list[Period]:
-        return unite(Period(fault.start, self._find_recovery(name, fault.start)) for fault in self._schedule)
+        periods = [Period(fault.start, self._find_recovery(name, fault.start)) for fault in self._schedule if not fault.step]
+        # Most steps interrupt nothing, and the usual wait for the next request is no outage.
+        usual_s = STEP_S + (self._retry_ms / 1000 if name in self._candidates else STEP_S)
+        waits = [Period(time, self._find_recovery(name, time)) for time in self._completions]
+        return unite([*periods, *[wait for wait in waits if wait.length > usual_s]])

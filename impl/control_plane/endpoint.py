@@ -62,6 +62,8 @@ class Balancer(Process):
         """Tells whether a machine fails a ping."""
         self.stopping: set[str] = set()
         """The servers that fail their checks because they shut down (--shutdown-delay-duration), or their machines do."""
+        self.removed: set[str] = set()
+        """The servers that get no new connections whatever their checks say, since its configuration lacks them."""
         self._stream = machine.world.stream(self.name)
         self._turn = self._stream.below(len(servers))
         self._clients: dict[str, str] = {}
@@ -76,7 +78,8 @@ class Balancer(Process):
 
     def list_healthy(self) -> list[str]:
         """Return the servers that get new connections."""
-        return [name for name, failures in self._failures.items() if failures < self._endpoint.check_failures]
+        passing = [name for name, failures in self._failures.items() if failures < self._endpoint.check_failures]
+        return [name for name in passing if name not in self.removed]
 
     def connect(self, client: str) -> str | None:
         """Choose the server for a new connection, or refuse it."""
@@ -129,6 +132,12 @@ class Balancer(Process):
         if self._endpoint.closes_connections:
             self.close_connections(server)
 
+    def remove(self, server: str) -> None:
+        """Remove a server from its configuration."""
+        self.removed.add(server)
+        if self._endpoint.closes_connections:
+            self.close_connections(server)
+
     def close_connections(self, server: str | None = None) -> None:
         """Reset the connections to a server, or to all."""
         for client, name in [*self._clients.items()]:
@@ -144,7 +153,7 @@ def has_etcd(server: ApiServerProcess) -> bool:
 
 
 def is_serving(store: EtcdProcess, client: str) -> bool:
-    """Whether a member of etcd has a leader and a working disk, and a client reaches it."""
+    """Whether a member of etcd is a voter with a leader and a working disk, and a client reaches it."""
     if store.member is None or store.connections.is_silent(client, store.name) or store.sync_ms > 1000 * READINESS_S:
         return False
-    return bool(store.member.server.leadership.leader)
+    return bool(store.member.server.leadership.leader) and not store.is_learner

@@ -57,9 +57,19 @@ class EtcdProcess(Process):
         self._starts = 0
 
     @property
-    def endpoints(self) -> tuple[str, int]:
+    def endpoints(self) -> tuple[str | int, ...]:
         """Members have their ids among each other."""
         return self.name, self.id
+
+    @property
+    def is_leader(self) -> bool:
+        """Whether it runs, and takes itself for the leader."""
+        return self.member is not None and self.member.server.leadership.leader == self.id
+
+    @property
+    def is_learner(self) -> bool:
+        """Whether it runs as a learner, which rejects the requests of API servers."""
+        return self.member is not None and self.member.server.cluster.is_learner(self.id)
 
     def start(self) -> None:
         """Start it, or let it live if it was about to crash. It does not start from a disk that contradicts itself."""
@@ -71,11 +81,11 @@ class EtcdProcess(Process):
             self.crash()
 
     def begin(self) -> None:
-        """Start from the disk, or as a member of a new cluster."""
+        """Start from the disk, or as a member of a new cluster. Without either, it waits for the log of a leader."""
         self._starts += 1
         draw, first_id = lambda ticks: self._stream.between(ticks, 2 * ticks - 1), (self._number << 48) + (self._starts << 32)
         self.member = Member(self.id, self.options, self.disk, draw, self._is_connected, first_id)
-        if self.disk == Disk():
+        if self.disk == Disk() and self._members:
             self.member.bootstrap(self._members)
         self._callers: dict[int, tuple[str, int]] = {}
         self._watchers: dict[str, int] = {}
@@ -218,6 +228,9 @@ class EtcdProcess(Process):
         member.step(now_ms)
         self._work()
 
+    def _send_to_peer(self, message: Any) -> bool:
+        return self.connections.network.send(self.id, message.to, message)
+
     def _hand_over(self, member: Member) -> None:
         """Send messages, answers, and the events of watches."""
         self.applied(member.server.kv.store)
@@ -226,7 +239,7 @@ class EtcdProcess(Process):
                 late_ms = self.lateness.between(*LATE_MS)
                 self.machine.world.after(late_ms, self.connections.network.send, self.id, message.to, message)
                 continue
-            taken = self.connections.network.send(self.id, message.to, message)
+            taken = self._send_to_peer(message)
             if not isinstance(message, Message):
                 continue
             if message.type is MessageType.MsgSnap:

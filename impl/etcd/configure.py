@@ -102,7 +102,7 @@ def _check_add(member: Member, local: int, cluster: RaftCluster, consensus: Cons
 def _check_remove(id_: int, local: int, cluster: RaftCluster, consensus: Consensus) -> None:
     """Check a removal. A member that is not connected is not part of the active quorum, so it needs no quorum check."""
     cluster.check_remove(id_)
-    is_active = id_ == local or (cluster.member(id_) is not None and consensus.is_connected(id_))
+    is_active = id_ == local or (cluster.member(id_) is not None and consensus.is_active(id_))
     if cluster.is_learner(id_) or not is_active:
         return
     if _connected(local, cluster, consensus) - 1 < 1 + (len(cluster.voters) - 1) // 2:

@@ -32,8 +32,11 @@ class Consensus(Protocol):
     def match(self) -> Mapping[int, int]:
         """Return the index up to which each member's log is known to equal the leader's; empty if this member does not lead."""
 
-    def is_connected(self, member: int) -> bool:
+    def is_active(self, member: int) -> bool:
         """Whether messages from this member arrive (etcd rafthttp, ActiveSince)."""
+
+    def is_connected(self, member: int) -> bool:
+        """Whether they have done so for long enough to count on it (etcd isConnectedSince)."""
 
     @property
     def committed_index(self) -> int: ...

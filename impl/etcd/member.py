@@ -85,7 +85,7 @@ class Member:
         """Start from a disk. In a new cluster, `bootstrap` must follow. A member that joins starts from an empty disk."""
         self.id = id_
         self.options = options
-        self.is_connected = is_connected
+        self.is_connected = self.is_active = is_connected
         backend, self._snapshots = _opened(disk, options)
         self.server = EtcdServer(id_, options.server, backend, self, first_id)
         self._wal = WAL(WALState(disk.wal))
@@ -364,6 +364,7 @@ class Member:
         """Make the member with this state."""
         member = cls.__new__(cls)
         member.id, member.options, member.is_connected, member._draw = id_, options, is_connected, draw_election_timeout
+        member.is_active = is_connected
         member.server = EtcdServer.restore(id_, options.server, state.server, member, now_ms)
         member._snapshots = dict(state.snapshots)
         member._wal = WAL(state.wal)

@@ -56,6 +56,8 @@ class AtomicLog:
     def is_connected(self, _: int) -> bool:
         return True
 
+    is_active = is_connected
+
     @property
     def committed_index(self) -> int:
         return len(self.entries)

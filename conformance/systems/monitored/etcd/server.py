@@ -166,6 +166,8 @@ class Server:
         """Return whether a peer is up."""
         return member != self._server.id and member not in self._down
 
+    is_active = is_connected
+
     @property
     def committed_index(self) -> int:
         """The index of the last committed entry."""
