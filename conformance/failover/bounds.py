@@ -13,6 +13,7 @@ from functools import cache, cached_property
 from math import floor, inf
 from typing import NamedTuple
 
+from kubeproof.conformance.failover.coordinated import CoordinatedBounds
 from kubeproof.conformance.failover.faults import Fault, Schedule
 from kubeproof.conformance.failover.periods import (
     Period,
@@ -35,10 +36,16 @@ from kubeproof.conformance.failover.routing import (
     bound_service_misrouting,
     list_dead_backends,
 )
-from kubeproof.conformance.failover.servers import LATENCY_S, PAST_S, STALL_NOTICED_S, ServerBounds, bound_retransmission
+from kubeproof.conformance.failover.servers import (
+    LATENCY_S,
+    PAST_S,
+    STALL_NOTICED_S,
+    ServerBounds,
+    add_back_off,
+    bound_retransmission,
+)
 from kubeproof.conformance.systems.election.failover_time import Timing, compute_step_down_time, compute_takeover_time
 from kubeproof.impl.control_plane.cluster import API_SERVER
-from kubeproof.impl.control_plane.connection import BACKOFF_MAX_S
 
 
 class Route(NamedTuple):
@@ -126,10 +133,21 @@ class Bounds(ServerBounds):
         """For each elected component, the periods in which no leader may be able to renew its Lease."""
         return {name: self.blame_etcd(drop_past(self._bound_takeovers(name))) for name in (*ELECTED, *self.plane.operators)}
 
+    @cached_property
+    def _coordinated(self) -> dict[str, CoordinatedBounds]:
+        def bound_route(process: Process) -> list[Period]:
+            return self.bound_route(self.plane.get_endpoint(process)).outages
+
+        return {name: CoordinatedBounds(self, name, bound_route) for name in self.plane.coordinated}
+
     def doubt_leader(self, component: str) -> str:
         """Return why the candidates need luck to reach the API within their bounds, if they do."""
         doubts = [self.bound_route(process.endpoint).doubt for process in self.plane.list_running(component) if process.endpoint]
-        return next(filter(None, doubts), "")
+        return next(filter(None, doubts), self.doubt_election(component))
+
+    def doubt_election(self, component: str) -> str:
+        """Return why a coordinated election may never end although its bound does, if so."""
+        return self._coordinated[component].doubt if component in self.plane.coordinated else ""
 
     def list_certain_vacancies(self, component: str) -> list[Period]:
         """Return the periods in which a component *must* lose its leader. Unlike all others, they have no allowances."""
@@ -178,6 +196,9 @@ class Bounds(ServerBounds):
 
     def _bound_takeovers(self, component: str) -> Iterator[Period]:
         """Yield a period for each time that a candidate fails, since that one may be the leader."""
+        if component in self.plane.coordinated:
+            yield from self._coordinated[component].bound_vacancies()
+            return
         candidates = [(process, self._bound_candidate(process)) for process in self.plane.list_running(component)]
         if not candidates:
             yield Period(PAST_S, inf, f"no {component} runs")
@@ -255,8 +276,3 @@ def _describe_wait(leader: Process) -> str:
     if leader.component != ENDPOINT:
         return f"a candidate may have to wait until the Lease of {duration} has expired"
     return f"the address may move only when its {'session' if leader.members else 'Lease'} of {duration} has expired"
-
-
-def add_back_off(period: Period) -> Period:
-    """Add the time until informers watch again. They double their pauses, and add up to as much again."""
-    return period.extend(2 * min(period.length + LATENCY_S, BACKOFF_MAX_S))

@@ -15,6 +15,7 @@ from kubeproof.conformance.failover.records import DATASTORE, ELECTED, ENDPOINT,
 from kubeproof.conformance.failover.replacement import Replacements
 from kubeproof.conformance.failover.servers import DEAD_CONNECTION_S
 from kubeproof.conformance.failover.spec import API_WRITES, ClusterSpec
+from kubeproof.conformance.systems.election.coordinated_time import GATE
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count, join_with_and
 from kubeproof.impl.control_plane.cluster import API_SERVER
 from kubeproof.impl.control_plane.endpoint import Endpoint as Balancing
@@ -33,6 +34,11 @@ def list_notes(spec: ClusterSpec, failure: Failure, outages: Mapping[str, Outage
         yield "pods on healthy nodes keep running and serving, but none is scaled or replaced"
     if exiting := [name for name in (*ELECTED, *plane.operators) if Bounds(plane, outages[name].schedule).may_exit(name)]:
         yield f"a healthy leader of {' or '.join(exiting)} may miss its renew deadline, exit and restart"
+    if any(0 < outages[name].worst.length < inf for name in plane.coordinated):
+        yield (
+            f"with {GATE}, a further fault in the election, such as a lost write, can leave no leader until you restart "
+            "the holder of the Lease; `kubeproof explore failover` prints the steps"
+        )
     if plane.endpoint.is_elected and bounds.may_exit(ENDPOINT):
         yield "the machine with the address may fail to renew its claim, and remove the address although it is healthy"
     if bounds.loses_majority and DATASTORE not in plane.by_name:
@@ -92,6 +98,9 @@ def list_assumptions(spec: ClusterSpec) -> Iterator[str]:
         yield f"etcd has {format_count(len(members), 'member')}, and can lose {spare}{condition}; {_describe_members(plane)}"
     for endpoint, clients in _group_clients(plane).items():
         yield f"{join_with_and(clients)} use {_describe_endpoint(plane, endpoint)}"
+    if plane.coordinated:
+        yield f"the API servers have --runtime-config=coordination.k8s.io/v1beta1=true, which {GATE} needs"
+        yield f"the clocks agree: with {GATE}, one that is behind can cause two leaders of {' or '.join(plane.coordinated)}"
     for name in plane.operators:
         yield f"{name} runs on {join_with_and(plane.list_hosts(name))}, and a replacement of its pod finds a node"
     liveness = max(server.timers.liveness for server in plane.list_processes(API_SERVER))

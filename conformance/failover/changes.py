@@ -30,6 +30,7 @@ from kubeproof.conformance.failover.records import (
     point_to,
 )
 from kubeproof.conformance.failover.spec import API_WRITES, LEADER, LIMITS, PODS_REPLACED, ClusterSpec
+from kubeproof.conformance.systems.election.coordinated_time import GATE
 from kubeproof.conformance.systems.election.failover_time import Timing
 from kubeproof.conformance.systems.kubernetes.inputs.decoding import find_pod_template
 from kubeproof.conformance.systems.kubernetes.objects import fields
@@ -51,6 +52,7 @@ TOLERATION_S = 30.0
 def list_changes(limit: str, faults: int) -> Iterator[Change]:
     """Yield the changes that may help a limit to hold under so many faults at once, the mildest first."""
     yield from (_repair, _add_candidates, _connect_members, _add_backends, _track_balancer)
+    yield _stop_coordinating
     yield from (_add_balancer, _close_connections, _check_readiness, _delay_shutdown, _check_sooner, _use_local_server)
     yield from (_elect_sooner, partial(_add_members, 2 * faults + 1), _spread_members, partial(_add_servers, faults + 1))
     yield partial(_shorten_leases, (ENDPOINT,), 5, 3, 1)
@@ -331,6 +333,14 @@ def _elect_sooner(spec: ClusterSpec) -> Changed:
     if all(member.timers.etcd_election <= 1 for member in spec.plane.list_processes(ETCD)):
         return None
     return _change_timers(spec, sentence, ETCD, etcd_election=1.0)
+
+
+def _stop_coordinating(spec: ClusterSpec) -> Changed:
+    def change(process: Process) -> Process:
+        return replace(process, timers=process.timers._replace(is_coordinated=False))
+
+    names = spec.plane.coordinated
+    return _change_processes(spec, f"turn off the feature gate {GATE} of {' and '.join(names)}", names, change)
 
 
 def _shorten_leases(components: Collection[str], lease: int, renew: int, retry: int, spec: ClusterSpec) -> Changed:

@@ -11,10 +11,11 @@ from fractions import Fraction
 from functools import cache
 from math import isfinite
 
-from kubeproof.conformance.failover.records import ELECTED, ETCD, KUBELET, Setting, Source, Timers
+from kubeproof.conformance.failover.records import ELECTED, ETCD, KUBELET, SERVING, Setting, Source, Timers
 from kubeproof.conformance.failover.versions import Version
 from kubeproof.conformance.run.durations import parse_duration
 from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.systems.election.coordinated_time import GATE
 from kubeproof.conformance.systems.election.failover_time import Timing
 from kubeproof.impl.control_plane.cluster import API_SERVER
 from kubeproof.impl.control_plane.names import CONTROLLER_MANAGER, SCHEDULER
@@ -64,6 +65,9 @@ OLD_GRACE_PERIOD_S = 40.0
 LIVENESS = "liveness"
 """The time of an API server's probe, which is merged like a flag."""
 LEASE_FLAGS = ("leader-elect", "leader-elect-resource-namespace", "leader-elect-resource-name")
+GATES_FLAG = "feature-gates"
+COORDINATOR = "coordinated-leadership"
+"""The prefix of the flags for the Lease of the election controller."""
 Flags = Mapping[str, Setting]
 """The flags of one process."""
 
@@ -81,7 +85,22 @@ def is_modelled(component: str, name: str, version: Version) -> bool:
     if (component, name) == (CONTROLLER_MANAGER, EVICTION_TIMEOUT):
         return version.minor is None or version.has(Older.POD_EVICTION_TIMEOUT)
     _, defaults = read_timers(component, {}, version)
+    if component == API_SERVER and re.fullmatch(f"{COORDINATOR}-(lease-duration|renew-deadline|retry-period)", name):
+        return True
     return name in defaults or (component in ELECTED and name in LEASE_FLAGS)
+
+
+def split_gates(text: str) -> tuple[bool, str]:
+    """Return whether feature gates turn coordinated leader election on, and all other gates. The last value counts."""
+    is_on = False
+    others = []
+    for entry in filter(None, text.replace(" ", "").split(",")):
+        name, _, value = entry.removeprefix("kube:").partition("=")
+        if name == GATE and value.lower() in ("true", "t", "1", "false", "f", "0"):
+            is_on = value.lower() in ("true", "t", "1")
+        else:
+            others.append(entry)
+    return is_on, ",".join(others)
 
 
 def explain_unmodelled(component: str, name: str, source: Source) -> str:
@@ -116,6 +135,9 @@ def read_timers(component: str, flags: Flags, version: Version) -> tuple[Timers,
         timers = Timers(reader.read_election(), scheduler_qps=reader.read("kube-api-qps", timers.scheduler_qps, least=1))
     elif component == KUBELET:
         timers = Timers(node_lease=reader.read("nodeLeaseDurationSeconds", timers.node_lease, least=1))
+    if component in SERVING and GATES_FLAG in flags and split_gates(flags[GATES_FLAG].text)[0]:
+        election = reader.read_election(COORDINATOR) if component == API_SERVER else timers.election
+        timers = timers._replace(election=election, is_coordinated=True)
     if EVICTION_TIMEOUT in flags:
         reader.read(EVICTION_TIMEOUT, 0.0, parse_duration)  # It must be valid, and has no effect.
     return timers, {**flags, **reader.defaults}
@@ -168,12 +190,12 @@ class _Reader:
     def read_seconds(self, name: str, default: float) -> float:
         return self.read(name, default, parse_duration, least=0.1)
 
-    def read_election(self) -> Timing:
+    def read_election(self, prefix: str = "leader-elect") -> Timing:
         usual = Timing()
         defaults = {
-            "leader-elect-lease-duration": usual.lease_duration,
-            "leader-elect-renew-deadline": usual.renew_deadline,
-            "leader-elect-retry-period": usual.retry_period,
+            f"{prefix}-lease-duration": usual.lease_duration,
+            f"{prefix}-renew-deadline": usual.renew_deadline,
+            f"{prefix}-retry-period": usual.retry_period,
         }
         lease, renew, retry = (Fraction(str(self.read_seconds(name, float(value)))) for name, value in defaults.items())
         try:

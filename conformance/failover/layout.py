@@ -28,11 +28,13 @@ from kubeproof.conformance.failover.records import (
 from kubeproof.conformance.failover.versions import UNKNOWN, VERSIONED, Version, list_version_keys, parse_minor, parse_version
 from kubeproof.conformance.run.configuration import reject_key
 from kubeproof.conformance.run.names import explain_unknown_value
+from kubeproof.conformance.systems.election.coordinated_time import GATE
 from kubeproof.impl.control_plane.cluster import API_SERVER
 from kubeproof.impl.release import Older
 
 Minors = dict[tuple[str, str], int | None]
 """The minor version of each process, by its machine and its component."""
+COORDINATED_BETA = 33
 
 
 def build_plane(given: Description, tree: Tree) -> Plane:
@@ -75,6 +77,12 @@ def list_unmodelled(plane: Plane) -> Iterator[tuple[str, str]]:
         yield "release", f"fencing in Kubernetes {version.label}, where {Older.NO_OUT_OF_SERVICE.sentence}"
     if any(timers.controllers.node_monitor_grace_period <= timers.node_lease / 4 for timers in plane.eviction_timers):
         yield KUBELET, "a node-monitor-grace-period within the interval of heartbeats, with which healthy nodes flap"
+    if plane.coordinated:
+        if version.minor is not None and version.minor < COORDINATED_BETA:
+            yield GATE, f"{GATE} before Kubernetes 1.{COORDINATED_BETA}"
+        for component in (API_SERVER, *plane.coordinated):
+            if len({process.timers.is_coordinated for process in plane.list_running(component)}) > 1:
+                yield GATE, f"{GATE} on only some replicas of {component}"
 
 
 def _read_minors(given: Description, version: Version) -> Minors:

@@ -110,7 +110,9 @@ def _bound_variant(spec: ClusterSpec, failure: Failure, schedule: Schedule) -> I
             periods = bounds.blame_etcd(drop_past([*list_dead_backends(bounds, endpoint), *bounds.bound_writes(endpoint)]))
             yield OutageBound(name, name, periods, schedule, delay=bounds.bound_route(endpoint).doubt)
     for name in ELECTED:
-        yield OutageBound(name, LEADER, bounds.without_leader[name], schedule, delay=bounds.doubt_leader(name))
+        yield OutageBound(
+            name, LEADER, bounds.without_leader[name], schedule, bounds.doubt_election(name), delay=bounds.doubt_leader(name)
+        )
     for timers in plane.eviction_timers:
         for name in plane.operators:
             yield _bound_operator(bounds, timers, name)

@@ -6,7 +6,7 @@ from dataclasses import dataclass, field, replace
 from functools import cached_property
 from typing import NamedTuple
 
-from kubeproof.conformance.failover.records import COMPONENTS, KUBELET, Endpoint, Health, Host, Process, Timers
+from kubeproof.conformance.failover.records import COMPONENTS, ELECTED, KUBELET, Endpoint, Health, Host, Process, Timers
 from kubeproof.conformance.failover.versions import Version
 from kubeproof.impl.control_plane.cluster import API_SERVER
 from kubeproof.impl.control_plane.names import CONTROLLER_MANAGER, SCHEDULER
@@ -71,6 +71,11 @@ class Plane:
     def operators(self) -> list[str]:
         """The names of the user's own components, each of which elects a leader."""
         return [component for component in self._by_component if component not in COMPONENTS]
+
+    @cached_property
+    def coordinated(self) -> list[str]:
+        """The components whose leaders an API server elects."""
+        return [name for name in ELECTED if any(process.timers.is_coordinated for process in self.list_running(name))]
 
     @cached_property
     def node_endpoints(self) -> dict[Endpoint, list[str]]:

@@ -86,6 +86,8 @@ class Timers(NamedTuple):
     node_lease: float = 40.0
     manager_qps: float = 20.0
     scheduler_qps: float = 50.0
+    is_coordinated: bool = False
+    """Whether it has the feature gate CoordinatedLeaderElection. The `election` of an API server is then its controller's."""
 
 
 class Vrrp(NamedTuple):

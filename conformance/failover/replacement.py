@@ -12,11 +12,11 @@ from itertools import pairwise
 from math import inf
 from typing import NamedTuple
 
-from kubeproof.conformance.failover.bounds import Bounds, add_back_off
+from kubeproof.conformance.failover.bounds import Bounds
 from kubeproof.conformance.failover.faults import Fault
 from kubeproof.conformance.failover.periods import Period, drop_past, find_longest, finish_work, format_seconds, subtract
 from kubeproof.conformance.failover.records import ENDPOINT, KUBELET, Timers
-from kubeproof.conformance.failover.servers import LATENCY_S
+from kubeproof.conformance.failover.servers import LATENCY_S, add_back_off
 from kubeproof.conformance.failover.workloads import Profile
 from kubeproof.conformance.systems.election.failover_time import compute_step_down_time
 from kubeproof.conformance.systems.kubernetes.objects import fields

@@ -13,7 +13,7 @@ from kubeproof.conformance.failover.records import DATASTORE, ETCD, Health, Proc
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
 from kubeproof.conformance.systems.kubernetes.outages import has_majority
 from kubeproof.impl.control_plane.cluster import API_SERVER
-from kubeproof.impl.control_plane.connection import HANDSHAKE_S
+from kubeproof.impl.control_plane.connection import BACKOFF_MAX_S, HANDSHAKE_S
 from kubeproof.impl.control_plane.keepalive import DEAD_CONNECTION_MS
 
 DEAD_CONNECTION_S = DEAD_CONNECTION_MS / 1000
@@ -159,3 +159,8 @@ def bound_retransmission(fault: Fault) -> float:
         return 0.0
     length = fault.end - fault.start
     return min(length + LATENCY_S, max(DEAD_CONNECTION_S - length, HANDSHAKE_S))
+
+
+def add_back_off(period: Period) -> Period:
+    """Add the time until informers watch again. They double their pauses, and add up to as much again."""
+    return period.extend(2 * min(period.length + LATENCY_S, BACKOFF_MAX_S))

@@ -40,6 +40,7 @@ def failover_time(
     clock_ratio: str | float = TIMING.clock_ratio,
     step_down: bool = False,
     component: Literal["kube-controller-manager", "kube-scheduler"] | None = None,
+    coordinated: bool = False,
     time_limit_s: float | None = None,
     memory_limit_mb: float | None = None,
 ) -> Timed:
@@ -49,6 +50,6 @@ def failover_time(
     """
     from kubeproof.conformance.commands.failover_time.job import make_jobs
 
-    options = TimingOptions(lease, renew, retry, clock_ratio, step_down, component)
+    options = TimingOptions(lease, renew, retry, clock_ratio, step_down, component, coordinated)
     with open_execution(time_limit_s, memory_limit_mb) as execution:
         return run_as_one(Timed, make_jobs(options, execution), execution)

@@ -35,6 +35,7 @@ from kubeproof.conformance.commands.failover_time.options import DEFAULTS, Timin
 @click.option(
     "--component", type=click.Choice(list(RELEASES_LEASE)), help="Check only this one. By default both have the timing."
 )
+@click.option("--coordinated", is_flag=True, help="The feature gate CoordinatedLeaderElection is on.")
 @add_common_options
 def failover_time(report: Report, **values: Any) -> int:
     """Time without a leader after each kind of failure, for the timing of your control plane.

@@ -17,7 +17,7 @@ from kubeproof.conformance.commands.execution import Execution
 from kubeproof.conformance.commands.failover_time.options import TimingOptions
 from kubeproof.conformance.commands.job import Job
 from kubeproof.conformance.run.decision import Account, decide, report_gap
-from kubeproof.conformance.run.details.timing import FailoverTimes, TimingDetails
+from kubeproof.conformance.run.details.timing import UNAVOIDABLE, FailoverTimes, TimingDetails
 from kubeproof.conformance.run.durations import parse_duration
 from kubeproof.conformance.run.findings import AnyFinding, Finding
 from kubeproof.conformance.run.gaps import Gap, GapKind
@@ -35,6 +35,7 @@ RELEASES_LEASE = {"kube-controller-manager": False, "kube-scheduler": True}
 
 def make_jobs(options: TimingOptions, _execution: Execution) -> list[Job]:
     """Return the job that evaluates a timing for one component, or for both. Raises InvalidInput."""
+    from kubeproof.conformance.systems.election.coordinated_time import analyze_coordinated
     from kubeproof.conformance.systems.election.failover_time import (
         Timing,
         analyze_component,
@@ -61,16 +62,20 @@ def make_jobs(options: TimingOptions, _execution: Execution) -> list[Job]:
             limits.check()
         except LimitReached as limit:
             return report_gap(subject, "timing", Gap(GapKind.LIMIT, str(limit)))
+        analyze = analyze_coordinated if options.coordinated else analyze_component
         components = {
-            name: _tabulate(analyze_component(replace(timing, release_on_cancel=releases or RELEASES_LEASE[name]), ratio))
-            for name in names
+            name: _tabulate(analyze(replace(timing, release_on_cancel=releases or RELEASES_LEASE[name]), ratio)) for name in names
         }
-        failures = _tabulate(analyze_failures(timing, ratio))
+        failures = components[names[0]] if options.coordinated else _tabulate(analyze_failures(timing, ratio))
         details = TimingDetails(failures, float(compute_survivable_outage(timing, ratio)), components)
         findings = [*_find_overlaps(components)]
         message = "two leaders are possible only after a pause"
+        if options.coordinated:
+            message += ", or if a clock is behind"
         if findings:
             message = f"two leaders are possible after: {'; '.join(finding.message for finding in findings)}"
+        if permanent := [name for name, times in failures.items() if times.may_be_permanent]:
+            message += f"; there may be no leader permanently after: {', '.join(permanent)}"
         return decide(Account([ONE_LEADER], findings)).make_summary(subject, "timing", details, message=message)
 
     return [Job("timing", f"{float(lease):g}/{float(renew):g}/{float(retry):g} s", check_timing)]
@@ -78,14 +83,14 @@ def make_jobs(options: TimingOptions, _execution: Execution) -> list[Job]:
 
 def _tabulate(failures: Iterable[Failure]) -> dict[str, FailoverTimes]:
     return {
-        name: FailoverTimes(float(alone.first), float(alone.last), _convert_to_float(together))
-        for name, alone, together in failures
+        name: FailoverTimes(float(alone.first), float(alone.last), _convert_to_float(together), may_be_permanent)
+        for name, alone, together, may_be_permanent in failures
     }
 
 
 def _find_overlaps(components: Mapping[str, Mapping[str, FailoverTimes]]) -> Iterator[AnyFinding]:
     for component, failures in components.items():
-        if unsafe := [name for name, times in failures.items() if times.together is not None and name != "pause"]:
+        if unsafe := [name for name, times in failures.items() if times.together is not None and name not in UNAVOIDABLE]:
             yield Finding(ONE_LEADER, f"{', '.join(unsafe)} ({component})", objects=(component,))
 
 

@@ -14,6 +14,7 @@ class TimingOptions(Options):
     clock_ratio: str | float = 1
     step_down: bool = False
     component: str | None = None
+    coordinated: bool = False
 
     kind = "timing"
 

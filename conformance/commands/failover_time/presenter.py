@@ -11,7 +11,7 @@ from collections.abc import Iterator
 from kubeproof.conformance.report.lines import indent
 from kubeproof.conformance.report.presenter import Presenter
 from kubeproof.conformance.report.tables import tabulate
-from kubeproof.conformance.run.details.timing import TimingDetails
+from kubeproof.conformance.run.details.timing import UNAVOIDABLE, TimingDetails
 
 
 class TimingPresenter(Presenter[TimingDetails]):
@@ -26,7 +26,9 @@ class TimingPresenter(Presenter[TimingDetails]):
     def advise_on_violation(self) -> str:
         """Each further second of the lease delays the next leader by one. No lease helps against a pause."""
         components = self.details.components.values()
-        overlap = max(times.together or 0 for failures in components for name, times in failures.items() if name != "pause")
+        overlap = max(
+            times.together or 0 for failures in components for name, times in failures.items() if name not in UNAVOIDABLE
+        )
         return f"next: raise --leader-elect-lease-duration by {int(overlap) + 1} s, which makes a failover that much slower"
 
     def format_text(self) -> list[str]:
@@ -38,6 +40,10 @@ class TimingPresenter(Presenter[TimingDetails]):
             rows.append((component, "without a leader", "two leaders"))
             for name, times in failures.items():
                 together = "no" if times.together is None else f"for up to {times.together:g} s"
-                rows.append((f"  {name}", f"{times.first:g} to {times.last:g} s", together))
+                alone = "permanent" if times.may_be_permanent else f"{times.first:g} to {times.last:g} s"
+                rows.append((f"  {name}", alone, together))
         outage = f"the leader survives an outage of the API server that is shorter than {self.details.outage_survived:g} s"
-        return [*tabulate(rows), outage]
+        lines = [*tabulate(rows), outage]
+        if any(times.may_be_permanent for times in self.details.failures.values()):
+            lines.append("restarting the holder ends a permanent outage; with --renew 4s --retry 1s, it survives one lost write")
+        return lines

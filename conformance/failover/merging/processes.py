@@ -5,7 +5,15 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from kubeproof.conformance.failover.description import Description
-from kubeproof.conformance.failover.flags import LIVENESS, Flags, explain_unmodelled, is_decisive, is_modelled
+from kubeproof.conformance.failover.flags import (
+    GATES_FLAG,
+    LIVENESS,
+    Flags,
+    explain_unmodelled,
+    is_decisive,
+    is_modelled,
+    split_gates,
+)
 from kubeproof.conformance.failover.merging.machines import Inventory
 from kubeproof.conformance.failover.readers.addresses import LOCALHOST, parse_host, parse_hosts
 from kubeproof.conformance.failover.readers.facts import Extent, Facts, FlagSet, Machine
@@ -13,6 +21,7 @@ from kubeproof.conformance.failover.readers.texts import Field, has_variable
 from kubeproof.conformance.failover.records import ETCD, Setting, Source
 from kubeproof.conformance.failover.versions import Version
 from kubeproof.conformance.run.configuration import reject_key
+from kubeproof.conformance.systems.election.coordinated_time import GATE
 from kubeproof.impl.control_plane.cluster import API_SERVER
 
 EMBEDDED_ETCD = Source("pkg/etcd/etcd.go of k3s", default_of="k3s and RKE2")
@@ -71,10 +80,15 @@ class FlagTable:
     def keep_modelled(self, component: str, flags: Flags) -> dict[str, Setting]:
         """Return the flags that the records obey. Any other that could matter is a gap, whose value is never shown."""
         kept = {}
+        if gates := flags.get(GATES_FLAG):
+            is_coordinated, others = split_gates(gates.text)
+            flags = {**flags, GATES_FLAG: gates._replace(text=others)}
+            if is_coordinated:
+                kept[GATES_FLAG] = gates._replace(text=f"{GATE}=true")
         for name, flag in flags.items():
             if not is_decisive(name, flag.text):
                 continue
-            if name == "feature-gates":
+            if name == GATES_FLAG:
                 self._facts.gates.append((component, flag))
             if not is_modelled(component, name, self._version):
                 self._facts.add_gap(name, explain_unmodelled(component, name, flag.source))

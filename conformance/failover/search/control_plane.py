@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 
-from kubeproof.conformance.failover.flags import is_decisive
+from kubeproof.conformance.failover.flags import GATES_FLAG, is_decisive
 from kubeproof.conformance.failover.plane import Plane
 from kubeproof.conformance.failover.readers.facts import ENDPOINT_TIMERS, TRACK_SCRIPT
 from kubeproof.conformance.failover.records import ELECTED, ENDPOINT, ETCD
@@ -21,7 +21,6 @@ from kubeproof.conformance.systems.kubernetes.objects.sentences import format_co
 from kubeproof.impl.control_plane.cluster import API_SERVER
 from kubeproof.impl.control_plane.names import CONTROLLER_MANAGER, SCHEDULER
 
-GATES_FLAG = "feature-gates"
 WITHOUT_EFFECT = (ENDPOINT, ENDPOINT_TIMERS, TRACK_SCRIPT, "endpoints", "backends", "haproxy", "keepalived", "kube-vip")
 """The names of the gaps that are only about the address of the API."""
 STALE_START = "any_state_at_the_start"
@@ -47,6 +46,7 @@ def translate_plane(cluster: ClusterFiles) -> PlaneModel:
     if plane is None:
         return modelled
     modelled.gaps += _list_unelected(plane)
+    modelled.gaps += [f"the coordinated election of {name}" for name in plane.coordinated]
     if any(name == GATES_FLAG for name, _ in cluster.gaps):
         _read_gates(cluster, modelled)
     if others := [f"1.{minor}" for minor in list_minors(plane) if minor != plane.version.minor]:

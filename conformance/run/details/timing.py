@@ -6,8 +6,12 @@ from msgspec import Struct
 
 from kubeproof.conformance.run.verdict import Details
 
+CLOCK_BEHIND = "clock behind"
+UNAVOIDABLE = ("pause", CLOCK_BEHIND)
+"""The failures after which no timing prevents two leaders."""
 
-class FailoverTimes(Struct):
+
+class FailoverTimes(Struct, omit_defaults=True):
     """What follows one kind of failure of the leader, in seconds."""
 
     first: float
@@ -16,6 +20,8 @@ class FailoverTimes(Struct):
     """The longest time without a leader."""
     together: float | None
     """The longest time with two leaders; null if there cannot be two."""
+    may_be_permanent: bool = False
+    """Whether there may also be no leader until an administrator intervenes. `last` then applies only if one takes over."""
 
 
 class TimingDetails(Details):

@@ -60,6 +60,8 @@ class Failure(NamedTuple):
     name: str
     alone: Span
     together: Fraction | None
+    may_be_permanent: bool = False
+    """Whether the time without a leader may also never end."""
 
 
 def analyze_failures(options: Timing, clock_ratio: Fraction = Fraction(1)) -> Iterator[Failure]:
@@ -73,14 +75,14 @@ def analyze_failures(options: Timing, clock_ratio: Fraction = Fraction(1)) -> It
     slowest = options.request_timeout + stopped.first
     if options.release_on_cancel:  # The release may get a late response to its read, and none to its write.
         slowest += options.renew_deadline
-    crash = _analyze_handover("crash", cycle, taken, clock_ratio)._replace(together=None)
+    crash = analyze_handover("crash", cycle, taken, clock_ratio)._replace(together=None)
     yield crash
-    yield Failure("release", Span(ZERO, _compute_longest_sleep(options) * clock_ratio), None)
-    yield _analyze_handover("pause", cycle, taken, clock_ratio)._replace(together=options.renew_deadline * clock_ratio)
-    yield _analyze_handover("partition", stopped, taken, clock_ratio)
-    yield _analyze_handover("slow API server", Span(stopped.first, slowest), taken, clock_ratio)
+    yield Failure("release", Span(ZERO, compute_longest_sleep(options) * clock_ratio), None)
+    yield analyze_handover("pause", cycle, taken, clock_ratio)._replace(together=options.renew_deadline * clock_ratio)
+    yield analyze_handover("partition", stopped, taken, clock_ratio)
+    yield analyze_handover("slow API server", Span(stopped.first, slowest), taken, clock_ratio)
     # The leader's machine takes the candidates' connections with it. Only on new ones may they observe its last renewal.
-    reconnected = DEAD_CONNECTION_S - min(_compute_longest_sleep(options), IDLE_S)
+    reconnected = DEAD_CONNECTION_S - min(compute_longest_sleep(options), IDLE_S)
     leaderless = Span(max(crash.alone.first, reconnected), DEAD_CONNECTION_S * clock_ratio + crash.alone.last)
     yield Failure("dead connections", leaderless, None)
 
@@ -92,7 +94,7 @@ def analyze_component(options: Timing, clock_ratio: Fraction) -> list[Failure]:
     return [crash, stop._replace(name="SIGTERM"), *others]
 
 
-def _analyze_handover(name: str, ends: Span, starts: Span, ratio: Fraction) -> Failure:
+def analyze_handover(name: str, ends: Span, starts: Span, ratio: Fraction) -> Failure:
     """Return the gap and overlap between one leader's end and the next one's start, under the worst drift of clocks."""
     overlap = ends.last * ratio - starts.first
     leaderless = Span(max(starts.first - ends.last * ratio, ZERO), starts.last * ratio - ends.first)
@@ -106,7 +108,7 @@ def compute_takeover_time(options: Timing) -> Span:
     """
     lease = Fraction(floor(options.lease_duration))  # leaseDurationSeconds
     retry = options.retry_period
-    sleep = _compute_longest_sleep(options)
+    sleep = compute_longest_sleep(options)
     # Candidates compare records as JSON, whose times have whole seconds: further renewals in the same second are not observed.
     unobserved = _count_periods_before(Fraction(1), retry) * retry
     return Span(max(lease, retry) - unobserved, sleep + (lease + sleep if lease > retry else sleep))
@@ -134,7 +136,8 @@ def compute_survivable_outage(options: Timing, clock_ratio: Fraction = Fraction(
     return max(0, min(_count_periods_before(options.renew_deadline, retry), before_takeover)) * retry
 
 
-def _compute_longest_sleep(options: Timing) -> Fraction:
+def compute_longest_sleep(options: Timing) -> Fraction:
+    """Return the longest time between two attempts of a candidate."""
     return options.retry_period * (1 + JITTER_FACTOR)
 
 
