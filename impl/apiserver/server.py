@@ -25,6 +25,7 @@ from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.apiserver.patches import patch
 from kubeproof.impl.apiserver.paths import Directory, Target
 from kubeproof.impl.apiserver.registry.kinds import KINDS
+from kubeproof.impl.apiserver.registry.lease_candidate import COORDINATED_KINDS
 from kubeproof.impl.apiserver.representation import Representation
 from kubeproof.impl.apiserver.routes import require_route, verb_of
 from kubeproof.impl.apiserver.schema import encode
@@ -59,6 +60,8 @@ class ApiServer:
         self._authorizer = Rbac(caches) if access.authorization == "RBAC" else ALWAYS_ALLOW
         self._warns_of_roles = access.authorization == "AlwaysAllow"
         self._bugs = bugs
+        if settings.coordinates_elections:
+            kinds = (*kinds, *COORDINATED_KINDS)
         self._kinds = ServedKinds(
             [kind for kind in kinds if kind.api_version not in settings.disabled_versions], settings.release
         )

@@ -31,6 +31,8 @@ class Settings(NamedTuple):
     release: Release = MIXED
     minor: int | None = None
     """The minor version of a real component that it serves. The rows of `Older` apply accordingly."""
+    coordinates_elections: bool = False
+    """Whether it has the feature gate CoordinatedLeaderElection, and serves coordination.k8s.io/v1beta1."""
 
 
 DEFAULT_SETTINGS = Settings()

@@ -9,7 +9,7 @@ from typing import NamedTuple
 
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.client.requests import LEASES, Object, create, get, replace
-from kubeproof.impl.client.times import micro_timestamp, seconds
+from kubeproof.impl.client.times import MICROS, micro_timestamp, seconds
 from kubeproof.impl.election import (
     Answer,
     Callback,
@@ -165,26 +165,34 @@ class Candidate:
         metadata = {"name": self._lease, "namespace": NAMESPACE}
         if request.resource_version != NO_VERSION:
             metadata["resourceVersion"] = str(request.resource_version)
-        value = {"metadata": metadata, "spec": _spec(request.record)}
+        value = {"metadata": metadata, "spec": encode_record(request.record)}
         is_new = request.verb is Verb.CREATE
         return Call(self._sent, create(LEASES.path(NAMESPACE), value) if is_new else replace(self._path, value))
 
 
-def _spec(record: LeaderElectionRecord) -> Object:
-    """The fields of a Lease."""
+def encode_record(record: LeaderElectionRecord, ticks: int = TICKS) -> Object:
+    """Return the spec of a Lease. A second has so many `ticks`."""
+    coordinated = {"preferredHolder": record.preferred_holder, "strategy": record.strategy}
     times = {"acquireTime": record.acquire_time, "renewTime": record.renew_time}
     return {
         "holderIdentity": record.holder_identity,
-        "leaseDurationSeconds": max(1, record.lease_duration // TICKS),
+        "leaseDurationSeconds": max(1, record.lease_duration // ticks),
         "leaseTransitions": record.leader_transitions,
-        **{name: micro_timestamp(time / TICKS) for name, time in times.items() if time is not None},
+        **{name: micro_timestamp(time / ticks) for name, time in times.items() if time is not None},
+        **{name: text for name, text in coordinated.items() if text},
     }
 
 
-def _record(spec: Object) -> LeaderElectionRecord:
-    acquired, renewed = (floor(seconds(spec[name]) * TICKS) if spec.get(name) else None for name in ("acquireTime", "renewTime"))
-    duration, transitions = spec.get("leaseDurationSeconds", 0) * TICKS, spec.get("leaseTransitions", 0)
-    return LeaderElectionRecord(spec.get("holderIdentity", ""), duration, acquired, renewed, transitions)
+def decode_record(spec: Object, ticks: int = TICKS) -> LeaderElectionRecord:
+    """Return the record in the spec of a Lease. A second has so many `ticks`."""
+    acquired, renewed = (_read_time(spec[name], ticks) if spec.get(name) else None for name in ("acquireTime", "renewTime"))
+    duration, transitions = spec.get("leaseDurationSeconds", 0) * ticks, spec.get("leaseTransitions", 0)
+    holder, preferred, strategy = (spec.get(name, "") for name in ("holderIdentity", "preferredHolder", "strategy"))
+    return LeaderElectionRecord(holder, duration, acquired, renewed, transitions, preferred, strategy)
+
+
+def _read_time(text: str, ticks: int) -> int:
+    return round(seconds(text) * MICROS) * ticks // MICROS
 
 
 def _answer(request: LeaseRequest, response: Response) -> Answer:
@@ -193,4 +201,4 @@ def _answer(request: LeaseRequest, response: Response) -> Answer:
         outcomes = {"NotFound": Outcome.NOT_FOUND, "AlreadyExists": Outcome.ALREADY_EXISTS, "Conflict": Outcome.CONFLICT}
         return Answer(request.identity, request.request_id, outcomes.get(body.get("reason"), Outcome.INVALID))
     version = int(body["metadata"]["resourceVersion"])
-    return Answer(request.identity, request.request_id, Outcome.OK, _record(body["spec"]), version)
+    return Answer(request.identity, request.request_id, Outcome.OK, decode_record(body["spec"]), version)

@@ -101,6 +101,8 @@ class ApiServerProcess(Process):
         libraries: Libraries | None = None,
         access: Access = OPEN,
         release: Release = MIXED,
+        *,
+        coordinates_elections: bool = False,
     ) -> None:
         """It remembers `history` changes of each kind."""
         super().__init__(name, machine, connections)
@@ -109,7 +111,9 @@ class ApiServerProcess(Process):
         """None while it reads the store."""
         self._stores, self._observer, self._token_key, self._libraries = stores, observer, token_key, libraries
         self._access = access
-        self._settings = Settings(release=release)
+        self._settings = Settings(release=release, coordinates_elections=coordinates_elections)
+        self.hooks: list[Process] = []
+        """The controllers that run inside of it (post-start hooks)."""
         self._store_timeout_s = REQUEST_TIMEOUT_S if release.has(Behaviour.DEFAULT_TIMEOUTS) else STORE_TIMEOUT_S
         self._random = Random(machine.world.stream(name).below(2**53))
         self.behind_s = 0.0
@@ -139,6 +143,20 @@ class ApiServerProcess(Process):
     def end(self) -> None:
         """Forget everything."""
         self.api = None
+        for hook in self.hooks:
+            hook.crash()
+
+    def pause(self) -> None:
+        """Pause it with its controllers."""
+        super().pause()
+        for hook in self.hooks:
+            hook.pause()
+
+    def resume(self) -> None:
+        """Resume it with its controllers."""
+        super().resume()
+        for hook in self.hooks:
+            hook.resume()
 
     def _load(self) -> None:
         """Read the whole store, at the start and when changes are missing. Watches cannot go on."""
@@ -157,6 +175,8 @@ class ApiServerProcess(Process):
         self.api = ApiServer(caches, bugs=self.bugs, access=self._access, settings=self._settings)
         self._follow()
         self._do(self._bootstrap(self.api), lambda _: self._register_now())
+        for hook in self.hooks:
+            hook.start()
 
     def _bootstrap(self, api: ApiServer) -> Operation[None]:
         return bootstrap(api, self._context())

@@ -18,17 +18,19 @@ from kubeproof.impl.control_plane.api_server import COMPACTION_S, ApiServerProce
 from kubeproof.impl.control_plane.bugs import NO_BUGS, Bugs
 from kubeproof.impl.control_plane.components import cloud_of, machines, master
 from kubeproof.impl.control_plane.connection import Address
+from kubeproof.impl.control_plane.election_controller import ElectionController
 from kubeproof.impl.control_plane.endpoint import Balancer, Endpoint
 from kubeproof.impl.control_plane.etcd import EtcdProcess
 from kubeproof.impl.control_plane.keepalive import StallingConnections
 from kubeproof.impl.control_plane.machine import BEGIN_S, Connections, Machine
-from kubeproof.impl.control_plane.names import SCHEDULER
+from kubeproof.impl.control_plane.names import CONTROLLER_MANAGER, SCHEDULER
 from kubeproof.impl.control_plane.port import Port
 from kubeproof.impl.control_plane.program import Component, Elected
 from kubeproof.impl.control_plane.store_port import StorePort
 from kubeproof.impl.controllers import DEFAULT as CONTROLLERS
 from kubeproof.impl.controllers.template_hash import Hashed, keep
 from kubeproof.impl.election import Options as ElectionOptions
+from kubeproof.impl.election.coordinator import Coordinator
 from kubeproof.impl.etcd.alarms import QUOTA_BYTES
 from kubeproof.impl.etcd.member import MemberOptions
 from kubeproof.impl.etcd.requests import Member as ClusterMember
@@ -92,6 +94,8 @@ class Flags(NamedTuple):
     heartbeat_ms: int = 100
     election_timeout_ms: int = 1000
     """The timers of etcd in a real release."""
+    coordinator: Coordinator | None = None
+    """With one, the API servers, controller managers and schedulers have the feature gate CoordinatedLeaderElection."""
 
 
 class Options(NamedTuple):
@@ -156,6 +160,8 @@ class Cluster:
         self.etcd = [EtcdProcess(id_, host, self.connections, settings, members) for id_, host in enumerate(hosts, 1)]
         numbers = range(0 if API_SERVER in options.without else count)
         self.servers = [self._server(number, observer) for number in numbers]
+        coordinator = options.flags.coordinator
+        self.election_controllers = [ElectionController(server, coordinator) for server in self.servers] if coordinator else []
         self.address: Address = [server.name for server in self.servers]
         """Where kubelets and users reach the API."""
         if is_real and self.servers:
@@ -205,6 +211,7 @@ class Cluster:
             libraries=self.options.libraries,
             access=self.options.access,
             release=self.options.release,
+            coordinates_elections=self.options.flags.coordinator is not None,
         )
 
     def _components(self, number: int) -> list[Elected]:
@@ -253,6 +260,7 @@ class Cluster:
             release_only_own=release.has(Behaviour.LEADERS_FENCED),
             cancel_before_release=release.has(Behaviour.LEADERS_FENCED),
             bugs=self.options.bugs.election,
+            coordinated=self.options.flags.coordinator is not None and lease in (CONTROLLER_MANAGER, SCHEDULER),
         )
         if lease in self.options.flags.elections:
             options = set_timing(options, *self.options.flags.elections[lease])

@@ -8,6 +8,7 @@ from typing import Any
 
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.client.candidate import TICKS, Call, Candidate
+from kubeproof.impl.client.coordination import make_candidacy
 from kubeproof.impl.client.process import Handle, Program, Requests, named
 from kubeproof.impl.control_plane.api_server import NO_ANSWER, REQUEST_TIMEOUT_S
 from kubeproof.impl.control_plane.connection import Address, Connection, Shown
@@ -183,6 +184,8 @@ class Elected(Component):
         self._is_fenced = connections.release.has(Behaviour.LEADERS_FENCED)
         self._stream = machine.world.stream(f"{name}/election")
         self.candidate: Candidate | None = None
+        self.versions = (connections.release.git_version.removeprefix("v"), f"{connections.release.api.value}.0")
+        """The binary and the emulation version in its LeaseCandidate, if its election is coordinated."""
         self.released: Callable[[bool], object] = lambda _: None
         """Called when a holder has to stop, with whether it requests the release of its Lease."""
         self.exited: Callable[[], object] = partial(machine.world.after, int(RESTART_S * 1000), self.start)
@@ -196,6 +199,9 @@ class Elected(Component):
         now = self.machine.now
         self.candidate = Candidate(self.lease, identity, now, self._stream.between, self._options)
         self._send(self.candidate.start(now, self.machine.wall))
+        if self._options.coordinated:
+            assert self.connection
+            Work(self, self.connection, make_candidacy(lambda: self.machine.wall, self.lease, identity, *self.versions))
 
     def restart(self) -> None:
         """End as after SIGTERM, and start again. A fenced leader releases its Lease only when its last request was answered."""

@@ -8,7 +8,7 @@ times matter. A duration has passed at its last tick, since a real timer fires a
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import NamedTuple
 
 from kubeproof.impl.election.candidacy import OLDEST_EMULATION_VERSION, LeaseCandidate
@@ -42,6 +42,16 @@ class Coordinator:
     candidate_duration: int = 1800
     regrant: bool = False
     requeue_after_error: bool = False
+
+    def scale(self, factor: int) -> Coordinator:
+        """Return the same controller for a clock that ticks so many times as often."""
+        return replace(
+            self,
+            grant_duration=factor * self.grant_duration,
+            election_duration=factor * self.election_duration,
+            requeue_interval=factor * self.requeue_interval,
+            candidate_duration=factor * self.candidate_duration,
+        )
 
     def plan(self, lease: LeaderElectionRecord | None, candidates: Sequence[LeaseCandidate], now: int) -> Plan:
         """Decide from the cached Lease and its cached candidates. Of equally good candidates, the first one wins."""

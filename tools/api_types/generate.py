@@ -30,8 +30,10 @@ CREDIT = (
 MODULES = ("k8s.io/api", "k8s.io/apimachinery", "k8s.io/apiextensions-apiserver", "k8s.io/kube-aggregator")
 """The Go modules whose folders are the arguments."""
 INVALID_INPUT = 3
-VERSIONS = ("*/v1", "autoscaling/v2")
+VERSIONS = ("*/v1", "autoscaling/v2", "coordination/v1beta1")
 """Folders of the versions that are served."""
+REMOVED = ("coordination.v1beta1.Lease",)
+"""Kinds of these versions that no release serves any more."""
 MORE_TYPES = ("meta.v1.DeleteOptions", "meta.v1.Status")
 NULLABLE = ("autoscaling.v2.HPAScalingRules.policies", "meta.v1.ObjectMeta.managedFields")
 """Lists of which the server distinguishes [] from null. They are described as pointers."""
@@ -241,7 +243,7 @@ def generated(folders: Iterable[Path], modules: Mapping[str, Path]) -> Generator
     generator = Generator(declared, modules)
     for name, declaration in declared.items():
         is_kind = "metav1.TypeMeta" in declaration.members and "metav1.ListMeta" not in declaration.members
-        if is_kind or name in MORE_TYPES:
+        if (is_kind and name not in REMOVED) or name in MORE_TYPES:
             generator.add(name)
     for name, special in SPECIAL.items():
         if name in declared and name.endswith(f".{special}"):

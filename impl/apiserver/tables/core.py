@@ -120,5 +120,12 @@ LAYOUTS: dict[tuple[str, str], Layout] = {
         wide(Column("Name", field("metadata.name"), format="name")),
     ),
     ("coordination.k8s.io", "Lease"): (NAME, text("Holder", "spec.holderIdentity"), AGE),
+    ("coordination.k8s.io", "LeaseCandidate"): (
+        NAME,
+        text("LeaseName", "spec.leaseName"),
+        text("BinaryVersion", "spec.binaryVersion"),
+        text("EmulationVersion", "spec.emulationVersion"),
+        AGE,
+    ),
     ("node.k8s.io", "RuntimeClass"): (NAME, text("Handler", "handler"), AGE),
 }

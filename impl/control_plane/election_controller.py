@@ -1,0 +1,38 @@
+"""The part of an API server that coordinates leader elections (pkg/controlplane, run_with_leaderelection.go)."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from functools import partial
+
+from kubeproof.impl.client.candidate import DEFAULT, TICKS
+from kubeproof.impl.client.coordination import AS_RELEASED, CONTROLLER, make_coordinator
+from kubeproof.impl.control_plane.api_server import ApiServerProcess
+from kubeproof.impl.control_plane.program import Elected
+from kubeproof.impl.election.coordinator import Coordinator
+from kubeproof.impl.release import Behaviour
+
+
+class ElectionController(Elected):
+    """Competes for a classic Lease through its own API server, with which it starts, pauses and exits."""
+
+    def __init__(self, server: ApiServerProcess, coordinator: Coordinator = AS_RELEASED) -> None:
+        machine, release = server.machine, server.connections.release
+        options = replace(
+            DEFAULT,
+            request_timeout=TICKS,  # Its lock is given a renew deadline of 10 nanoseconds, and so has the shortest timeout.
+            release_on_cancel=True,
+            release_retries=release.has(Behaviour.LEASE_RELEASE_RETRIED),
+            release_only_own=release.has(Behaviour.LEADERS_FENCED),
+            cancel_before_release=release.has(Behaviour.LEADERS_FENCED),
+        )
+        start = make_coordinator(lambda: machine.wall, coordinator)
+        super().__init__(f"{server.name}-elections", CONTROLLER, machine, server.connections, [server.name], start, options)
+        self._server = server
+        self.exited = partial(server.after, options.retry_period / TICKS, self.start)
+        server.hooks.append(self)
+
+    def start(self) -> None:
+        """Start it, if its server is serving."""
+        if self._server.api:
+            super().start()
