@@ -40,6 +40,7 @@ from kubeproof.conformance.run.extras import format_install_command
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Verdict, exit_code
 from kubeproof.conformance.serve import NODES_MAX
+from kubeproof.conformance.serve.feature_gates import has_coordinated_election
 from kubeproof.conformance.serve.process import GARBAGE_THRESHOLDS, raise_limit_of_open_files
 from kubeproof.impl.release import MIXED, Release
 
@@ -68,6 +69,7 @@ ALLOWED_IN_MODE = {
         "bugs",
         "authorization",
         "release",
+        "feature_gates",
     },
 }
 """The parameters that each mode accepts."""
@@ -192,6 +194,9 @@ class _Serve(Command):
 )
 @click.option("--client-cert-auth", is_flag=True, help="With --etcd: require client certificates. It needs --trusted-ca-file.")
 @click.option("--allow-unauthenticated", is_flag=True, help="With --etcd: serve other machines without client certificates.")
+@click.option(
+    "--feature-gates", default="", metavar="GATE=BOOL", help="CoordinatedLeaderElection=true lets the API server elect leaders."
+)
 @release_option
 @click.pass_context
 def serve(
@@ -223,6 +228,7 @@ def serve(
     trusted_ca_file: str | None,
     client_cert_auth: bool,
     allow_unauthenticated: bool,
+    feature_gates: str,
     release: Release | None,
 ) -> int:
     """Serve a small cluster over HTTPS, for kubectl and other clients.
@@ -250,6 +256,7 @@ def serve(
     if rules and api_only:
         raise click.UsageError("--image has no meaning with --api-only")
     authorization = authorization or ("RBAC" if command else "AlwaysAllow")
+    coordinates_elections = has_coordinated_election(feature_gates, "--feature-gates")
     raise_limit_of_open_files()
     plan = None
     if masters:
@@ -264,7 +271,9 @@ def serve(
     concealed_out = None if keep_values else out
     complete_out = out if keep_values else None
     if plan:
-        _serve_masters(plan, without, address, port, kubeconfig, concealed_out, complete_out, authorization)
+        _serve_masters(
+            plan, without, address, port, kubeconfig, concealed_out, complete_out, authorization, coordinates_elections
+        )
         return 0
     with _explain_missing_extra(), pause_collector():
         from kubeproof.conformance.schedule.configuration import load_configuration
@@ -282,7 +291,11 @@ def serve(
         options = server.Options(
             address, port, kubeconfig, data, concealed_out, complete_out, authorization=authorization, release=release or MIXED
         )
-        options = options._replace(manifests=read_manifests(manifests), webhooks=Destinations.parse(services, networks))
+        options = options._replace(
+            manifests=read_manifests(manifests),
+            webhooks=Destinations.parse(services, networks),
+            coordinates_elections=coordinates_elections,
+        )
         if not api_only:
             control_plane = partial(components.assemble_control_plane, nodes, Random(), configuration, without, rules=rules)
             options = options._replace(components=control_plane, stand_in=StandIn(rules))
@@ -347,6 +360,7 @@ def _serve_masters(
     concealed_out: str | None,
     complete_out: str | None,
     authorization: Authorization,
+    coordinates_elections: bool,
 ) -> None:
     """Serve a cluster with several control-plane nodes."""
     with _explain_missing_extra():
@@ -356,7 +370,12 @@ def _serve_masters(
         command = f"kubectl --kubeconfig {make_printable(str(config))} --context {[*urls][-1]} get nodes"
         click.echo(f"{' '.join(urls.values())} are ready: {command}")
 
-    masters.serve(masters.Options(plan, without, address, port, kubeconfig, concealed_out, complete_out, authorization), ready)
+    masters.serve(
+        masters.Options(
+            plan, without, address, port, kubeconfig, concealed_out, complete_out, authorization, coordinates_elections
+        ),
+        ready,
+    )
 
 
 def _serve_etcd(

@@ -19,6 +19,7 @@ from kubeproof.conformance.library.functions import check
 from kubeproof.conformance.run.releases import GivenRelease, read_release
 from kubeproof.conformance.run.verdict import InvalidInput, Verdict
 from kubeproof.conformance.serve import NODES_MAX
+from kubeproof.conformance.serve.feature_gates import has_coordinated_election
 
 if TYPE_CHECKING:
     from kubeproof.conformance.serve.background import Cluster
@@ -36,6 +37,7 @@ def serve(
     services: Iterable[str] = (),
     out: File | None = None,
     release: GivenRelease = None,
+    feature_gates: str = "",
 ) -> Iterator[Cluster]:
     """Run a cluster in a thread during a `with` block, with the manifests of some files and folders.
 
@@ -62,6 +64,7 @@ def serve(
         components=partial(assemble_control_plane, nodes, Random(), rules=rules),
         authorization=authorization,
         release=read_release(release),
+        coordinates_elections=has_coordinated_election(feature_gates, "feature_gates"),
         webhooks=Destinations.parse([services] if isinstance(services, str) else [*services], ()),
         stand_in=StandIn(rules),
         manifests=read_manifests([os.fspath(each) for each in apply]),

@@ -19,6 +19,8 @@ from pathlib import Path
 from secrets import token_hex, token_urlsafe
 from typing import Any, NamedTuple
 
+from msgspec import UNSET
+
 from kubeproof.conformance.record.interruption import interrupt_on_signals
 from kubeproof.conformance.serve.application import Application
 from kubeproof.conformance.serve.credentials import generate_certificate, write_certificate, write_kubeconfig
@@ -52,6 +54,7 @@ class Options(NamedTuple):
     out: str | None = None
     complete_out: str | None = None
     authorization: Authorization = "AlwaysAllow"
+    coordinates_elections: bool = False
 
 
 class OpenWatch:
@@ -139,7 +142,9 @@ def serve(options: Options, ready: Callable[[Mapping[str, str], Path], None]) ->
         file, hashed = stack.enter_context(open_runs(options.out, options.complete_out))
         token_key = token_hex(32)  # one from the seed would be that of every other server with this seed
         token = token_urlsafe(32)
-        live = LiveOptions(begin_s, options.without, token_key, options.authorization, digest(token))
+        live = LiveOptions(
+            begin_s, options.without, token_key, options.authorization, digest(token), options.coordinates_elections or UNSET
+        )
         # Real clients meet the release's races. The Run names them, so Runs without them still replay.
         plan = options.plan._replace(bugs=tuple(dict.fromkeys((*options.plan.bugs, *FINALIZER_RACES))))
         cluster = LiveCluster(plan, live, file, note_fault, hashed)

@@ -38,6 +38,7 @@ from kubeproof.conformance.systems.kubernetes.host.libraries import LIBRARIES
 from kubeproof.impl.apiserver.access import Access, Authorization, digest
 from kubeproof.impl.apiserver.alone import Alone
 from kubeproof.impl.apiserver.settings import Settings
+from kubeproof.impl.client.coordination import make_coordinator
 from kubeproof.impl.client.process import Start
 from kubeproof.impl.node.stand_in import StandIn
 from kubeproof.impl.release import MIXED, Release
@@ -67,6 +68,7 @@ class Options(NamedTuple):
     manifests: Sequence[Manifest] = ()
     webhooks: Destinations = Destinations()
     release: Release = MIXED
+    coordinates_elections: bool = False
 
 
 def serve(options: Options, ready: Callable[[str, Path], None]) -> None:
@@ -92,8 +94,11 @@ def run(options: Options, ready: Callable[[str, Path], None], until: Event | Non
         start = run_events.Options(seed=seed, time=clock.time, revision=store.store.revision, **access._asdict())
         if options.release is not MIXED:
             start.release = options.release
+        if options.coordinates_elections:
+            start.coordinates_elections = True
+        settings = Settings(release=options.release, coordinates_elections=options.coordinates_elections)
         recording = Recording(output, start)
-        alone = Alone(clock, Random(seed), store, libraries=LIBRARIES, access=access, settings=Settings(release=options.release))
+        alone = Alone(clock, Random(seed), store, libraries=LIBRARIES, access=access, settings=settings)
         save = journal.sync if journal else _save_nothing
         save()
         handler = Handler(alone, clock, save, recording, options.webhooks)
@@ -103,6 +108,8 @@ def run(options: Options, ready: Callable[[str, Path], None], until: Event | Non
         write_kubeconfig(kubeconfig, {NAME: url}, identity.certificate, token)
 
         starts = options.components(root_ca=identity.certificate.decode(), hashed=hashed, release=options.release)
+        if options.coordinates_elections:
+            starts = (*starts, make_coordinator(time.time))
         components = Components([partial(Pausing, starter, handler) for starter in starts], handler, time.time)
         components.converge(syncs=True)
         for manifest in options.manifests:

@@ -23,10 +23,11 @@ from kubeproof.impl.apiserver.patches import JSON_PATCH
 from kubeproof.impl.apiserver.patches.go_json import go_json
 from kubeproof.impl.apiserver.patches.json_patch import INDEX
 from kubeproof.impl.apiserver.registry.kinds import KINDS
+from kubeproof.impl.apiserver.registry.lease_candidate import LEASE_CANDIDATE
 from kubeproof.impl.apiserver.schema import parse, parse_protobuf, strict_problems, text_of
 from kubeproof.impl.apiserver.schema.parsing import Number, members
 
-BUILT_IN = {(kind.group, kind.plural): kind for kind in KINDS}
+BUILT_IN = {(kind.group, kind.plural): kind for kind in (*KINDS, LEASE_CANDIDATE)}
 UNREADABLE = "the body of the request is no "
 """Such a body is hidden as a whole, and the message says where the server has stopped reading."""
 TERM = re.compile(r"(?<![^,])([\w.]+)(==?|!=)((?:\\.|[^,\\])+)")

@@ -27,11 +27,11 @@ def find(program: str) -> str:
 
 
 @contextmanager
-def component(program: str, folder: Path, kubeconfig: Path) -> Iterator[None]:
-    """Run a scheduler or a controller manager, which leads at once."""
+def component(program: str, folder: Path, kubeconfig: Path, *flags: str) -> Iterator[None]:
+    """Run a scheduler or a controller manager, which leads at once unless the flags say otherwise."""
     (port,) = find_free_ports(1)
     options = ["--bind-address=127.0.0.1", f"--secure-port={port}", f"--cert-dir={folder}"]
-    options += [f"--kubeconfig={kubeconfig}", "--leader-elect=false"]
+    options += [f"--kubeconfig={kubeconfig}", "--leader-elect=false", *flags]
     if program == CONTROLLER_MANAGER:
         options.append("--node-monitor-grace-period=1h")  # the nodes of some tests do not renew their leases
     with _running(program, options, folder):

@@ -21,9 +21,10 @@ from kubeproof.conformance.systems.kubernetes.simulation.recording import Record
 from kubeproof.impl.apiserver.access import OPEN, Access, Authorization
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.control_plane.bugs import switched_on
-from kubeproof.impl.control_plane.cluster import Cluster, Options
+from kubeproof.impl.control_plane.cluster import Cluster, Flags, Options
 from kubeproof.impl.control_plane.faults import Faults, Report
 from kubeproof.impl.controllers.template_hash import Hashed, keep
+from kubeproof.impl.election.coordinator import Coordinator
 from kubeproof.impl.sim.world import World
 
 ELECTED_MS = 15_000
@@ -48,6 +49,8 @@ class LiveOptions(Struct, frozen=True):
     authorization: Authorization | UnsetType = UNSET
     admin_token_sha256: str | UnsetType = UNSET
     """Runs of earlier releases have neither of the two."""
+    coordinates_elections: bool | UnsetType = UNSET
+    """Whether the feature gate CoordinatedLeaderElection is on."""
 
 
 def ignore_fault(_name: str, _where: str, _seconds: int) -> None:
@@ -85,6 +88,8 @@ class LiveCluster:
         options = Options(
             plan.masters, plan.nodes, is_external, bugs, live.begin_s, live.without, token_key=live.token_key, libraries=LIBRARIES
         )
+        if live.coordinates_elections is True:
+            options = options._replace(flags=Flags(coordinator=Coordinator()))
         access = Access(live.authorization or OPEN.authorization, live.admin_token_sha256 or "")
         self._cluster = Cluster(self.world, options._replace(access=access, hashed=hashed, release=plan.release), self._recording)
         self._report = report

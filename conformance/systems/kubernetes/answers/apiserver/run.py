@@ -121,7 +121,7 @@ class RunChecker(ComparingChecker):
         """The first violation of each rule that is not yet reported, as a sentence."""
         self._monitor = Monitor(Checker(select_rules_with(BODIES)), History(skew_s=SKEW_S), self._note_mismatch)
         self.release = options.release or MIXED
-        settings = Settings(release=self.release)
+        settings = Settings(release=self.release, coordinates_elections=options.coordinates_elections is True)
         self._server = ReportingServer(
             lambda: self._time, Random(options.seed), self._monitor.add, access=access, settings=settings
         )

@@ -33,6 +33,8 @@ class Options(Struct, kw_only=True):
     """The release of Kubernetes that was served, unless it was the mix."""
     hides_values: bool | UnsetType = UNSET
     """Whether confidential values are placeholders."""
+    coordinates_elections: bool | UnsetType = UNSET
+    """Whether the feature gate CoordinatedLeaderElection is on."""
 
 
 class _Event(_Strict, kw_only=True, tag_field="action"):
