@@ -4,6 +4,9 @@
     merging/  flags  versions  describing       what these say together, and `--describe`
     layout  expansion  records  plane  spec     one record for each process, which is all that the rest reads
     failures  faults                            what is tried: each failure is a schedule of faults
+    steps  procedures  growth  membership       maintenance: its steps, their reader, new machines, and who votes when
+    reconfiguration  outcomes                   which steps etcd accepts, and what becomes of the rest
+    walkthrough  revisions                      the losses that are permanent after each step, and other orders
     periods  servers  routing  bounds           the longest outages of etcd, API servers, their clients and leaders
     replacement  workloads  spare_nodes         when pods are replaced, and whether they find a node at all
     simulation  simulated_plane                 the same faults on impl/control_plane, for typical times and to witness an excess

@@ -14,12 +14,11 @@ from math import floor, inf
 from typing import NamedTuple
 
 from kubeproof.conformance.failover.coordinated import CoordinatedBounds
-from kubeproof.conformance.failover.faults import Fault, Schedule
+from kubeproof.conformance.failover.faults import PAST_S, Fault, Schedule
 from kubeproof.conformance.failover.periods import (
     Period,
     drop_past,
     find_longest,
-    find_overlaps,
     finish_work,
     format_seconds,
     intersect,
@@ -38,7 +37,6 @@ from kubeproof.conformance.failover.routing import (
 )
 from kubeproof.conformance.failover.servers import (
     LATENCY_S,
-    PAST_S,
     STALL_NOTICED_S,
     ServerBounds,
     add_back_off,
@@ -163,7 +161,7 @@ class Bounds(ServerBounds):
             if endpoint.is_hosted:
                 absences += intersect([self.list_absences(host, ENDPOINT) for host in plane.list_hosts(ENDPOINT)])
             candidates.append(absences)
-        periods = find_overlaps([self.list_absences(member, ETCD) for member in plane.list_hosts(ETCD)], self.count_fatal())
+        periods = self.list_certain_minorities()
         step_down_s = max(compute_step_down_time(process.timers.election).last for process in processes)
         return [period for period in unite([*periods, *intersect(candidates)]) if period.length > step_down_s]
 
@@ -247,7 +245,7 @@ class Bounds(ServerBounds):
 
     def _list_late_renewals(self, leader: Process) -> list[Period]:
         """Return when a renewal that was held up may still be applied. The candidates then count the Lease anew."""
-        held = [fault for fault in self.schedule if not fault.manner.ends_processes and fault.end < inf]
+        held = [fault for fault in self.schedule if not fault.manner.ends_processes and fault.start < fault.end < inf]
         return [
             Period(fault.end, fault.end + bound_retransmission(fault) + LATENCY_S, "a delayed renewal is applied")
             for fault in held

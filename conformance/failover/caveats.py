@@ -111,7 +111,18 @@ def list_assumptions(spec: ClusterSpec) -> Iterator[str]:
     yield "flags that the input lacks have their defaults; servers that work are not overloaded; etcd splits one vote at most"
     if spec.workloads and plane.fencing is None:
         yield "no administrator or cloud deletes a dead Node or its pods (`fencing`)"
+    yield from _describe_maintenance(spec)
     yield from spec.assumptions
+
+
+def _describe_maintenance(spec: ClusterSpec) -> Iterator[str]:
+    maintenance = spec.maintenance
+    is_replaced = any(kind.name == "member-replacement" for kind in spec.kinds)
+    if is_replaced and not set(spec.plane.list_hosts(ETCD)).isdisjoint(spec.plane.list_hosts(API_SERVER)):
+        where = "inside" if maintenance.is_self_hosted else "outside"
+        yield f"the procedure {maintenance.replacement} replaces nodes (`replacement`), from {where} the cluster (`self-hosted`)"
+    if is_replaced or maintenance.own:
+        yield "balancers get a new machine as a backend; a node that a procedure stops permanently has been drained"
 
 
 def list_defects(plane: Plane) -> Iterator[str]:

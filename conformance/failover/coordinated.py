@@ -11,12 +11,11 @@ from functools import cached_property
 from math import floor, inf
 from typing import NamedTuple
 
-from kubeproof.conformance.failover.faults import Fault, Manner
+from kubeproof.conformance.failover.faults import PAST_S, Fault, Manner
 from kubeproof.conformance.failover.periods import Period, finish_work, format_seconds, unite
 from kubeproof.conformance.failover.records import ETCD, Process
 from kubeproof.conformance.failover.servers import (
     LATENCY_S,
-    PAST_S,
     STALL_NOTICED_S,
     ServerBounds,
     add_back_off,

@@ -97,8 +97,8 @@ class GivenEndpoint(Struct, rename="kebab"):
     through: Literal["local", "service"] | None = None
 
 
-class GivenStep(Struct):
-    """A step of a story. It has exactly one verb, with its targets."""
+class GivenStep(Struct, rename="kebab"):
+    """A step of a story or a procedure. It has exactly one verb, with its targets."""
 
     at: Duration = 0.0
     length: Duration | None = field(default=None, name="for")
@@ -110,6 +110,22 @@ class GivenStep(Struct):
     isolate: list[str] = []
     partition: list[str] = []
     stall: list[str] = []
+    create: list[str] = []
+    add_learner: list[str] = []
+    add_voter: list[str] = []
+    promote: list[str] = []
+    move_leader: list[str] = []
+    remove_member: list[str] = []
+    start: list[str] = []
+    set_version: list[str] = []
+    add_backend: list[str] = []
+    remove_backend: list[str] = []
+    run: list[str] = []
+    after: Duration | None = None
+    like: str | None = None
+    to: str | float | None = None
+    needs: Literal["api"] | None = None
+    ignore_refusal: bool = False
 
 
 class Description(Struct, rename="kebab"):
@@ -129,13 +145,16 @@ class Description(Struct, rename="kebab"):
     flags: dict[Component, dict[str, Any]] = {}
     unread: dict[str, list[str]] = {}
     ignore: list[str] = []
-    durations: dict[Literal["restart", "apiserver-start", "pod-start", "member-join", "liveness"], Duration] = {}
+    durations: dict[Literal["restart", "apiserver-start", "pod-start", "member-join", "machine-stop", "liveness"], Duration] = {}
     fencing: Duration | None = None
     workloads: list[str] = []
     operators: dict[str, GivenOperator] = {}
     service_clients: bool = False
     failures: list[str] | None = None
     stories: dict[str, list[GivenStep]] = {}
+    procedures: dict[str, list[GivenStep]] = {}
+    replacement: Literal[Distribution, "cluster-api", "cluster-api-surge-0"] | None = None
+    self_hosted: bool = False
     require: dict[str, Duration] = {}
     accept: dict[str, str] | list[str] = []
     always: dict[str, str] = {}

@@ -72,7 +72,7 @@ def connect_clients(plane: Plane, given: Description, of_users: GivenEndpoint) -
     """Return a plane with its endpoints and the user's operators. A client that has an address keeps it. Raises InvalidKey."""
     of_nodes = GivenEndpoint(given.node_endpoint) if isinstance(given.node_endpoint, str) else given.node_endpoint
     endpoint = read_endpoint(plane, of_users, "endpoint")
-    if any(ENDPOINT in list_targets(steps) for steps in given.stories.values()):
+    if any(ENDPOINT in list_targets(steps) for steps in (*given.stories.values(), *given.procedures.values())):
         endpoint = replace(endpoint, is_hosted=True)
     node_endpoint = endpoint
     if of_nodes:

@@ -9,10 +9,14 @@ from itertools import combinations
 from typing import NamedTuple
 
 from kubeproof.conformance.failover.description import GivenStep, read_seconds
-from kubeproof.conformance.failover.faults import Fault, Manner, Schedule, find_losing_side, read_schedule
+from kubeproof.conformance.failover.faults import Fault, Manner, Schedule, find_losing_side, list_steps
+from kubeproof.conformance.failover.growth import add_machines
 from kubeproof.conformance.failover.periods import format_seconds
 from kubeproof.conformance.failover.plane import Plane
-from kubeproof.conformance.failover.records import ELECTED, ETCD, KUBELET, SERVING, Health, Host
+from kubeproof.conformance.failover.procedures import Procedure, lay_out, read_procedure
+from kubeproof.conformance.failover.records import ETCD, KUBELET, SERVING, Health, Host
+from kubeproof.conformance.failover.revisions import add_first
+from kubeproof.conformance.failover.steps import Action
 from kubeproof.conformance.run.configuration import Keys, reject_key
 from kubeproof.conformance.run.names import explain_unknown_value
 from kubeproof.impl.control_plane.cluster import API_SERVER
@@ -25,6 +29,7 @@ ALIASES = {"crash": "process", "node": "worker", "upgrade": "rolling-upgrade", "
 """`crash` and `node` are the names that all commands have for these faults."""
 PLANNED = ("rolling-restart", "rolling-upgrade", "member-replacement")
 """An administrator does only one of these at a time."""
+OF_ZONES = ("zone", "partition", "cold-start")
 STALL_S = 12.0
 
 
@@ -34,6 +39,17 @@ class Kind(NamedTuple):
     name: str
     seconds: float = STALL_S
     is_requested: bool = True
+
+
+class Maintenance(NamedTuple):
+    """The procedures of a cluster."""
+
+    replacement: str = "kubeadm"
+    """The shipped one that `member-replacement` runs."""
+    origin: str = "assumed"
+    is_self_hosted: bool = False
+    """Whether the controller that runs that uses the API of this cluster."""
+    own: Mapping[str, Sequence[GivenStep]] = {}
 
 
 class Failure(NamedTuple):
@@ -47,6 +63,15 @@ class Failure(NamedTuple):
     """For a machine that fails alone, all those that it stands for."""
     steps: Sequence[GivenStep] = ()
     """A schedule as the user wrote it. In a changed cluster, its zones have other machines."""
+    procedure: Procedure | None = None
+    """What the last part was laid out from, if that has steps of maintenance."""
+    beside: str = ""
+    """The name of the failure that a procedure is paired with."""
+
+    @property
+    def is_story(self) -> bool:
+        """Whether it is an entry of `stories`."""
+        return bool(self.steps)
 
     @property
     def schedule(self) -> Schedule:
@@ -76,22 +101,73 @@ def read_kind(text: str, keys: Keys) -> Kind:
 
 def read_scripted(plane: Plane, name: str, steps: Sequence[GivenStep]) -> Failure:
     """Read an entry of `stories`. Raises InvalidKey."""
-    return Failure(name, (), (read_schedule(plane, steps, ("stories", name)),), steps=steps)
+    story = read_procedure(plane, name, steps, ("stories", name), is_story=True)
+    return Failure(
+        name, (), (lay_out(plane, story.entries),), steps=steps, procedure=story if list_steps(story.entries) else None
+    )
 
 
-def list_failures(plane: Plane, kinds: Sequence[Kind], traits: Mapping[str, Hashable], faults: int) -> list[Failure]:
-    """Return the single failures, and with two `faults` also their pairs. `traits` is what workloads can tell of each node."""
+def revise(plane: Plane, failure: Failure, procedure: Procedure) -> Failure:
+    """Return a row with another procedure. A new machine also fails with its zone."""
+    parts = failure.parts[:-1]
+    if not set(failure.kinds).isdisjoint(OF_ZONES):
+        for step in list_steps(procedure.entries):
+            if step.action is Action.CREATE:
+                parts = tuple(tuple(_include(fault, step.value, step.host) for fault in part) for part in parts)
+    return failure._replace(parts=(*parts, lay_out(plane, procedure.entries)), procedure=procedure)
+
+
+def _include(fault: Fault, old: str, new: str) -> Fault:
+    return fault._replace(hosts=(*fault.hosts, new)) if old in fault.hosts and new not in fault.hosts else fault
+
+
+def list_failures(
+    plane: Plane, kinds: Sequence[Kind], traits: Mapping[str, Hashable], faults: int, maintenance: Maintenance
+) -> list[Failure]:
+    """Return the single failures, and with two `faults` also their pairs. `traits` is what workloads can tell of each node.
+
+    Raises InvalidKey for a mistake in the user's procedures.
+    """
     roles = _classify_hosts(plane)
-    instances = [instance for kind in kinds for instance in _list_instances(plane, kind, roles, traits)]
+    instances = [instance for kind in kinds for instance in _list_instances(plane, kind, roles, traits, maintenance)]
     distinct: dict[Hashable, Failure] = {}
     for instance in instances:
         distinct.setdefault(instance.shape, instance.failure)
-    if faults > 1:
-        for one, other in combinations(instances, 2):
-            if _can_coincide(one, other):
-                shape = frozenset((one.shape, other.shape)), one.zone == other.zone, one.host == other.host
-                distinct.setdefault(shape, _join(one.failure, other.failure))
+    shipped = [failure for failure in distinct.values() if failure.procedure]
+    for name, steps in maintenance.own.items():
+        procedure = read_procedure(plane, name, steps, ("procedures", name))
+        distinct[name] = Failure(name, (f"procedure {name}",), (lay_out(plane, procedure.entries),), procedure=procedure)
+    if faults == 1:
+        return [*distinct.values()]
+    for one, other in combinations(instances, 2):
+        shape = frozenset((one.shape, other.shape)), one.zone == other.zone, one.host == other.host
+        if shape not in distinct and _can_coincide(one, other):
+            distinct[shape] = _join(plane, one.failure, other.failure)
+    unplanned = [kind for kind in kinds if kind.name not in PLANNED]
+    pairs = []
+    for failure in (*shipped, *[distinct[name] for name in maintenance.own]):
+        others = [] if failure in shipped else _fail_named_machines(plane, failure, unplanned, traits)
+        pairs += [_join(plane, failure, other) for other in (*others, *_fail_new_machines(plane, failure, unplanned))]
+    return [*distinct.values(), *pairs]
+
+
+def _fail_named_machines(plane: Plane, own: Failure, kinds: Sequence[Kind], traits: Mapping[str, Hashable]) -> list[Failure]:
+    """Return the failures to pair with a user's procedure. A machine that it names equals no other."""
+    named = {host for fault in own.schedule for host in fault.hosts} | {step.value for step in list_steps(own.schedule)}
+    roles = _classify_hosts(plane)
+    roles |= {host: -number for number, host in enumerate(plane.hosts, 1) if host.name in named}
+    distinct: dict[Hashable, Failure] = {}
+    for kind in kinds:
+        for instance in _list_instances(plane, kind, roles, traits, Maintenance()):
+            distinct.setdefault(instance.shape, instance.failure)
     return [*distinct.values()]
+
+
+def _fail_new_machines(plane: Plane, failure: Failure, kinds: Sequence[Kind]) -> Iterator[Failure]:
+    grown = add_machines(plane, list_steps(failure.schedule))
+    for host in grown.hosts[len(plane.hosts) :]:
+        for kind in kinds:
+            yield from (Failure(name, (kind.name,), (schedule,)) for name, schedule in _fail_host(grown, kind, host))
 
 
 def _can_coincide(one: _Instance, other: _Instance) -> bool:
@@ -99,8 +175,12 @@ def _can_coincide(one: _Instance, other: _Instance) -> bool:
     return not kinds.issubset(PLANNED)
 
 
-def _join(one: Failure, other: Failure) -> Failure:
-    return Failure(f"{one.name} + {other.name}", one.kinds + other.kinds, one.parts + other.parts, {**one.equals, **other.equals})
+def _join(plane: Plane, one: Failure, other: Failure) -> Failure:
+    pair = Failure(f"{one.name} + {other.name}", one.kinds + other.kinds, one.parts + other.parts, {**one.equals, **other.equals})
+    for planned, accident in ((one, other), (other, one)):
+        if planned.procedure:
+            return revise(plane, pair._replace(parts=accident.parts + planned.parts, beside=accident.name), planned.procedure)
+    return pair
 
 
 def _classify_hosts(plane: Plane) -> dict[Host, int]:
@@ -121,7 +201,9 @@ def _classify_hosts(plane: Plane) -> dict[Host, int]:
     return roles
 
 
-def _list_instances(plane: Plane, kind: Kind, roles: Mapping[Host, int], traits: Mapping[str, Hashable]) -> Iterator[_Instance]:
+def _list_instances(
+    plane: Plane, kind: Kind, roles: Mapping[Host, int], traits: Mapping[str, Hashable], maintenance: Maintenance
+) -> Iterator[_Instance]:
     shapes = {
         zone: frozenset(Counter((roles[host], traits.get(host.name)) for host in hosts).items())
         for zone, hosts in plane.zones.items()
@@ -141,6 +223,9 @@ def _list_instances(plane: Plane, kind: Kind, roles: Mapping[Host, int], traits:
                 for number, (name, schedule) in enumerate(_fail_host(plane, kind, host)):
                     failure = Failure(name, (kind.name,), (schedule,), {host.name: equals})
                     yield _Instance(failure, (kind, role, number), zone, host.name)
+                for name, procedure in _maintain_host(plane, kind, host.name, maintenance):
+                    failure = Failure(name, (kind.name,), (), {host.name: equals})
+                    yield _Instance(revise(plane, failure, procedure), (kind, role), zone, host.name)
 
 
 def _fail_zone(plane: Plane, kind: Kind, zone: str) -> Iterator[tuple[str, Fault]]:
@@ -148,7 +233,7 @@ def _fail_zone(plane: Plane, kind: Kind, zone: str) -> Iterator[tuple[str, Fault
     if kind.name == "zone":
         yield f"lose zone {zone}", Fault(Manner.SILENT, inside)
     elif len(plane.zones) > 1:
-        unreachable = find_losing_side(plane, inside)
+        unreachable = find_losing_side(plane, inside, plane.list_hosts(ETCD))
         name = f"zone {zone} is cut off" if unreachable == inside else f"only zone {zone} is reachable"
         yield name, Fault(Manner.ISOLATED, unreachable)
 
@@ -178,17 +263,22 @@ def _fail_host(plane: Plane, kind: Kind, host: Host) -> Iterator[tuple[str, Sche
             yield name, (Fault(Manner.STALLED, hosts, ETCD, end=kind.seconds),)
         case "rolling-restart":
             yield f"rolling restart, at {host.name}", (Fault(Manner.GRACEFUL, hosts, end=restart_s),)
-        case "rolling-upgrade" if {ETCD, *SERVING}.intersection(running):
-            yield f"rolling upgrade, at {host.name}", tuple(_upgrade(plane, host))
-        case "member-replacement" if ETCD in running:
-            yield f"replace the member {host.name}", (Fault(Manner.GRACEFUL, hosts, end=plane.durations.member_join),)
 
 
-def _upgrade(plane: Plane, host: Host) -> Iterator[Fault]:
-    """Restart the static pods of a node one after the other, as kubeadm does."""
-    start = 0.0
-    for components in ((ETCD,), (API_SERVER,), ELECTED):
-        if any(plane.get(host.name, component) for component in components):
-            end = start + plane.durations.restart
-            yield from (Fault(Manner.GRACEFUL, (host.name,), component, start, end) for component in components)
-            start = end + plane.durations.apiserver_start
+def _maintain_host(plane: Plane, kind: Kind, host: str, maintenance: Maintenance) -> Iterator[tuple[str, Procedure]]:
+    """Yield the shipped procedure of a kind for a machine, with the name of its row."""
+    running = {own.component for component in (ETCD, *SERVING) if (own := plane.get(host, component)) and own.health is Health.UP}
+
+    def run(name: str, origin: str, *, needs_api: bool = False) -> Procedure:
+        step = GivenStep(run=[f"{name} on {host}"], needs="api" if needs_api else None)
+        return read_procedure(plane, name, [step], ("failures",))._replace(origin=origin, is_requested=kind.is_requested)
+
+    if kind.name == "rolling-upgrade" and running:
+        yield f"rolling upgrade, at {host}", run("kubeadm-upgrade", "assumed")
+    elif kind.name == "member-replacement" and ETCD in running:
+        if plane.get(host, API_SERVER):
+            procedure = run(maintenance.replacement, maintenance.origin, needs_api=maintenance.is_self_hosted)
+        else:
+            procedure = run("etcd", "assumed")
+        # The only member cannot leave first.
+        yield f"replace the member {host}", add_first(plane, procedure) if len(plane.list_hosts(ETCD)) == 1 else procedure

@@ -1,4 +1,4 @@
-"""Faults with their times, and the reader of the fault schedules that users write under `stories`."""
+"""Faults with their times, and the reader of those that users write in stories and procedures."""
 
 from __future__ import annotations
 
@@ -11,12 +11,14 @@ from typing import NamedTuple
 from kubeproof.conformance.failover.description import GivenStep, read_seconds
 from kubeproof.conformance.failover.plane import Plane
 from kubeproof.conformance.failover.records import ELECTED, ENDPOINT, ETCD
-from kubeproof.conformance.failover.steps import Step
+from kubeproof.conformance.failover.steps import Action, Step
 from kubeproof.conformance.run.configuration import Keys, reject_key
 from kubeproof.conformance.run.names import explain_unknown_value
 from kubeproof.conformance.systems.kubernetes.outages import has_majority
 
 VARIANTS_MAX = 1000
+PAST_S = -1e8
+"""A process that is down already counts as lost at this time, so that only the lasting effects remain."""
 
 
 class Manner(Enum):
@@ -55,6 +57,18 @@ class Fault(NamedTuple):
     start: float = 0.0
     end: float = inf
     step: Step | None = None
+    is_ordered: bool = False
+    """Whether it belongs to a procedure, and so waits for the steps of that before it."""
+
+    @property
+    def creates(self) -> bool:
+        """Whether it only declares a new machine, which is missing from the start whatever its time."""
+        return self.step is not None and self.step.action is Action.CREATE
+
+    @property
+    def is_drained(self) -> bool:
+        """Whether a procedure retires these machines, and so has moved their pods before."""
+        return self.is_ordered and self.manner is Manner.GRACEFUL and self.end == inf and self.component is None
 
     def hits(self, host: str, component: str) -> bool:
         """Whether it concerns a process."""
@@ -90,14 +104,10 @@ def list_steps(schedule: Schedule) -> list[Step]:
     return [fault.step for fault in schedule if fault.step]
 
 
-def read_schedule(plane: Plane, steps: Sequence[GivenStep], keys: Keys) -> Schedule:
-    """Return the faults of a user's schedule, in the order of time. Raises InvalidKey."""
-    schedule = [fault for number, step in enumerate(steps) for fault in _read_step(plane, step, (*keys, number))]
-    if not schedule:
-        raise reject_key(keys, "expected steps, such as {at: 0s, lose: cp-1}")
+def require_few_variants(plane: Plane, schedule: Schedule, keys: Keys) -> None:
+    """Check that the leaders of a user's schedule can be placed in every way. Raises InvalidKey."""
     if prod(len(_list_choices(plane, fault)) for fault in schedule) > VARIANTS_MAX:
         raise reject_key(keys, "expected fewer steps about a leader: name their machines instead")
-    return tuple(sorted(schedule, key=lambda fault: fault.start))
 
 
 def list_targets(steps: Sequence[GivenStep]) -> list[str]:
@@ -105,10 +115,10 @@ def list_targets(steps: Sequence[GivenStep]) -> list[str]:
     return [target for step in steps for verb in VERBS for target in getattr(step, verb)]
 
 
-def find_losing_side(plane: Plane, side: Collection[str]) -> tuple[str, ...]:
+def find_losing_side(plane: Plane, side: Collection[str], voters: Collection[str]) -> tuple[str, ...]:
     """Return the machines that are unreachable when some are cut off from all others. Users stay with the majority of etcd."""
-    voters = [member for member in plane.list_running(ETCD) if member.host in side]
-    if has_majority(len(voters), len(plane.list_hosts(ETCD))):
+    inside = [member for member in plane.list_running(ETCD) if member.host in side and member.host in voters]
+    if has_majority(len(inside), len(voters)):
         return tuple(host.name for host in plane.machines if host.name not in side)
     return tuple(side)
 
@@ -124,31 +134,28 @@ def _list_choices(plane: Plane, fault: Fault) -> list[Fault]:
     return [fault._replace(hosts=(host,)) for host in plane.list_hosts(fault.component)]
 
 
-def _read_step(plane: Plane, step: GivenStep, keys: Keys) -> Iterator[Fault]:
-    verbs = [verb for verb in VERBS if getattr(step, verb)]
-    if len(verbs) != 1:
-        raise reject_key(keys, f"expected one of {', '.join(VERBS)}, got {len(verbs)}")
-    [verb] = verbs
-    start = read_seconds(step.at, (*keys, "at"))
+def read_faults(plane: Plane, step: GivenStep, verb: str, voters: Collection[str], keys: Keys) -> Iterator[Fault]:
+    """Yield the faults of a step with one of VERBS, as if it were at the time 0. Raises InvalidKey."""
     length = plane.durations.restart if verb in RESTARTING else inf
     if step.length is not None:
         length = read_seconds(step.length, (*keys, "for"))
     if step.partition:
         side = dict.fromkeys(host for place in step.partition for host in _find_hosts(plane, place, (*keys, verb)))
-        if not (unreachable := find_losing_side(plane, side)):
+        if not (unreachable := find_losing_side(plane, side, voters)):
             raise reject_key((*keys, verb), "expected machines on both sides")
-        yield Fault(VERBS[verb], unreachable, None, start, start + length)
+        yield Fault(VERBS[verb], unreachable, None, end=length)
         return
     for target in getattr(step, verb):
-        hosts, component = _read_target(plane, target, (*keys, verb))
+        hosts, component = read_target(plane, target, (*keys, verb))
         if VERBS[verb] is Manner.STALLED:
             if component not in (None, ETCD) or (hosts and set(hosts).isdisjoint(plane.list_hosts(ETCD))):
                 raise reject_key((*keys, verb), f"expected a member of etcd, got {target!r}")
             component = ETCD
-        yield Fault(VERBS[verb], hosts, component, start, start + length)
+        yield Fault(VERBS[verb], hosts, component, end=length)
 
 
-def _read_target(plane: Plane, target: str, keys: Keys) -> tuple[tuple[str, ...], str | None]:
+def read_target(plane: Plane, target: str, keys: Keys) -> tuple[tuple[str, ...], str | None]:
+    """Return the machines of a target, which are none for a leader, and its component. Raises InvalidKey."""
     match target.split():
         case ["leader", component]:
             elected = [name for name in (ETCD, *ELECTED, *plane.operators) if plane.list_hosts(name)]

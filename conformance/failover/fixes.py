@@ -8,10 +8,13 @@ from functools import cache
 from math import ceil, inf
 
 from kubeproof.conformance.failover.changes import Change, list_changes
-from kubeproof.conformance.failover.failures import Failure, read_scripted
+from kubeproof.conformance.failover.failures import Failure, read_scripted, revise
 from kubeproof.conformance.failover.outages import OutageBound, bound_failure
 from kubeproof.conformance.failover.plane import Plane
+from kubeproof.conformance.failover.revisions import list_revisions
 from kubeproof.conformance.failover.spec import API_WRITES, PODS_REPLACED, ClusterSpec
+from kubeproof.conformance.failover.walkthrough import find_blockade
+from kubeproof.conformance.run.configuration import InvalidKey
 from kubeproof.conformance.run.limits import Limits
 
 WORTHWHILE = 0.8
@@ -32,6 +35,14 @@ def find_fix(spec: ClusterSpec, failure: Failure, outages: Sequence[OutageBound]
     if limit != PODS_REPLACED:
         spec = replace(spec, workloads=None, profiles=())
 
+    if failure.procedure and not failure.is_story:
+        for sentence, procedure in list_revisions(spec.plane, failure.procedure):
+            revised = revise(spec.plane, failure, procedure)
+            if not find_blockade(spec.plane, revised) and not exceeds(
+                _bound_longest(spec, [revised], names, limits), spec.limits[limit]
+            ):
+                return sentence
+
     original = max(outage.worst.length for outage in outages)
     known: dict[tuple[str, ...], float] = {(): original}
 
@@ -47,7 +58,10 @@ def find_fix(spec: ClusterSpec, failure: Failure, outages: Sequence[OutageBound]
     def bound_outage(changes: Sequence[Change]) -> float:
         key, changed = apply(*changes)
         if key not in known:
-            known[key] = _bound_longest(changed, _list_alike(spec, changed, failure), names, limits)
+            try:
+                known[key] = _bound_longest(changed, _list_alike(spec, changed, failure), names, limits)
+            except InvalidKey:  # The user's steps do not fit the changed cluster.
+                known[key] = inf
         return known[key]
 
     candidates = [*list_changes(limit, len(failure.parts))]
@@ -88,11 +102,11 @@ def exceeds(seconds: float, limit: float) -> bool:
 
 def _list_alike(before: ClusterSpec, after: ClusterSpec, failure: Failure) -> list[Failure]:
     """Return the failures that a fix must survive. Machines that it moves or adds can fail as well."""
-    if failure.steps:
+    if failure.is_story:
         return [read_scripted(after.plane, failure.name, failure.steps)]
     if _outline(before.plane) == _outline(after.plane):
         return [failure]
-    return [other for other in after.list_failures(len(failure.parts)) if other.kinds == failure.kinds]
+    return [other for other in after.list_failures(len(failure.parts)) if sorted(other.kinds) == sorted(failure.kinds)]
 
 
 def _outline(plane: Plane) -> Hashable:

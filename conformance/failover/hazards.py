@@ -50,6 +50,8 @@ def find_hazards(
 def _translate_faults(plane: Plane, failure: Failure) -> Iterator[str]:
     """Yield the faults of the search that a failure includes."""
     for fault in failure.schedule:
+        if fault.step:
+            continue
         names = {ETCD: faults.ETCD_LEADER, API_SERVER: faults.API_SERVER, KUBELET: faults.NODE}
         names |= dict.fromkeys(ELECTED, faults.CRASH if fault.manner.ends_processes else faults.PARTITION)
         components = (

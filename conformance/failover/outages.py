@@ -9,7 +9,8 @@ from math import inf
 
 from kubeproof.conformance.failover.bounds import Bounds, bound_takeover_seconds
 from kubeproof.conformance.failover.failures import Failure
-from kubeproof.conformance.failover.faults import Fault, Schedule, place_leaders
+from kubeproof.conformance.failover.faults import Fault, Schedule
+from kubeproof.conformance.failover.outcomes import list_outcomes
 from kubeproof.conformance.failover.periods import Period, drop_past, find_longest, finish_work, subtract, unite
 from kubeproof.conformance.failover.plane import Plane
 from kubeproof.conformance.failover.records import ELECTED, KUBELET, Timers
@@ -58,17 +59,18 @@ class OutageBound:
 
 def bound_failure(spec: ClusterSpec, failure: Failure) -> dict[str, OutageBound]:
     """Return each outage in the variant of a failure that is worst for it."""
+    spec = spec.add_machines(failure.schedule)
     return _choose_worst(spec, failure, _list_variants(spec, failure))
 
 
 def bound_schedule(spec: ClusterSpec, failure: Failure, schedule: Schedule) -> dict[str, OutageBound]:
-    """Return each outage of one variant, wherever its leaders are."""
-    return _choose_worst(spec, failure, place_leaders(spec.plane, schedule))
+    """Return each outage of one variant, wherever its leaders are and whichever of its steps succeed."""
+    return _choose_worst(spec.add_machines(schedule), failure, [schedule])
 
 
-def _choose_worst(spec: ClusterSpec, failure: Failure, schedules: Iterator[Schedule]) -> dict[str, OutageBound]:
+def _choose_worst(spec: ClusterSpec, failure: Failure, variants: Iterable[Schedule]) -> dict[str, OutageBound]:
     worst: dict[str, OutageBound] = {}
-    for schedule in schedules:
+    for schedule in dict.fromkeys(outcome.schedule for variant in variants for outcome in list_outcomes(spec.plane, variant)):
         for outage in _bound_variant(spec, failure, schedule):
             known = worst.get(outage.name, outage)
             longer = outage if outage.worst.length > known.worst.length else known
@@ -82,17 +84,17 @@ def _choose_worst(spec: ClusterSpec, failure: Failure, schedules: Iterator[Sched
 
 
 def _list_variants(spec: ClusterSpec, failure: Failure) -> Iterator[Schedule]:
-    """Yield the placements of leaders and, for a pair, the worst times of the second failure.
+    """Yield a failure and, for a pair, the worst times of its second part.
 
     A later fault prolongs an outage most if it comes just before a recovery, so only the ends of periods are tried.
     """
-    yield from place_leaders(spec.plane, failure.schedule)
+    yield failure.schedule
     for first, second in permutations(failure.parts, 2):
-        bounds = Bounds(spec.plane, first)
+        bounds = Bounds(spec.plane, next(list_outcomes(spec.plane, first)).schedule)
         ends = {time for fault in first for time in (fault.start, fault.end)} | set(bounds.list_recoveries())
         # The nodes of the second failure count for the queue of taints, however late it comes.
         apart = (*first, *[fault.delay(APART_S) for fault in second])
-        for outage in _bound_variant(spec, failure, apart):
+        for outage in _bound_variant(spec, failure, next(list_outcomes(spec.plane, apart)).schedule):
             ends.update(period.end for period in outage.periods)
             ends.update(shortage.evicted for shortage in outage.shortages)
         # A delay after all of these ends stands for two separate outages.
@@ -129,7 +131,7 @@ def _bound_operator(bounds: Bounds, timers: Timers, name: str) -> OutageBound:
     replicas = plane.list_running(name)
     hosts = [replica.host for replica in replicas]
     spare = {kubelet.host for kubelet in plane.list_running(KUBELET)}
-    spare.difference_update(*[fault.hosts for fault in bounds.schedule if fault.component in (None, KUBELET)])
+    spare.difference_update(*[fault.hosts for fault in bounds.schedule if fault.component in (None, KUBELET) and not fault.step])
     if plane.workers.issuperset(hosts):
         spare &= plane.workers
     if not replicas or not spare:

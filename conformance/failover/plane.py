@@ -21,6 +21,9 @@ class Durations(NamedTuple):
     apiserver_start: float = 5.0
     pod_start: float = 2.0
     member_join: float = 30.0
+    """From the start of a new member until it has caught up."""
+    machine_stop: float = 30.0
+    """From the removal of a member until a provider or an administrator has stopped its machine."""
 
 
 @dataclass(frozen=True)

@@ -22,11 +22,12 @@ from kubeproof.conformance.failover.discovery import (
     open_texts,
     parse_documents,
 )
-from kubeproof.conformance.failover.failures import KINDS, Kind, read_kind, read_scripted
+from kubeproof.conformance.failover.failures import KINDS, Kind, Maintenance, read_kind, read_scripted
 from kubeproof.conformance.failover.flags import EVICTION_TIMEOUT
 from kubeproof.conformance.failover.layout import build_plane, list_unmodelled
 from kubeproof.conformance.failover.merging.long_form import build_long_form
 from kubeproof.conformance.failover.plane import Plane
+from kubeproof.conformance.failover.procedures import read_procedure
 from kubeproof.conformance.failover.readers.facts import ENDPOINT_TIMERS, TRACK_SCRIPT, Facts, Tree, Value, strip_sources
 from kubeproof.conformance.failover.readers.texts import Field, Text, reject
 from kubeproof.conformance.failover.records import ELECTED, ENDPOINT, KUBELET, Health, Host, Source
@@ -52,7 +53,7 @@ from kubeproof.impl.apiserver.schema.strict import find_repeated_keys
 from kubeproof.impl.release import FEATURES_SINCE, Release
 
 KEYS = {field.encode_name for field in structs.fields(Description)}
-TELLING_KEY = re.compile(r'^[{ ]?"?(zones|machines|failures|stories|require|workloads|from)"?:', re.MULTILINE)
+TELLING_KEY = re.compile(r'^[{ ]?"?(zones|machines|failures|stories|procedures|require|workloads|from)"?:', re.MULTILINE)
 OF_MACHINES = ("machine", "silent-machine", "worker", "zone", "partition")
 """The kinds of failures in which all processes of a machine fail together."""
 
@@ -173,7 +174,11 @@ def _list_harmless(given: Description, plane: Plane) -> Iterator[str]:
     if API_WRITES not in given.require and not (given.require and _has_balanced_candidates(plane)):
         yield ENDPOINT_TIMERS
     is_healthy = all(process.health is Health.UP for process in plane.processes)
-    if is_healthy and not given.stories and all(kind.name in OF_MACHINES for kind in _read_kinds(given, plane)):
+    if (
+        is_healthy
+        and not (given.stories or given.procedures)
+        and all(kind.name in OF_MACHINES for kind in _read_kinds(given, plane))
+    ):
         yield TRACK_SCRIPT
 
 
@@ -249,8 +254,22 @@ def _read(tree: Tree, origin: Origin, facts: Facts, limits: Limits) -> ClusterSp
         are_members_known=bool(facts.members) or "zones" not in dict(gaps),
         stand_ins=frozenset(stand_ins),
         long_form=_detach(tree, facts, paths, needs_objects=bool(profiles or omitted or invariants)),
+        maintenance=_read_maintenance(given, tree, plane),
     )
     return replace(spec, accepted=read_accepted(given, spec))
+
+
+def _read_maintenance(given: Description, tree: Tree, plane: Plane) -> Maintenance:
+    for name, steps in given.procedures.items():
+        if name in given.stories:
+            raise reject_key(("procedures", name), "expected a name that no story has")
+        read_procedure(plane, name, steps, ("procedures", name))
+    origin = "assumed"
+    if given.replacement:
+        origin = f"from {tree['replacement'].source}"
+    elif given.distribution:
+        origin = f"from {tree['distribution'].source}"
+    return Maintenance(given.replacement or plane.version.distribution, origin, given.self_hosted, given.procedures)
 
 
 def _list_newer_fields(objects: Sequence[Json], plane: Plane) -> list[str]:
@@ -265,7 +284,7 @@ def _read_kinds(given: Description, plane: Plane) -> tuple[Kind, ...]:
     if given.failures is None:
         # That a cluster does not survive its only zone is no news.
         return tuple(Kind(name, is_requested=False) for name in KINDS if name != "zone" or len(plane.zones) > 1)
-    if not given.failures and not given.stories:
+    if not (given.failures or given.stories or given.procedures):
         raise reject_key(("failures",), "expected a failure or a story")
     return tuple(dict.fromkeys(read_kind(text, ("failures", number)) for number, text in enumerate(given.failures)))
 

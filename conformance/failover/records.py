@@ -118,6 +118,11 @@ class Endpoint:
     """False for a `vip` of which the input names neither the program nor a timer."""
 
     @property
+    def is_balancing(self) -> bool:
+        """Whether an administrator can add and remove its backends."""
+        return self.kind in ("balancer", "vip", "local", "dns")
+
+    @property
     def is_elected(self) -> bool:
         """Whether the address is on the machine of the leader of the component ENDPOINT."""
         return self.kind in ("lease", "etcd-session")

@@ -71,7 +71,7 @@ class Replacements:
         self._timers = timers
         self._equals = equals
         self._preemption_s = preemption_s
-        self._faults = [fault for fault in bounds.schedule if fault.component in (None, KUBELET)]
+        self._faults = [fault for fault in bounds.schedule if fault.component in (None, KUBELET) and not fault.step]
         self._nodes = {zone: [host.name for host in own if plane.get(host.name, KUBELET)] for zone, own in plane.zones.items()}
         self._working = {node for nodes in plane.node_endpoints.values() for node in nodes}
         down = {host for fault in self._faults for host in fault.hosts} & self._working
@@ -111,6 +111,8 @@ class Replacements:
     def list_shortages(self, profile: Profile) -> Iterator[Shortage]:
         """Yield what each fault does to a workload. Pods on other nodes run on, even without a control plane."""
         for fault in self._faults:
+            if fault.is_drained:
+                continue
             hit = self._working.intersection(fault.hosts)
             for zone, nodes in self._nodes.items():
                 if pods := self._count_pods(profile, [node for node in nodes if node in hit]):

@@ -38,6 +38,7 @@ from kubeproof.conformance.failover.outages import (
     list_bimodal,
     observe,
 )
+from kubeproof.conformance.failover.outcomes import list_outcomes, may_fail
 from kubeproof.conformance.failover.periods import Period, find_longest, format_seconds
 from kubeproof.conformance.failover.plane import Plane
 from kubeproof.conformance.failover.reading import read_spec
@@ -46,6 +47,7 @@ from kubeproof.conformance.failover.simulated_plane import Goal
 from kubeproof.conformance.failover.simulation import Observation, compute_read_chance, simulate
 from kubeproof.conformance.failover.skew import VERSION_SKEW, check_skew, list_minors
 from kubeproof.conformance.failover.spec import API_WRITES, LEADER, PODS_REPLACED, SERVICE_WRITES, ClusterSpec
+from kubeproof.conformance.failover.walkthrough import PROCEDURE, find_blockade, list_outliving, unblock, walk_through
 from kubeproof.conformance.failover.workloads import Loss
 from kubeproof.conformance.run.collector import throttle_collector
 from kubeproof.conformance.run.decision import Account, Decision, decide, report_gap
@@ -174,14 +176,25 @@ class Checker:
         # Pairs are many, and their typical time depends on the gap between them anyway.
         seeds = self._seeds if len(failure.parts) == 1 else min(1, self._seeds)
         runs: list[Outages] = []
+        schedule = failure.schedule
+        if any(fault.is_ordered for fault in schedule):  # A simulated step never waits.
+            schedule = next(list_outcomes(spec.plane, schedule)).schedule
         # Once more than half of the runs agree, the others cannot move the median away from them.
         while len(runs) < seeds and not (2 * len(runs) > seeds and _agree(runs)):
-            runs.append(self.observe(failure, failure.schedule, len(runs)))
+            runs.append(self.observe(failure, schedule, len(runs)))
         objections = [*self._check_limits(failure, [*outages.values()], runs), *self._check_invariants(failure, outages)]
         account = Account(checked=[*spec.limits, *[invariant.name for invariant in spec.invariants]])
         versions = check_skew(spec.plane, failure.schedule)
         account.extend(versions.coverage)
         objections += [_Objection(VERSION_SKEW, None, [], *skew) for skew in versions.skews]
+        notes = [*list_notes(spec, failure, outages)]
+        if failure.procedure and not failure.beside:
+            notes += list_outliving(spec.plane, failure)
+            if failure.procedure.is_requested and not failure.is_story and any(map(may_fail, failure.schedule)):
+                account.checked.append(PROCEDURE)
+                if blockade := find_blockade(spec.plane, failure):
+                    gap = GapKind.UNSETTLED if spec.unmodelled else None
+                    objections.append(_Objection(PROCEDURE, gap, [], blockade, unblock(spec.plane, failure)))
         if unread := [*spec.unmodelled, *spec.unresolved]:
             account.gaps.append(Gap(GapKind.UNREAD, shortened(f"not modelled: {'; '.join(unread)}")))
         account.findings += [Finding(LEADER, text) for text in list_split_elections(spec.plane)]
@@ -194,19 +207,20 @@ class Checker:
             else:
                 account.extend(objection.make_account())
         decision = decide(account)
-        read_chance = _find_read_chance(spec.plane, failure.schedule, outages.values())
+        read_chance = _find_read_chance(spec.plane, schedule, outages.values())
         details = FailoverDetails(
             failure=failure.name,
             release=spec.plane.version.label,
             times={name: _summarize(spec, outage, runs, read_chance) for name, outage in outages.items()},
             excesses=[objection.describe() for objection in objections],
-            notes=[*list_notes(spec, failure, outages)],
+            notes=notes,
             hazards=[],
             assumptions_made=[*list_assumptions(spec)],
             not_modelled=[*unread, *spec.omitted],
             layout=summarize_plane(spec) if with_layout else None,
             operators=spec.plane.operators,
             versions=[f"1.{minor}" for minor in list_minors(spec.plane)],
+            procedure=walk_through(spec.plane, failure, self._limits),
             degraded=[*list_defects(spec.plane)],
             accepted=spec.accepted.get(failure.name) if any(finding.excuse for finding in account.findings) else None,
         )
@@ -227,6 +241,9 @@ class Checker:
             is_renewal_read=seed % 2 == 1 and not is_unlucky,
         )
         run: Outages = {outage.name: [] for outage in outages if not outage.periods}
+        # The steps after the last outage only cost time.
+        last = max((period.end for outage in outages if outage.worst.end < inf for period in outage.periods), default=0.0)
+        schedule = tuple(fault for fault in schedule if fault.step is None or fault.start <= last or fault.creates)
         times = [time for fault in schedule for time in (fault.start, fault.end) if time < inf]
         times += [outage.worst.end for outage in outages if outage.name in goal.names]
         if goal.faults:
@@ -235,7 +252,9 @@ class Checker:
             return run
         key = schedule, goal, seed
         if key not in self._observations:
-            self._observations[key] = simulate(self._spec.plane, schedule, goal, seed, self._limits)
+            self._observations[key] = simulate(self._spec.add_machines(schedule).plane, schedule, goal, seed, self._limits)
+        if any(entry.is_ordered for entry in self._observations[key].refused):
+            return run  # The procedure would have waited.
         for outage in outages:
             if 0 < outage.worst.length < inf:
                 run[outage.name] = observe(self._spec, outage, self._observations[key], is_unlucky=is_unlucky)
@@ -287,7 +306,10 @@ class Checker:
             is_certain = observed > limit and is_understood
             extent = f"for up to {ceil(longest.worst.length)} s (limit: {format_seconds(limit)}"
             extent += f", unluckiest simulation: {format_seconds(observed)})" if observed else ")"
-        cause = f"{_describe_lack(longest.limit, names)} {extent}: {longest.worst.cause}"
+        causes = [longest.worst.cause]
+        if failure.procedure and longest.worst.end < inf:
+            causes = [period.cause for period in longest.periods if period.length > limit]
+        cause = f"{_describe_lack(longest.limit, names)} {extent}: {'; later '.join(dict.fromkeys(causes))}"
         fix = None
         if failure.name not in spec.accepted and (is_certain or is_understood):
             fix = find_fix(spec, failure, group, self._limits)
@@ -313,7 +335,11 @@ class Checker:
         spec = self._spec
         if not spec.invariants or not spec.workloads:
             return
-        dead = [fault for fault in failure.schedule if fault.end == inf and fault.component in (None, KUBELET)]
+        dead = [
+            fault
+            for fault in failure.schedule
+            if fault.end == inf and fault.component in (None, KUBELET) and not fault.is_drained
+        ]
         loss = find_loss(spec, failure, dead)
         changes = [outage for outage in outages.values() if outage.limit == PODS_REPLACED and outage.periods]
         is_stopped = any(outages[name].worst.end == inf for name in (API_WRITES, *ELECTED))
@@ -348,6 +374,8 @@ def _describe_decision(decision: Decision, details: FailoverDetails) -> str:
         reason = decision.gaps[0].reason
     elif details.excesses:
         reason = f"accepted: {details.excesses[0].cause}"
+    if details.procedure and details.procedure.risk:
+        reason += f"; {details.procedure.risk}"
     defects = f"already degraded: {details.degraded[0]}; " if details.degraded else ""
     return f"{defects}{details.failure}: {reason}"
 
@@ -363,7 +391,7 @@ def _slow_down_addresses(spec: ClusterSpec) -> ClusterSpec | None:
 
 
 def _agree(runs: Sequence[Outages]) -> bool:
-    lengths = [[find_longest(run[name]).length for run in runs] for name in runs[0]]
+    lengths = [[find_longest(run[name]).length for run in runs if name in run] for name in runs[0]]
     return all(max(own) - min(own) <= max(AGREEMENT_S, min(own) / 20) for own in lengths)
 
 

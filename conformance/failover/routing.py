@@ -9,7 +9,7 @@ from collections.abc import Iterator, Sequence
 from math import inf
 
 from kubeproof.conformance.failover.faults import Fault, Manner
-from kubeproof.conformance.failover.periods import Period, finish_work, format_seconds, intersect
+from kubeproof.conformance.failover.periods import Period, finish_work, format_seconds, intersect, subtract
 from kubeproof.conformance.failover.records import ENDPOINT, Endpoint, Process, Vrrp
 from kubeproof.conformance.failover.servers import (
     DEAD_CONNECTION_S,
@@ -41,17 +41,20 @@ def bound_empty_pool(bounds: ServerBounds, endpoint: Endpoint) -> list[Period]:
     """Return the periods in which an endpoint may have no working server that it knows to be healthy."""
     balancing = endpoint.balancing
     if endpoint.kind == "single" or not balancing.has_check:
-        return intersect([*map(bounds.bound_server, endpoint.backends)])
+        return intersect([[*bounds.bound_server(host), *_list_detached(bounds, endpoint, host)] for host in endpoint.backends])
     earliest_removal = (balancing.check_failures - 1) * balancing.check_every_s
     if endpoint.kind == "vip" and endpoint.vrrp:
         earliest_removal = 0.0
     rise = balancing.check_successes * balancing.check_every_s + balancing.check_timeout_s
-    return intersect(
-        [
-            [period.extend(rise if period.length >= earliest_removal else 0.0) for period in bounds.bound_server(server)]
-            for server in endpoint.backends
-        ]
-    )
+    pool = []
+    for host in endpoint.backends:
+        outages = [period.extend(rise if period.length >= earliest_removal else 0.0) for period in bounds.bound_server(host)]
+        pool.append(outages + [period.extend(rise) for period in _list_detached(bounds, endpoint, host)])
+    return intersect(pool)
+
+
+def _list_detached(bounds: ServerBounds, endpoint: Endpoint, host: str) -> list[Period]:
+    return bounds.membership.list_detached(host) if endpoint.is_balancing else []
 
 
 def list_dead_backends(bounds: ServerBounds, endpoint: Endpoint) -> list[Period]:
@@ -61,7 +64,7 @@ def list_dead_backends(bounds: ServerBounds, endpoint: Endpoint) -> list[Period]
     return [
         period._replace(cause=f"the endpoint has no health check, so the connections that it gives to {server} keep failing")
         for server in endpoint.backends
-        for period in bounds.bound_server(server)
+        for period in subtract(bounds.bound_server(server), _list_detached(bounds, endpoint, server))
         if period.end == inf
     ]
 
@@ -74,15 +77,39 @@ def bound_misrouting(bounds: ServerBounds, endpoint: Endpoint) -> Iterator[Perio
         server = bounds.plane.get(host, API_SERVER)
         if endpoint.kind == "single":
             yield from bounds.bound_server(host)
-        elif server and not endpoint.balancing.has_check:
-            yield from _bound_kept_connections(bounds, server)
-            for period in bounds.bound_server(host):
-                if period.end < inf:
-                    yield period._replace(cause=f"{period.cause}, and the endpoint has no health check")
+        elif server and (detached := _list_detached(bounds, endpoint, host)):
+            yield from _bound_leaving_backend(bounds, endpoint, server, detached)
         elif server:
-            for fault in bounds.list_faults(host, API_SERVER):
-                yield from _bound_failed_server(bounds, endpoint, server, fault)
-            yield from _bound_server_without_etcd(bounds, endpoint, server)
+            yield from _bound_backend(bounds, endpoint, server)
+
+
+def _bound_backend(bounds: ServerBounds, endpoint: Endpoint, server: Process) -> Iterator[Period]:
+    if endpoint.balancing.has_check:
+        for fault in bounds.list_faults(server.host, API_SERVER):
+            yield from _bound_failed_server(bounds, endpoint, server, fault)
+        yield from _bound_server_without_etcd(bounds, endpoint, server)
+        return
+    yield from _bound_kept_connections(bounds, server)
+    for period in subtract(bounds.bound_server(server.host), _list_detached(bounds, endpoint, server.host)):
+        if period.end < inf:
+            yield period._replace(cause=f"{period.cause}, and the endpoint has no health check")
+
+
+def _bound_leaving_backend(bounds: ServerBounds, endpoint: Endpoint, server: Process, detached: list[Period]) -> Iterator[Period]:
+    """Bound a server that is no backend at times. Its clients stay on it until their connections end."""
+    faults = bounds.list_faults(server.host, API_SERVER)
+    resets = [fault for fault in faults if fault.manner in (Manner.RESET, Manner.GRACEFUL)]
+    if any(fault.manner.drops_packets for fault in faults):
+        resets = []
+    unused = []
+    for period in detached:
+        left = period.start
+        if left >= 0 and not endpoint.balancing.closes_connections:
+            left = min((max(period.start, fault.start) for fault in resets if period.start < fault.end), default=inf)
+        if left < period.end:
+            unused.append(Period(left, period.end))
+            yield Period(left, left, f"the connections to {server.host} are reset")
+    yield from subtract(_bound_backend(bounds, endpoint, server), unused)
 
 
 def _bound_balancers(bounds: ServerBounds, vrrp: Vrrp | None) -> Iterator[Period]:
@@ -204,6 +231,10 @@ def _bound_server_without_etcd(bounds: ServerBounds, endpoint: Endpoint, server:
         else:
             left = _find_exit(bounds, server, period.start) + bound_removal(endpoint, times_out=False)
             cause = "clients keep their connections"
+            for fault in bounds.list_faults(host, API_SERVER):
+                # From its next exit on, the bound of that fault applies.
+                if fault.manner.ends_processes and fault.start > period.start:
+                    left = min(left, fault.start + bound_removal(endpoint, times_out=False))
         yield Period(period.start, min(period.end, left), f"{period.cause}, and {cause}")
 
 
@@ -235,7 +266,9 @@ def bound_service_misrouting(bounds: ServerBounds, endpoint: Endpoint, stale: Se
         faults = bounds.list_faults(server.host, API_SERVER)
         for outage in bounds.bound_server(server.host):
             # It may work between two faults of one outage, and then registers again.
-            starts = [fault.start for fault in bounds.schedule if 0 <= outage.start < fault.start <= outage.end]
+            starts = [
+                fault.start for fault in bounds.schedule if 0 <= outage.start < fault.start <= outage.end and not fault.step
+            ]
             for start in [outage.start, *starts]:
                 if any(fault.start < start < fault.end for fault in faults):
                     continue

@@ -6,12 +6,14 @@ from collections.abc import Iterator
 from functools import cached_property
 from math import inf
 
-from kubeproof.conformance.failover.faults import Fault, Manner, Schedule
-from kubeproof.conformance.failover.periods import Period, find_longest, find_overlaps, finish_work, intersect, unite
+from kubeproof.conformance.failover.faults import PAST_S, Fault, Manner, Schedule, list_steps
+from kubeproof.conformance.failover.growth import add_machines
+from kubeproof.conformance.failover.membership import Members, Membership
+from kubeproof.conformance.failover.periods import Period, find_longest, find_overlaps, finish_work, intersect, subtract, unite
 from kubeproof.conformance.failover.plane import Plane
 from kubeproof.conformance.failover.records import DATASTORE, ETCD, Health, Process
+from kubeproof.conformance.failover.steps import ATTEMPT_S, Action
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
-from kubeproof.conformance.systems.kubernetes.outages import has_majority
 from kubeproof.impl.control_plane.cluster import API_SERVER
 from kubeproof.impl.control_plane.connection import BACKOFF_MAX_S, HANDSHAKE_S
 from kubeproof.impl.control_plane.keepalive import DEAD_CONNECTION_MS
@@ -26,28 +28,34 @@ STALL_NOTICED_S = 2.0
 STORAGE_WAIT_S = 20.0
 """A starting API server exits if it cannot connect to etcd for this long (storagebackend/factory/etcd3.go, dialTimeout)."""
 CRASH_LOOP_MAX_S = 300.0
-PAST_S = -1e8
-"""A process that is down already counts as lost at this time, so that only the lasting effects remain."""
 
 
 class ServerBounds:
-    """The periods of one schedule, whose faults all name their machines."""
+    """The periods of one schedule, whose faults all name their machines, and whose steps all succeed (outcomes.py)."""
 
     def __init__(self, plane: Plane, schedule: Schedule) -> None:
-        self.plane = plane
+        self.plane = plane = add_machines(plane, list_steps(schedule))
         self.schedule = schedule
+        self.membership = Membership(plane, schedule)
+        self._faults: dict[tuple[str, str], list[Fault]] = {}
         self.election_s = ELECTION_TIMEOUTS * max(member.timers.etcd_election for member in plane.list_processes(ETCD))
         self.storage = {server.host: unite(self.bound_storage(server)) for server in plane.list_processes(API_SERVER)}
         self.servers = {server.host: unite(self._bound_server(server)) for server in plane.list_processes(API_SERVER)}
 
     def list_faults(self, host: str, component: str) -> list[Fault]:
         """Return the faults of a process. One that is down already, or that the machine lacks, has a fault in the past."""
+        key = host, component
+        if key not in self._faults:
+            self._faults[key] = self._find_faults(host, component)
+        return self._faults[key]
+
+    def _find_faults(self, host: str, component: str) -> list[Fault]:
         process = self.plane.get(host, component)
         if process is None or process.health is Health.DOWN:
             return [Fault(Manner.RESET, (host,), component, PAST_S)]
         if process.health is Health.UNREACHABLE:
             return [Fault(Manner.SILENT, (host,), None, PAST_S)]
-        return [fault for fault in self.schedule if fault.hits(host, component)]
+        return [*self.membership.list_faults(host, component), *[fault for fault in self.schedule if fault.hits(host, component)]]
 
     def list_absences(self, host: str, component: str) -> list[Period]:
         """Return the periods in which a process certainly does not work."""
@@ -72,35 +80,65 @@ class ServerBounds:
         cause = find_longest(self.without_etcd_leader).cause
         return [period._replace(cause=cause) if period.end == inf else period for period in periods]
 
-    def count_fatal(self) -> int:
-        """Return the fewest members without which etcd has no majority."""
-        size = len(self.plane.list_hosts(ETCD))
-        return next(count for count in range(size + 1) if not has_majority(size - count, size))
+    def list_certain_minorities(self) -> Iterator[Period]:
+        """Yield the periods in which etcd certainly has no majority."""
+        for members in self.membership.history:
+            yield from _list_minorities(members, [self.list_absences(voter, ETCD) for voter in members.voters])
 
     @cached_property
     def without_etcd_leader(self) -> list[Period]:
-        members = self.plane.list_hosts(ETCD)
-        faults = [self.list_faults(member, ETCD) for member in members]
-        absences = [[Period(fault.start, fault.end + LATENCY_S) for fault in own] for own in faults]
-        periods = []
-        for period in find_overlaps(absences, self.count_fatal()):
-            kept = sum(not any(absence.start < period.end <= absence.end for absence in own) for own in absences)
-            cause = f"etcd keeps {kept} of {format_count(len(members), 'member')}, which is no majority"
-            if members == [DATASTORE]:
-                cause = "the datastore is down"
-            periods.append(Period(period.start, period.end + self.election_s, cause))
-        for own in faults:
-            for fault in own:
+        periods = [period for members in self.membership.history for period in self._bound_minorities(members)]
+        for fault in self.schedule:
+            if any(self._may_lead(host, fault) for host in fault.hosts if fault.hits(host, ETCD)):
                 lag = STALL_NOTICED_S if fault.manner is Manner.STALLED else 0.0
                 periods.append(Period(fault.start, fault.start + lag + self.election_s, "etcd elects a leader"))
-        return periods
+        return [*periods, *self._bound_handovers()]
+
+    def _may_lead(self, host: str, fault: Fault) -> bool:
+        return host in self.membership.find_members(fault.start).voters and fault in self.list_faults(host, ETCD)
+
+    def _bound_minorities(self, members: Members) -> Iterator[Period]:
+        voters = members.voters
+        absences = []
+        for voter in voters:
+            own = [period.extend(LATENCY_S) for period in self.list_absences(voter, ETCD)]
+            absences.append([*own, *self.membership.list_idle(voter)])
+        for period in _list_minorities(members, absences):
+            kept = sum(not any(absence.start < period.end <= absence.end for absence in own) for own in absences)
+            cause = f"etcd keeps {kept} of {format_count(len(voters), 'member')}, which is no majority"
+            if voters == (DATASTORE,):
+                cause = "the datastore is down"
+            yield Period(period.start, period.end + self.election_s, cause)
+
+    def _bound_handovers(self) -> Iterator[Period]:
+        """Yield the changes of etcd's leader that steps cause. A leader that is removed hands over to no other."""
+        moved: tuple[str, float] | None = None
+        for time, step in self.membership.steps:
+            if step.action is Action.MOVE_LEADER:
+                moved = step.host, time
+                if self._is_calm(time, time + ATTEMPT_S):
+                    yield Period(time, time + ATTEMPT_S, "the leader of etcd hands over")
+                else:
+                    yield Period(time, time + self.election_s, "the leader of etcd may hand over to a member that is down")
+            elif step.action is Action.REMOVE_MEMBER:
+                was_voter = any(members.end == time and step.host in members.voters for members in self.membership.history)
+                is_down = any(own.start < time < own.end for own in self.list_absences(step.host, ETCD))
+                has_moved = moved and moved[0] == step.host and moved[1] + ATTEMPT_S <= time and self._is_calm(moved[1], time)
+                if was_voter and not is_down and not has_moved:
+                    moved = None
+                    cause = f"etcd elects a leader if the removed {step.host} was that"
+                    yield Period(time, time + ATTEMPT_S + self.election_s, cause)
+
+    def _is_calm(self, start: float, end: float) -> bool:
+        """Whether all voters work throughout a period, and have done so for the time of an election."""
+        absences = [own for voter in self.membership.find_members(start).voters for own in self.list_absences(voter, ETCD)]
+        return not any(absence.start < end and start < absence.end + self.election_s for absence in absences)
 
     def bound_storage(self, client: Process) -> Iterator[Period]:
         """Yield the periods in which requests of a process to etcd may fail."""
         yield from self.without_etcd_leader
         members = client.members
-        absences = [[self._bound_absence(client, fault) for fault in self.list_faults(member, ETCD)] for member in members]
-        yield from intersect(absences)
+        yield from intersect([self._bound_member(client, member) for member in members])
         if len(members) == 1:
             return
         # gRPC sends requests to all connected members in turn, and knows nothing of their health.
@@ -112,6 +150,12 @@ class ServerBounds:
                 if fault.manner is Manner.STALLED:
                     cause = f"the API servers keep sending requests to the stalled member on {member}"
                     yield Period(fault.start, fault.end + self.election_s, cause)
+
+    def _bound_member(self, client: Process, member: str) -> Iterator[Period]:
+        for period in self.membership.list_idle(member):
+            lack = "outlives its member of etcd" if period.start >= 0 else "waits for its member of etcd to vote"
+            yield Period(period.start, period.end + self.election_s + LATENCY_S, f"the API server on {client.host} {lack}")
+        yield from (self._bound_absence(client, fault) for fault in self.list_faults(member, ETCD))
 
     def _bound_absence(self, client: Process, fault: Fault) -> Period:
         """Return the period in which an API server cannot use a member."""
@@ -141,6 +185,9 @@ class ServerBounds:
         for period in storage:
             starts = [fault.end for fault in faults if fault.manner.ends_processes and fault.start <= period.start <= fault.end]
             first_exit = min(starts) + STORAGE_WAIT_S if starts else period.start + process.timers.liveness
+            for fault in faults:
+                if fault.manner.ends_processes and period.start < fault.start:
+                    first_exit = min(first_exit, fault.end + STORAGE_WAIT_S)
             if first_exit < period.end:
                 # The kubelet doubles its back-off, so the last one is at most as long as all before it, plus the first.
                 back_off = min(CRASH_LOOP_MAX_S, period.end - first_exit) + durations.restart
@@ -151,6 +198,11 @@ class ServerBounds:
     def find_recovery(self, server: str, time: float) -> float:
         """Return when an API server works again that does not at some time."""
         return next(period.end for period in self.servers[server] if period.start <= time <= period.end)
+
+
+def _list_minorities(members: Members, absences: list[list[Period]]) -> list[Period]:
+    """Return when too many voters are absent, while these are the members."""
+    return subtract(find_overlaps(absences, members.fatal), [Period(-inf, members.start), Period(members.end, inf)])
 
 
 def bound_retransmission(fault: Fault) -> float:

@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from math import inf
 
 from kubeproof.conformance.failover.description import Description, read_seconds
-from kubeproof.conformance.failover.failures import Failure, Kind, list_failures
+from kubeproof.conformance.failover.failures import Failure, Kind, Maintenance, list_failures
+from kubeproof.conformance.failover.faults import Schedule, list_steps
+from kubeproof.conformance.failover.growth import add_machines
 from kubeproof.conformance.failover.plane import Plane
 from kubeproof.conformance.failover.readers.facts import Tree
 from kubeproof.conformance.failover.workloads import Profile, Workloads
@@ -52,11 +54,17 @@ class ClusterSpec:
     """The workloads that take the place of custom resources."""
     long_form: Tree = field(default_factory=dict)
     """The description from which the plane was built, with the origin of each value, for output only."""
+    maintenance: Maintenance = field(default_factory=Maintenance)
+
+    def add_machines(self, schedule: Schedule) -> ClusterSpec:
+        """Return the cluster with the machines that a schedule creates."""
+        plane = add_machines(self.plane, list_steps(schedule))
+        return self if plane is self.plane else replace(self, plane=plane)
 
     def list_failures(self, faults: int) -> list[Failure]:
         """Return the rows of the table."""
         traits = self.workloads.classify_nodes() if self.workloads else {}
-        return [*list_failures(self.plane, self.kinds, traits, faults), *self.scripted]
+        return [*list_failures(self.plane, self.kinds, traits, faults, self.maintenance), *self.scripted]
 
 
 def read_limits(given: Description, plane: Plane, *, has_workloads: bool) -> dict[str, float]:

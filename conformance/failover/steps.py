@@ -35,6 +35,16 @@ class Action(StrEnum):
         """Whether it is a reconfiguration, which etcd may refuse."""
         return self in (Action.ADD_LEARNER, Action.ADD_VOTER, Action.PROMOTE, Action.REMOVE_MEMBER)
 
+    @property
+    def adds_member(self) -> bool:
+        """Whether it adds a learner or a voter."""
+        return self in (Action.ADD_LEARNER, Action.ADD_VOTER)
+
+    @property
+    def changes_backends(self) -> bool:
+        """Whether it is about the balancers."""
+        return self in (Action.ADD_BACKEND, Action.REMOVE_BACKEND)
+
 
 class Step(NamedTuple):
     """One action on one machine."""
@@ -45,6 +55,14 @@ class Step(NamedTuple):
     """The process that stops, starts or gets a version, unless all of the machine do."""
     value: str = ""
     """The version to set, or the machine that a new one is like."""
+    needs_api: bool = False
+    """Whether the controller that takes it has to write through the endpoint first."""
+    ignores_refusal: bool = False
+    """Whether its procedure resumes without it if etcd never accepts it."""
+
+    def starts(self, component: str) -> bool:
+        """Whether it starts a component on its machine."""
+        return self.action is Action.START and self.component in (None, component)
 
     def __str__(self) -> str:
         target = f"{self.component} on {self.host}" if self.component else self.host

@@ -6,6 +6,7 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import partial
 from math import ceil
 
+from kubeproof.conformance.commands.failover.procedures import format_procedures
 from kubeproof.conformance.report.lines import abridge, detail, indent, keep_first, keep_whole
 from kubeproof.conformance.report.presenter import Presenter
 from kubeproof.conformance.report.results import format_verdict, make_printable
@@ -150,6 +151,7 @@ def explain_outages(rows: Sequence[FailoverDetails], *, verbose: bool = True) ->
     """
     causes = _merge_explanations(rows, partial(explain_row, verbose=verbose))
     yield from abridge(causes, _merge_explanations(rows, _explain_excesses))
+    yield from format_procedures(rows, with_steps=verbose)
     notes: dict[str, list[str]] = {}
     for row in rows:
         for note in row.notes:
@@ -194,6 +196,8 @@ def _explain_excesses(row: FailoverDetails) -> Iterator[str]:
         is_unfixed = excess.verdict is Verdict.VIOLATED and excess.measures
         cause = excess.cause if excess.verdict is Verdict.VIOLATED else f"undecided: {excess.cause}"
         fixes.setdefault(excess.fix or ("none found" if is_unfixed else None), []).append(cause)
+    if row.excesses and row.procedure and row.procedure.beside and row.procedure.risk:
+        yield row.procedure.risk
     for fix, causes in fixes.items():
         yield from causes
         if fix:

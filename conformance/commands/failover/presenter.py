@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from kubeproof.conformance.commands.failover import outage_charts, outages, plane_drawing
+from kubeproof.conformance.commands.failover import outage_charts, outages, plane_drawing, procedures
 from kubeproof.conformance.report.presenter import Presenter
 from kubeproof.conformance.run.details.failover import FailoverDetails
 
@@ -17,6 +17,7 @@ class FailoverPresenter(Presenter[FailoverDetails]):
     # The templates call these.
     outages = outages
     outage_charts = outage_charts
+    procedures = procedures
     draw_plane = staticmethod(plane_drawing.draw_plane)
 
     @property

@@ -10,6 +10,7 @@ from kubeproof.conformance.failover.readers.texts import Field, has_variable
 from kubeproof.conformance.failover.records import Source
 
 ONE_REPLICA = Value(1, Source("spec.replicas", default_of="Cluster API"))
+ONE_SURGE = Value(1, Source("maxSurge", default_of="Cluster API"))
 DECISIVE_FILE = re.compile(r"/manifests/|kube-vip.*\.ya?ml|haproxy\.cfg|keepalived\.conf|scheduler.*\.ya?ml")
 DECISIVE_COMMAND = re.compile(r"manifest (pod|daemonset)|haproxy|keepalived|manifests/(etcd|kube-(apiserver|controller|sched))")
 
@@ -64,6 +65,7 @@ def _read_cluster(facts: Facts, spec: Field) -> None:
 
 def _read_control_plane(facts: Facts, spec: Field) -> None:
     facts.add_version(spec.get("version"))
+    _read_rollout(facts, spec)
     configuration = spec.get("kubeadmConfigSpec")
     kubeadm.read_cluster(facts, configuration.get("clusterConfiguration"))
     for key in ("initConfiguration", "joinConfiguration"):
@@ -78,6 +80,14 @@ def _read_control_plane(facts: Facts, spec: Field) -> None:
     for key in ("preKubeadmCommands", "postKubeadmCommands"):
         for command in configuration.get(key).list_items():
             _check_command(facts, command)
+
+
+def _read_rollout(facts: Facts, spec: Field) -> None:
+    """Choose the procedure by maxSurge, which v1beta2 has moved. A document without it may be a patch of one that has it."""
+    given = (spec.get("rolloutStrategy") or spec.get("rollout", "strategy")).get("rollingUpdate", "maxSurge")
+    surge = facts.read_number("maxSurge", given.setting if given else None, ONE_SURGE)
+    if given or "replacement" not in facts.keys:
+        facts.keys["replacement"] = Value("cluster-api" if surge.content else "cluster-api-surge-0", surge.source)
 
 
 def _check_command(facts: Facts, command: Field) -> None:

@@ -23,7 +23,7 @@ ADVICE = "give the KubeadmControlPlane that is generated"
 MASKED = re.compile(r"\$\d+")
 SECTION = re.compile(
     r"spec|template|kubeadmConfigSpec|\w+Configuration|apiServer|controllerManager|scheduler|etcd|local|nodeRegistration"
-    r"|kubeletExtraArgs|extraEnvs|files|path|\w+KubeadmCommands"
+    r"|kubeletExtraArgs|extraEnvs|files|path|\w+KubeadmCommands|rollout|rolloutStrategy|strategy|rollingUpdate"
 )
 """A variable under such a key may stand for any flag, file or command."""
 
@@ -81,6 +81,8 @@ def _read_values(operation: Field, limits: Limits) -> list[Any]:
 def _has_effect(template: Field) -> bool:
     """Whether a part of a template could change a failover. Raises InvalidInput."""
     for field in template.walk():
+        if field.get("maxSurge"):
+            return True
         for key in field.list_keys():
             is_open = any(MASKED.match(item.text) for item in field.get(key).list_items())
             if MASKED.search(key) or (is_open and SECTION.fullmatch(key)):

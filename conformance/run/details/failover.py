@@ -108,6 +108,46 @@ class PlaneLayout(Struct):
     """The output of `--describe`."""
 
 
+class StepLayout(Struct):
+    """The members of etcd after one step of a procedure."""
+
+    step: str
+    """What it does."""
+    at: float
+    """Its time in seconds, if no other failure delays it."""
+    voters: list[str]
+    """The machines of the voters."""
+    learners: list[str]
+    """The machines of the learners."""
+    down: list[str]
+    """Those of both that do not work."""
+    stranded: list[str]
+    """The machines whose API server runs, but knows no voter."""
+    refusal: str = ""
+    """Why the step does not succeed, if so."""
+    permanent: list[str] = []
+    """The failures that stop API writes permanently if they follow it: of a pair its other one, or else any loss."""
+
+
+class ProcedureLayout(Struct):
+    """A procedure, or the steps of maintenance in a story."""
+
+    name: str
+    """Its name."""
+    origin: str
+    """What has selected a shipped one, or `assumed`; an empty text for the user's own."""
+    steps: list[StepLayout]
+    """The state before it, and its steps up to the last that is tried."""
+    beside: str = ""
+    """The other failure of a pair."""
+    risk: str = ""
+    """After which steps a failure is permanent that the cluster otherwise survives, if after any."""
+    proposal: str = ""
+    """An order with fewer such failures, if one was found."""
+    proposed_steps: list[StepLayout] = []
+    """The steps of that."""
+
+
 class FailoverDetails(Details):
     """The result of `kubeproof failover` for one failure."""
 
@@ -133,6 +173,8 @@ class FailoverDetails(Details):
     """What is wrong with the cluster before any failure."""
     accepted: str | None = None
     """The user's reason, which may be empty, for accepting the excesses of this failure; null if there are none or they count."""
+    procedure: ProcedureLayout | None = None
+    """The steps, if the failure has any."""
     layout: PlaneLayout | None = None
     """The control plane, in the first result of each cluster."""
     versions: list[str] = field(default_factory=list)

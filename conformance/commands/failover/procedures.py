@@ -1,0 +1,64 @@
+"""Lays out the steps of procedures with the members of etcd after each, as text and for the page's drawing."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+
+from kubeproof.conformance.report.lines import abridge
+from kubeproof.conformance.report.tables import tabulate
+from kubeproof.conformance.run.details.failover import FailoverDetails, ProcedureLayout, StepLayout
+
+
+def format_procedures(rows: Sequence[FailoverDetails], *, with_steps: bool) -> Iterator[str]:
+    """Yield the name of each procedure that changes the members, its refused and its risky steps, and a better order."""
+    has_pairs = any(row.procedure and row.procedure.beside for row in rows)
+    for row in rows:
+        procedure = row.procedure
+        if procedure is None or procedure.beside:
+            continue
+        lines = []
+        if not any(excess.property == "procedure" for excess in row.excesses):
+            lines += [f"  `{step.step}` fails: {step.refusal}" for step in procedure.steps if step.refusal]
+        if procedure.risk:
+            lines.append(f"  risk: {procedure.risk}{'' if has_pairs else ' (only --pairs counts a second failure)'}")
+        if procedure.proposal:
+            lines.append(f"  safer: {procedure.proposal}")
+        if procedure.origin and not lines and all(step.voters == procedure.steps[0].voters for step in procedure.steps):
+            continue
+        heading = (
+            f"{row.failure}, by the procedure {name_procedure(procedure)}" if procedure.origin else f"steps of {row.failure}"
+        )
+        table = tabulate(_tabulate_steps(procedure.steps), heads=1) if with_steps else []
+        brief = [f"{heading}:", *lines] if lines else [heading] if procedure.origin else []
+        yield from abridge([f"{heading}:", *table, *lines] if table else brief, brief)
+
+
+def name_procedure(procedure: ProcedureLayout) -> str:
+    """Return its name, and what has selected it."""
+    return f"{procedure.name} ({procedure.origin})" if procedure.origin else procedure.name
+
+
+def list_machines(steps: Sequence[StepLayout]) -> list[str]:
+    """Return the machines that have a member at some time."""
+    return [*dict.fromkeys(host for step in steps for host in (*step.voters, *step.learners))]
+
+
+def name_role(step: StepLayout, host: str) -> str:
+    """Return `voter`, `learner` or an empty text."""
+    if host in step.voters:
+        return "voter"
+    return "learner" if host in step.learners else ""
+
+
+def format_majority(step: StepLayout) -> str:
+    """Return how many voters work, and how many have to."""
+    working = sum(voter not in step.down for voter in step.voters)
+    return f"{working} of {len(step.voters)}, needs {len(step.voters) // 2 + 1}"
+
+
+def _tabulate_steps(steps: Sequence[StepLayout]) -> list[list[str]]:
+    table = [["step", "voters up", "then permanent"]]
+    for number, step in enumerate(steps):
+        sentence = f"{number}. {step.step}{' (fails)' if step.refusal else ''}, at {step.at:g} s" if number else step.step
+        table.append([sentence, format_majority(step), ", ".join(step.permanent) or "-"])
+    return table
