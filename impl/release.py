@@ -98,6 +98,7 @@ class Older(Enum):
 
     NO_NODE_LEASES = 14, "the heartbeat of a node is its status"
     NO_PINGS = 20, "a client may keep a dead connection for 15 minutes, until TCP gives up (k/k#87615)"
+    NO_PRE_VOTE = 22, "it comes with an etcd before 3.5, in which `--pre-vote` is off by default"
     UNSUPPORTED = 25, "the listeners of older releases cannot be turned off in the same way"
     NO_OUT_OF_SERVICE = 26, "the taint out-of-service has no effect"
     POD_EVICTION_TIMEOUT = 27, "kube-controller-manager accepts `--pod-eviction-timeout`, although taints decide"

@@ -8,6 +8,7 @@
     reconfiguration  outcomes                   which steps etcd accepts, and what becomes of the rest
     walkthrough  revisions                      the losses that are permanent after each step, and other orders
     periods  servers  routing  bounds           the longest outages of etcd, API servers, their clients and leaders
+    slowness                                    the timeouts that a slow disk or link may trip
     replacement  workloads  spare_nodes         when pods are replaced, and whether they find a node at all
     simulation  simulated_plane                 the same faults on impl/control_plane, for typical times and to witness an excess
     simulated_steps  simulated_members          maintenance in that simulation, on the members of its Raft

@@ -51,7 +51,7 @@ TOLERATION_S = 30.0
 
 def list_changes(limit: str, faults: int) -> Iterator[Change]:
     """Yield the changes that may help a limit to hold under so many faults at once, the mildest first."""
-    yield from (_repair, _add_candidates, _connect_members, _add_backends, _track_balancer)
+    yield from (_repair, _add_candidates, _connect_members, _add_backends, _track_balancer, _enable_pre_vote)
     yield _stop_coordinating
     yield from (_add_balancer, _close_connections, _check_readiness, _delay_shutdown, _check_sooner, _use_local_server)
     yield from (_elect_sooner, partial(_add_members, 2 * faults + 1), _spread_members, partial(_add_servers, faults + 1))
@@ -332,7 +332,11 @@ def _elect_sooner(spec: ClusterSpec) -> Changed:
     sentence = "give etcd --election-timeout=1000 and --heartbeat-interval=100, if its network allows that"
     if all(member.timers.etcd_election <= 1 for member in spec.plane.list_processes(ETCD)):
         return None
-    return _change_timers(spec, sentence, ETCD, etcd_election=1.0)
+    return _change_timers(spec, sentence, ETCD, etcd_election=1.0, etcd_heartbeat=0.1)
+
+
+def _enable_pre_vote(spec: ClusterSpec) -> Changed:
+    return _change_timers(spec, "give etcd --pre-vote=true", ETCD, has_pre_vote=True)
 
 
 def _stop_coordinating(spec: ClusterSpec) -> Changed:

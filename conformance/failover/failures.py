@@ -9,7 +9,7 @@ from itertools import combinations
 from typing import NamedTuple
 
 from kubeproof.conformance.failover.description import GivenStep, read_seconds
-from kubeproof.conformance.failover.faults import Fault, Manner, Schedule, find_losing_side, list_steps
+from kubeproof.conformance.failover.faults import VERBS, Fault, Manner, Schedule, find_losing_side, list_steps, read_latency
 from kubeproof.conformance.failover.growth import add_machines
 from kubeproof.conformance.failover.periods import format_seconds
 from kubeproof.conformance.failover.plane import Plane
@@ -23,6 +23,7 @@ from kubeproof.impl.control_plane.cluster import API_SERVER
 
 KINDS = (
     *("process", "machine", "silent-machine", "worker", "zone", "partition", "disk-stall"),
+    *("slow-disk", "slow-link", "returning-member"),
     *("rolling-restart", "rolling-upgrade", "member-replacement", "cold-start"),
 )
 ALIASES = {"crash": "process", "node": "worker", "upgrade": "rolling-upgrade", "replace-member": "member-replacement"}
@@ -31,10 +32,12 @@ PLANNED = ("rolling-restart", "rolling-upgrade", "member-replacement")
 """An administrator does only one of these at a time."""
 OF_ZONES = ("zone", "partition", "cold-start")
 STALL_S = 12.0
+SLOW = ("slow-disk", "slow-link")
+"""These have no usual latency, so they are tried only on request."""
 
 
 class Kind(NamedTuple):
-    """An entry of `failures`. Only a stalled disk has a length."""
+    """An entry of `failures`. Its seconds are the length of a stall or an absence, or a latency."""
 
     name: str
     seconds: float = STALL_S
@@ -94,9 +97,19 @@ def read_kind(text: str, keys: Keys) -> Kind:
     name = ALIASES.get(name, name)
     if name not in KINDS:
         raise reject_key(keys, explain_unknown_value(name, KINDS))
-    if length and name != "disk-stall":
+    if name in SLOW:
+        return Kind(name, read_latency(length, keys))
+    if length and name not in ("disk-stall", "returning-member"):
         raise reject_key(keys, f"expected {name} without a time: a step in `stories` can end a failure, with `for`")
     return Kind(name, read_seconds(length, keys)) if length else Kind(name)
+
+
+def is_usual(plane: Plane, kind: str) -> bool:
+    """Whether a kind is tried if the user names none."""
+    if kind == "returning-member":  # With PreVote, its return changes nothing.
+        return not all(member.timers.has_pre_vote for member in plane.list_processes(ETCD))
+    # That a cluster does not survive its only zone is no news.
+    return kind not in SLOW and (kind != "zone" or len(plane.zones) > 1)
 
 
 def read_scripted(plane: Plane, name: str, steps: Sequence[GivenStep]) -> Failure:
@@ -211,6 +224,9 @@ def _list_instances(
     if kind.name == "cold-start":
         fault = Fault(Manner.RESET, tuple(host.name for host in plane.machines), end=plane.durations.restart)
         yield _Instance(Failure("cold start", (kind.name,), ((fault,),)), kind)
+    if kind.name in SLOW and len(members := plane.list_hosts(ETCD)) > 1:
+        name, schedule = _slow_down(kind, members, "each member")
+        yield _Instance(Failure(name, (kind.name,), (schedule,)), kind)
     for zone, hosts in plane.zones.items():
         if zone and kind.name in ("zone", "partition"):
             for name, fault in _fail_zone(plane, kind, zone):
@@ -238,6 +254,11 @@ def _fail_zone(plane: Plane, kind: Kind, zone: str) -> Iterator[tuple[str, Fault
         yield name, Fault(Manner.ISOLATED, unreachable)
 
 
+def _slow_down(kind: Kind, hosts: Sequence[str], owner: str) -> tuple[str, Schedule]:
+    faults = [Fault(VERBS[kind.name], (host,), ETCD, latency=kind.seconds) for host in hosts]
+    return f"{VERBS[kind.name].value} of {owner} ({1000 * kind.seconds:g} ms)", tuple(faults)
+
+
 def _fail_host(plane: Plane, kind: Kind, host: Host) -> Iterator[tuple[str, Schedule]]:
     """Yield the failures of a kind on a machine. A rolling change waits for each machine to recover, so one stands for all."""
     hosts = (host.name,)
@@ -261,6 +282,11 @@ def _fail_host(plane: Plane, kind: Kind, host: Host) -> Iterator[tuple[str, Sche
         case "disk-stall" if ETCD in running:
             name = f"disk of {host.name} stalls for {format_seconds(kind.seconds)}"
             yield name, (Fault(Manner.STALLED, hosts, ETCD, end=kind.seconds),)
+        case "slow-disk" | "slow-link" if ETCD in running:
+            yield _slow_down(kind, hosts, host.name)
+        case "returning-member" if ETCD in running and len(plane.list_hosts(ETCD)) > 1:
+            name = f"etcd on {host.name} is cut off for {format_seconds(kind.seconds)}"
+            yield name, (Fault(Manner.ISOLATED, hosts, ETCD, end=kind.seconds),)
         case "rolling-restart":
             yield f"rolling restart, at {host.name}", (Fault(Manner.GRACEFUL, hosts, end=restart_s),)
 

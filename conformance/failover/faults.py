@@ -8,7 +8,7 @@ from itertools import product
 from math import inf, prod
 from typing import NamedTuple
 
-from kubeproof.conformance.failover.description import GivenStep, read_seconds
+from kubeproof.conformance.failover.description import Duration, GivenStep, read_seconds
 from kubeproof.conformance.failover.plane import Plane
 from kubeproof.conformance.failover.records import ELECTED, ENDPOINT, ETCD
 from kubeproof.conformance.failover.steps import Action, Step
@@ -19,6 +19,7 @@ from kubeproof.conformance.systems.kubernetes.outages import has_majority
 VARIANTS_MAX = 1000
 PAST_S = -1e8
 """A process that is down already counts as lost at this time, so that only the lasting effects remain."""
+LATENCY_MAX_S = 60.0
 
 
 class Manner(Enum):
@@ -34,6 +35,10 @@ class Manner(Enum):
     """Processes run on, and packets are dropped."""
     STALLED = "stalled"
     """The disk of etcd completes no write."""
+    SLOW_DISK = "slow disk"
+    """Each sync of etcd's disk takes the fault's latency."""
+    SLOW_LINK = "slow link"
+    """Each round trip between these machines and the others takes the fault's latency."""
     PLANNED = "planned"
     """It is a step of maintenance, which takes no time and hits no process."""
 
@@ -41,6 +46,11 @@ class Manner(Enum):
     def ends_processes(self) -> bool:
         """Whether processes have to start again afterwards."""
         return self in (Manner.RESET, Manner.GRACEFUL, Manner.SILENT)
+
+    @property
+    def is_slow(self) -> bool:
+        """Whether everything still works, with a latency."""
+        return self in (Manner.SLOW_DISK, Manner.SLOW_LINK)
 
     @property
     def drops_packets(self) -> bool:
@@ -57,6 +67,7 @@ class Fault(NamedTuple):
     start: float = 0.0
     end: float = inf
     step: Step | None = None
+    latency: float = 0.0
     is_ordered: bool = False
     """Whether it belongs to a procedure, and so waits for the steps of that before it."""
 
@@ -89,6 +100,8 @@ VERBS = {
     "isolate": Manner.ISOLATED,
     "partition": Manner.ISOLATED,
     "stall": Manner.STALLED,
+    "slow-disk": Manner.SLOW_DISK,
+    "slow-link": Manner.SLOW_LINK,
 }
 RESTARTING = ("crash", "restart")
 """The verbs after which a process starts again by itself."""
@@ -112,7 +125,7 @@ def require_few_variants(plane: Plane, schedule: Schedule, keys: Keys) -> None:
 
 def list_targets(steps: Sequence[GivenStep]) -> list[str]:
     """Return the targets of a schedule as they are written."""
-    return [target for step in steps for verb in VERBS for target in getattr(step, verb)]
+    return [target for step in steps for verb in VERBS for target in getattr(step, verb.replace("-", "_"))]
 
 
 def find_losing_side(plane: Plane, side: Collection[str], voters: Collection[str]) -> tuple[str, ...]:
@@ -139,19 +152,30 @@ def read_faults(plane: Plane, step: GivenStep, verb: str, voters: Collection[str
     length = plane.durations.restart if verb in RESTARTING else inf
     if step.length is not None:
         length = read_seconds(step.length, (*keys, "for"))
+    latency = 0.0
+    if VERBS[verb].is_slow:
+        latency = read_latency(step.latency, keys if step.latency is None else (*keys, "latency"))
     if step.partition:
         side = dict.fromkeys(host for place in step.partition for host in _find_hosts(plane, place, (*keys, verb)))
         if not (unreachable := find_losing_side(plane, side, voters)):
             raise reject_key((*keys, verb), "expected machines on both sides")
         yield Fault(VERBS[verb], unreachable, None, end=length)
         return
-    for target in getattr(step, verb):
+    for target in getattr(step, verb.replace("-", "_")):
         hosts, component = read_target(plane, target, (*keys, verb))
-        if VERBS[verb] is Manner.STALLED:
+        if VERBS[verb] is Manner.STALLED or VERBS[verb].is_slow:
             if component not in (None, ETCD) or (hosts and set(hosts).isdisjoint(plane.list_hosts(ETCD))):
                 raise reject_key((*keys, verb), f"expected a member of etcd, got {target!r}")
             component = ETCD
-        yield Fault(VERBS[verb], hosts, component, end=length)
+        yield Fault(VERBS[verb], hosts, component, end=length, latency=latency)
+
+
+def read_latency(given: Duration | None, keys: Keys) -> float:
+    """Return the seconds of a slow disk or link. Raises InvalidKey."""
+    seconds = read_seconds(given or 0.0, keys)
+    if not 0.001 <= seconds <= LATENCY_MAX_S:
+        raise reject_key(keys, f"expected a latency from 1ms to {LATENCY_MAX_S:g}s, such as 200ms")
+    return seconds
 
 
 def read_target(plane: Plane, target: str, keys: Keys) -> tuple[tuple[str, ...], str | None]:

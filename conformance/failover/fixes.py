@@ -19,6 +19,7 @@ from kubeproof.conformance.run.limits import Limits
 
 WORTHWHILE = 0.8
 """Changes that miss a limit are still reported if they leave at most this share of an outage."""
+LATENCIES_S = (1.0, 0.5, 0.2, 0.1, 0.05, 0.01)
 
 
 def find_fix(spec: ClusterSpec, failure: Failure, outages: Sequence[OutageBound], limits: Limits) -> str | None:
@@ -81,6 +82,18 @@ def find_fix(spec: ClusterSpec, failure: Failure, outages: Sequence[OutageBound]
         if not exceeds(bound_outage(fewer), target):
             needed = fewer
     return remark + "; ".join(apply(*needed)[0])
+
+
+def find_lower_latency(spec: ClusterSpec, failure: Failure, limit: str) -> str | None:
+    """Return a latency of a failure's slow disks and links with which a limit holds."""
+    for latency in LATENCIES_S:
+        parts = tuple(tuple(fault._replace(latency=min(latency, fault.latency)) for fault in part) for part in failure.parts)
+        if parts == failure.parts:
+            continue
+        outages = [outage for outage in bound_failure(spec, failure._replace(parts=parts)).values() if outage.limit == limit]
+        if not any(outage.doubt or exceeds(outage.worst.length, spec.limits[limit]) for outage in outages):
+            return f"bring the latency down to {1000 * latency:g} ms"
+    return None
 
 
 def _bound_longest(spec: ClusterSpec, failures: Sequence[Failure], names: Collection[str], limits: Limits) -> float:

@@ -55,7 +55,6 @@ HARMLESS = {
     "cloud-provider": "external|aws|azure|gce|openstack|vsphere|",  # It may delete a dead Node sooner, as `fencing` does.
     "egress-selector-config-file": "/var/lib/rancher/.*",  # That of RKE2 tunnels only to nodes and pods.
     "config": "",
-    "pre-vote": "true",
     "strict-reconfig-check": "true",
 }
 """The values with which some other flags change nothing."""
@@ -68,6 +67,8 @@ LEASE_FLAGS = ("leader-elect", "leader-elect-resource-namespace", "leader-elect-
 GATES_FLAG = "feature-gates"
 COORDINATOR = "coordinated-leadership"
 """The prefix of the flags for the Lease of the election controller."""
+TRUE = ("true", "t", "1")
+FALSE = ("false", "f", "0")
 Flags = Mapping[str, Setting]
 """The flags of one process."""
 
@@ -112,7 +113,7 @@ def read_lease(component: str, host: str, flags: Flags) -> str:
     """Return the Lease of a candidate, or "" for the usual one. Without an election, it acts as if it had one of its own."""
     usual = ("true", "kube-system", component)
     elects, namespace, name = (flags[flag].text if flag in flags else text for flag, text in zip(LEASE_FLAGS, usual, strict=True))
-    if elects.lower() not in ("true", "t", "1"):
+    if elects.lower() not in TRUE:
         return f"none on {host} (leader-elect=false)"
     return "" if (namespace, name) == usual[1:] else f"{namespace}/{name}"
 
@@ -122,7 +123,7 @@ def read_timers(component: str, flags: Flags, version: Version) -> tuple[Timers,
     reader = _Reader(component, flags)
     timers = Timers()
     if component == ETCD:
-        timers = Timers(etcd_election=_read_etcd_election(reader))
+        timers = _read_etcd(reader, version)
     elif component == API_SERVER:
         timers = Timers(
             toleration=reader.read("default-unreachable-toleration-seconds", timers.toleration),
@@ -143,12 +144,14 @@ def read_timers(component: str, flags: Flags, version: Version) -> tuple[Timers,
     return timers, {**flags, **reader.defaults}
 
 
-def _read_etcd_election(reader: _Reader) -> float:
+def _read_etcd(reader: _Reader, version: Version) -> Timers:
     election_ms = reader.read("election-timeout", 1000 * Timers().etcd_election, least=50)
-    if not 5 * reader.read("heartbeat-interval", 100, least=1) <= election_ms <= 50_000:
+    heartbeat_ms = reader.read("heartbeat-interval", 1000 * Timers().etcd_heartbeat, least=1)
+    if not 5 * heartbeat_ms <= election_ms <= 50_000:
         problem = "expected an election-timeout of at least five times the heartbeat-interval, and at most 50000"
         raise reader.reject(("election-timeout", "heartbeat-interval"), problem)
-    return election_ms / 1000
+    has_pre_vote = reader.read_switch("pre-vote", default=not version.has(Older.NO_PRE_VOTE))
+    return Timers(etcd_election=election_ms / 1000, etcd_heartbeat=heartbeat_ms / 1000, has_pre_vote=has_pre_vote)
 
 
 def _read_controllers(reader: _Reader, version: Version) -> Options:
@@ -186,6 +189,15 @@ class _Reader:
         if not isfinite(value) or value < least:
             raise self.reject((name,), f"expected at least {least:g}, got {value:g}")
         return value
+
+    def read_switch(self, name: str, *, default: bool) -> bool:
+        if name not in self._flags:
+            self.defaults[name] = Setting(str(default).lower(), Source("--help", default_of=self._component))
+            return default
+        text = self._flags[name].text.lower()
+        if text not in (*TRUE, *FALSE):
+            raise self.reject((name,), "expected true or false")
+        return text in TRUE
 
     def read_seconds(self, name: str, default: float) -> float:
         return self.read(name, default, parse_duration, least=0.1)

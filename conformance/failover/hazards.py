@@ -7,6 +7,7 @@ from collections.abc import Iterator, Sequence
 from kubeproof.conformance.failover.failures import Failure
 from kubeproof.conformance.failover.plane import Plane
 from kubeproof.conformance.failover.records import ELECTED, ETCD, KUBELET
+from kubeproof.conformance.failover.slowness import translate_slowness
 from kubeproof.conformance.failover.spec import ClusterSpec
 from kubeproof.conformance.run.details.failover import FailoverHazard
 from kubeproof.conformance.run.limits import LimitReached, Limits
@@ -49,7 +50,7 @@ def find_hazards(
 
 def _translate_faults(plane: Plane, failure: Failure) -> Iterator[str]:
     """Yield the faults of the search that a failure includes."""
-    for fault in failure.schedule:
+    for fault in translate_slowness(plane, failure.schedule):
         if fault.step:
             continue
         names = {ETCD: faults.ETCD_LEADER, API_SERVER: faults.API_SERVER, KUBELET: faults.NODE}

@@ -33,6 +33,7 @@ class QuiescentMember(EtcdProcess):
     """Stops the clock of Raft while heartbeats would change nothing. Any fault starts it again, at the same phase."""
 
     cluster: Sequence[EtcdProcess] = ()
+    has_slow_disk = False
 
     def receive(self, message: Any) -> None:
         """Serve a read without a round of heartbeats while that could only confirm the leader."""
@@ -41,6 +42,10 @@ class QuiescentMember(EtcdProcess):
         super().receive(message)
 
     def _tick(self) -> None:
+        if self.has_slow_disk and self._is_syncing:
+            # etcd ticks in the loop that syncs, and Go's ticker keeps only one tick meanwhile (etcdserver/raft.go).
+            self._is_tick_due = True
+            return
         if not self._is_settled():
             super()._tick()
             return
@@ -49,8 +54,21 @@ class QuiescentMember(EtcdProcess):
         member.server.tick(now_ms)
         self._hand_over(member)
 
+    def begin(self) -> None:
+        """Start without a delayed tick."""
+        self._is_tick_due = False
+        super().begin()
+
+    def _synced(self) -> None:
+        if self._is_tick_due:
+            self._is_tick_due = self._is_syncing = False
+            self._tick()
+        super()._synced()
+
     def _is_settled(self) -> bool:
         """Whether the members within reach are a majority with working disks, and agree on their leader, log and store."""
+        if self.connections.network.lag:
+            return False
         views = {}
         for other in self.cluster:
             if other.member and self.connections.are_linked(self.name, other.name):

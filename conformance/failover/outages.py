@@ -16,8 +16,10 @@ from kubeproof.conformance.failover.plane import Plane
 from kubeproof.conformance.failover.records import ELECTED, KUBELET, Timers
 from kubeproof.conformance.failover.replacement import POD_COLLECTION_S, Replacements, Shortage
 from kubeproof.conformance.failover.routing import list_dead_backends
+from kubeproof.conformance.failover.servers import LATENCY_S
 from kubeproof.conformance.failover.simulated_plane import NODE_WRITES, Goal
 from kubeproof.conformance.failover.simulation import Observation
+from kubeproof.conformance.failover.slowness import REQUESTS_OF_RECOVERY, Slowness, find_slowness
 from kubeproof.conformance.failover.spec import API_WRITES, LEADER, PODS_REPLACED, SERVICE_WRITES, ClusterSpec
 from kubeproof.conformance.failover.workloads import Loss, Profile
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
@@ -50,6 +52,8 @@ class OutageBound:
     """The most pods that a workload may lack at once."""
     is_missing_certain: bool = False
     """Whether it lacks so many wherever its pods are, if it lacks any."""
+    may_recur: bool = False
+    """Whether its periods are only those of one attempt to recover. It then has a `doubt`."""
 
     @property
     def worst(self) -> Period:
@@ -77,6 +81,7 @@ def _choose_worst(spec: ClusterSpec, failure: Failure, variants: Iterable[Schedu
             worst[outage.name] = replace(
                 longer,
                 doubt=known.doubt or outage.doubt,
+                may_recur=known.may_recur or outage.may_recur,
                 delay=known.delay or outage.delay,
                 missing=max(known.missing, outage.missing),
             )
@@ -105,6 +110,30 @@ def _list_variants(spec: ClusterSpec, failure: Failure) -> Iterator[Schedule]:
 
 
 def _bound_variant(spec: ClusterSpec, failure: Failure, schedule: Schedule) -> Iterator[OutageBound]:
+    slowness = find_slowness(spec.plane, schedule)
+    for outage in _bound_outages(spec, failure, schedule):
+        yield _add_latency(replace(outage, schedule=schedule), slowness) if slowness else outage
+
+
+def _add_latency(outage: OutageBound, slowness: Slowness) -> OutageBound:
+    """Add the time of slow requests to a bound. For a client, the wait for a single write is an outage too."""
+    is_of_writes = outage.limit in (API_WRITES, SERVICE_WRITES)
+    if slowness.is_stall:
+        # Unlike a stalled member, it still forwards a renewal after two syncs. The candidates then count the Lease anew.
+        late_s = 0.0 if is_of_writes else 2 * max(fault.latency for fault in slowness.faults)
+        return replace(outage, periods=unite(period.extend(late_s) for period in outage.periods))
+    requests = 2 if is_of_writes else REQUESTS_OF_RECOVERY + sum(REQUESTS_OF_RECOVERY * own.pods for own in outage.shortages)
+    periods = [period.extend(requests * slowness.request_s) for period in outage.periods]
+    if slowness.is_alone:
+        periods = [period if period.end == inf else period._replace(cause=slowness.cause) for period in periods]
+    if is_of_writes:
+        periods += [
+            Period(fault.start, fault.start + slowness.request_s + LATENCY_S, slowness.cause) for fault in slowness.faults
+        ]
+    return replace(outage, periods=unite(periods), doubt=slowness.doubt or outage.doubt, may_recur=bool(slowness.doubt))
+
+
+def _bound_outages(spec: ClusterSpec, failure: Failure, schedule: Schedule) -> Iterator[OutageBound]:
     plane = spec.plane
     bounds = Bounds(plane, schedule)
     for name, endpoint in ((API_WRITES, plane.endpoint), (SERVICE_WRITES, plane.service)):

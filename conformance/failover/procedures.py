@@ -40,6 +40,7 @@ OPTIONS = {
     "like": (Action.CREATE,),
     "to": (Action.SET_VERSION, RUN),
     "for": tuple(VERBS),
+    "latency": tuple(verb for verb, manner in VERBS.items() if manner.is_slow),
     "needs": (*Action, "restart", RUN),
     "ignore-refusal": tuple(action for action in Action if action.changes_members),
 }

@@ -22,7 +22,7 @@ from kubeproof.conformance.failover.discovery import (
     open_texts,
     parse_documents,
 )
-from kubeproof.conformance.failover.failures import KINDS, Kind, Maintenance, read_kind, read_scripted
+from kubeproof.conformance.failover.failures import KINDS, Kind, Maintenance, is_usual, read_kind, read_scripted
 from kubeproof.conformance.failover.flags import EVICTION_TIMEOUT
 from kubeproof.conformance.failover.layout import build_plane, list_unmodelled
 from kubeproof.conformance.failover.merging.long_form import build_long_form
@@ -282,8 +282,7 @@ def _list_newer_fields(objects: Sequence[Json], plane: Plane) -> list[str]:
 
 def _read_kinds(given: Description, plane: Plane) -> tuple[Kind, ...]:
     if given.failures is None:
-        # That a cluster does not survive its only zone is no news.
-        return tuple(Kind(name, is_requested=False) for name in KINDS if name != "zone" or len(plane.zones) > 1)
+        return tuple(Kind(name, is_requested=False) for name in KINDS if is_usual(plane, name))
     if not (given.failures or given.stories or given.procedures):
         raise reject_key(("failures",), "expected a failure or a story")
     return tuple(dict.fromkeys(read_kind(text, ("failures", number)) for number, text in enumerate(given.failures)))

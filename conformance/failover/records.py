@@ -86,6 +86,9 @@ class Timers(NamedTuple):
     node_lease: float = 40.0
     manager_qps: float = 20.0
     scheduler_qps: float = 50.0
+    etcd_heartbeat: float = 0.1
+    has_pre_vote: bool = True
+    """Without it, a member of etcd raises its term while it is cut off, and deposes the leader when it returns."""
     is_coordinated: bool = False
     """Whether it has the feature gate CoordinatedLeaderElection. The `election` of an API server is then its controller's."""
 

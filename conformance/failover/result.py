@@ -28,7 +28,7 @@ from kubeproof.conformance.failover.caveats import (
 from kubeproof.conformance.failover.describing import summarize_plane
 from kubeproof.conformance.failover.failures import Failure
 from kubeproof.conformance.failover.faults import Manner, Schedule
-from kubeproof.conformance.failover.fixes import exceeds, find_fix
+from kubeproof.conformance.failover.fixes import exceeds, find_fix, find_lower_latency
 from kubeproof.conformance.failover.outages import (
     OutageBound,
     bound_failure,
@@ -46,6 +46,7 @@ from kubeproof.conformance.failover.records import ELECTED, KUBELET
 from kubeproof.conformance.failover.simulated_plane import Goal
 from kubeproof.conformance.failover.simulation import Observation, compute_read_chance, simulate
 from kubeproof.conformance.failover.skew import VERSION_SKEW, check_skew, list_minors
+from kubeproof.conformance.failover.slowness import find_slowness
 from kubeproof.conformance.failover.spec import API_WRITES, LEADER, PODS_REPLACED, SERVICE_WRITES, ClusterSpec
 from kubeproof.conformance.failover.walkthrough import PROCEDURE, find_blockade, list_outliving, unblock, walk_through
 from kubeproof.conformance.failover.workloads import Loss
@@ -208,6 +209,7 @@ class Checker:
                 account.extend(objection.make_account())
         decision = decide(account)
         read_chance = _find_read_chance(spec.plane, schedule, outages.values())
+        slowness = find_slowness(spec.plane, outages[API_WRITES].schedule)
         details = FailoverDetails(
             failure=failure.name,
             release=spec.plane.version.label,
@@ -221,6 +223,7 @@ class Checker:
             operators=spec.plane.operators,
             versions=[f"1.{minor}" for minor in list_minors(spec.plane)],
             procedure=walk_through(spec.plane, failure, self._limits),
+            latency=slowness.summarize() if slowness else None,
             degraded=[*list_defects(spec.plane)],
             accepted=spec.accepted.get(failure.name) if any(finding.excuse for finding in account.findings) else None,
         )
@@ -268,7 +271,9 @@ class Checker:
             causes: dict[tuple[bool, str], list[OutageBound]] = {}
             for outage in own:
                 observed = max((find_longest(run.get(outage.name, ())).length for run in runs), default=0.0)
-                if exceeds(outage.worst.length, limit):
+                if outage.may_recur and outage.worst.end < inf:
+                    yield self._explain_recurrence(failure, outage, observed)
+                elif exceeds(outage.worst.length, limit):
                     causes.setdefault((outage.worst.end == inf, outage.worst.cause), []).append(outage)
                 elif outage.doubt:
                     yield _Objection(name, GapKind.UNSETTLED, [outage.name], f"{outage.name} has no bound: {outage.doubt}")
@@ -312,8 +317,19 @@ class Checker:
         cause = f"{_describe_lack(longest.limit, names)} {extent}: {'; later '.join(dict.fromkeys(causes))}"
         fix = None
         if failure.name not in spec.accepted and (is_certain or is_understood):
-            fix = find_fix(spec, failure, group, self._limits)
+            fix = find_lower_latency(spec, failure, longest.limit) or find_fix(spec, failure, group, self._limits)
         return _Objection(longest.limit, None if is_certain else GapKind.UNSETTLED, names, cause, fix)
+
+    def _explain_recurrence(self, failure: Failure, outage: OutageBound, observed: float) -> _Objection:
+        """Explain an outage without a bound, which only a simulation can show to exceed its limit."""
+        spec = self._spec
+        names = [outage.name]
+        limit = spec.limits[outage.limit]
+        fix = find_lower_latency(spec, failure, outage.limit)
+        if limit < observed < inf and not (spec.unmodelled or spec.unresolved):
+            extent = f"for {format_seconds(observed)} in a simulation (limit: {format_seconds(limit)})"
+            return _Objection(outage.limit, None, names, f"{_describe_lack(outage.limit, names)} {extent}: {outage.doubt}", fix)
+        return _Objection(outage.limit, GapKind.UNSETTLED, names, f"there is no bound: {outage.doubt}", fix)
 
     def _find_witness(
         self, failure: Failure, schedule: Schedule, names: Sequence[str], runs: Sequence[Outages], limit: float

@@ -12,6 +12,7 @@ from kubeproof.conformance.failover.membership import Members, Membership
 from kubeproof.conformance.failover.periods import Period, find_longest, find_overlaps, finish_work, intersect, subtract, unite
 from kubeproof.conformance.failover.plane import Plane
 from kubeproof.conformance.failover.records import DATASTORE, ETCD, Health, Process
+from kubeproof.conformance.failover.slowness import translate_slowness
 from kubeproof.conformance.failover.steps import ATTEMPT_S, Action
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
 from kubeproof.impl.control_plane.cluster import API_SERVER
@@ -35,7 +36,7 @@ class ServerBounds:
 
     def __init__(self, plane: Plane, schedule: Schedule) -> None:
         self.plane = plane = add_machines(plane, list_steps(schedule))
-        self.schedule = schedule
+        self.schedule = translate_slowness(plane, schedule)
         self.membership = Membership(plane, schedule)
         self._faults: dict[tuple[str, str], list[Fault]] = {}
         self.election_s = ELECTION_TIMEOUTS * max(member.timers.etcd_election for member in plane.list_processes(ETCD))
@@ -92,7 +93,7 @@ class ServerBounds:
             if any(self._may_lead(host, fault) for host in fault.hosts if fault.hits(host, ETCD)):
                 lag = STALL_NOTICED_S if fault.manner is Manner.STALLED else 0.0
                 periods.append(Period(fault.start, fault.start + lag + self.election_s, "etcd elects a leader"))
-        return [*periods, *self._bound_handovers()]
+        return [*periods, *self._bound_handovers(), *self.list_disruptions()]
 
     def _may_lead(self, host: str, fault: Fault) -> bool:
         return host in self.membership.find_members(fault.start).voters and fault in self.list_faults(host, ETCD)
@@ -133,6 +134,18 @@ class ServerBounds:
         """Whether all voters work throughout a period, and have done so for the time of an election."""
         absences = [own for voter in self.membership.find_members(start).voters for own in self.list_absences(voter, ETCD)]
         return not any(absence.start < end and start < absence.end + self.election_s for absence in absences)
+
+    def list_disruptions(self) -> Iterator[Period]:
+        """Yield the elections that members without PreVote may force: they campaign until they hear from the leader again."""
+        members = self.plane.list_processes(ETCD)
+        for member in members:
+            if member.timers.has_pre_vote or len(members) == 1:
+                continue
+            cause = f"etcd on {member.host} has no PreVote, so it may return with a higher term and depose the leader"
+            for fault in self.list_faults(member.host, ETCD):
+                if fault.end < inf and fault in self.schedule:
+                    # Its own campaign, which fails for its old log, comes on top of the election.
+                    yield Period(fault.end, fault.end + 2 * member.timers.etcd_election + self.election_s, cause)
 
     def bound_storage(self, client: Process) -> Iterator[Period]:
         """Yield the periods in which requests of a process to etcd may fail."""

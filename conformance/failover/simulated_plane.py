@@ -50,6 +50,7 @@ STEP_S = 0.5
 """The user tries to write so often after a fault, until that succeeds."""
 ELECTION_TICKS = 4
 """etcd has ten heartbeats in an election timeout. Fewer are cheaper, and an election takes about as long."""
+ELECTION_TICKS_MAX = 50
 UNACKNOWLEDGED_S = 10.0
 """A busy connection to etcd ends before its ping: grpc-go sets TCP_USER_TIMEOUT to the API server's keepalive timeout."""
 UNANSWERED_PING_S = 40.0
@@ -137,13 +138,21 @@ class SimulatedPlane(Unobserved):
         kind = ChangingMember if self._steps else QuiescentMember
         members = {}
         for id_, record in numbered.items():
-            tick_ms = max(1, round(1000 * record.timers.etcd_election / ELECTION_TICKS))
-            options = MemberOptions(ServerOptions(StoreOptions(election_timeout_ms=ELECTION_TICKS * tick_ms)), tick_ms=tick_ms)
+            options = self._configure_member(record.timers)
             member = kind(id_, Machine(self._world, record.host), self._connections, options, peers)
             members[record.host] = self._processes[record.host, ETCD] = member
         for member in members.values():
             member.cluster = [*members.values()]
         return members
+
+    def _configure_member(self, timers: records.Timers) -> MemberOptions:
+        is_slow = any(fault.manner.is_slow for fault in self._schedule)
+        ticks = ELECTION_TICKS
+        if is_slow or not timers.has_pre_vote:  # The pause between heartbeats matters then, or the chance of a split vote.
+            ticks = min(ELECTION_TICKS_MAX, round(timers.etcd_election / timers.etcd_heartbeat))
+        tick_ms = max(1, round(1000 * timers.etcd_election / ticks))
+        server = ServerOptions(StoreOptions(election_timeout_ms=ticks * tick_ms))
+        return MemberOptions(server, tick_ms=tick_ms, pre_vote=timers.has_pre_vote, syncs_in_parallel=is_slow)
 
     def _add_servers(self) -> dict[str, ApiServerProcess]:
         endpoints = [self._plane.service, *[process.endpoint for process in self._plane.processes]]
@@ -325,13 +334,12 @@ class SimulatedPlane(Unobserved):
         fault = given if given.hosts else given._replace(hosts=self._find_leader(given.component))
         self._active.append(fault)
         self._at(fault.end, self._heal, fault)
+        self._update_latencies()
         for key in self._list_hit(fault):
             process = self._processes[key]
             if fault.manner.drops_packets:
                 self._link(process, self._network.cut)
-            if fault.manner is Manner.STALLED and isinstance(process, EtcdProcess):
-                process.sync_ms = round(1000 * min(fault.end - fault.start, self._goal.horizon_s))
-            elif fault.manner is Manner.GRACEFUL:
+            if fault.manner is Manner.GRACEFUL:
                 self._terminate(process)
             elif fault.manner.ends_processes:
                 process.crash()
@@ -340,6 +348,23 @@ class SimulatedPlane(Unobserved):
         for endpoint, balancer in self._balancers.items():
             if endpoint.kind == "vip" and endpoint.vrrp and fault.component is None:
                 self._at(fault.start + endpoint.vrrp.machine_s, self._leave_lost_machines, balancer)
+
+    def _update_latencies(self) -> None:
+        for host, member in self._members.items():
+            own = [fault for fault in self._active if fault.hits(host, ETCD)]
+            syncs = [fault.latency for fault in own if fault.manner is Manner.SLOW_DISK]
+            stalls = [min(fault.end - self._now, self._goal.horizon_s) for fault in own if fault.manner is Manner.STALLED]
+            member.has_slow_disk = bool(syncs)
+            member.sync_ms = round(1000 * max([0.0, *syncs, *stalls]))
+        has_slow_link = any(fault.manner is Manner.SLOW_LINK for fault in self._active)
+        self._network.lag = self._find_lag_ms if has_slow_link else None
+
+    def _find_lag_ms(self, *ends: str | int) -> int:
+        """Return half the round trip between two processes, or between two ids of members."""
+        by_id = {member.id: host for host, member in self._members.items()}
+        one, other = (by_id.get(end) if isinstance(end, int) else self._connections.processes[end].machine.name for end in ends)
+        links = [fault for fault in self._active if fault.manner is Manner.SLOW_LINK]
+        return round(500 * max((link.latency for link in links if (one in link.hosts) != (other in link.hosts)), default=0.0))
 
     def _leave_lost_machines(self, balancer: Balancer) -> None:
         for host in filter(self._is_lost, self._servers):
@@ -394,12 +419,11 @@ class SimulatedPlane(Unobserved):
 
     def _heal(self, fault: Fault) -> None:
         self._active.remove(fault)
+        self._update_latencies()
         for key in self._list_hit(fault):
             process = self._processes[key]
             if fault.manner.drops_packets:
                 self._link(process, self._network.restore)
-            if fault.manner is Manner.STALLED and isinstance(process, EtcdProcess):
-                process.sync_ms = 0
             if fault.manner.ends_processes:
                 self._start_after(2 * HANDOVER_MS / 1000 + self._stream.between(0, 250) / 1000, *key)
 

@@ -8,15 +8,17 @@ and stops once everything has recovered and each dead node has its taint. The re
 from __future__ import annotations
 
 from collections import defaultdict
+from collections.abc import Iterator
 from dataclasses import replace
 from functools import partial
 from http import HTTPStatus
+from itertools import pairwise
 from math import inf
 from typing import NamedTuple
 
 from kubeproof.conformance.failover import records
 from kubeproof.conformance.failover.faults import Fault, Schedule
-from kubeproof.conformance.failover.periods import Period, unite
+from kubeproof.conformance.failover.periods import Period, find_longest, unite
 from kubeproof.conformance.failover.plane import Plane
 from kubeproof.conformance.failover.records import ENDPOINT, ETCD, Endpoint, Health, Timers
 from kubeproof.conformance.failover.simulated_plane import STEP_S, Goal
@@ -36,8 +38,10 @@ IN_FLIGHT_S = 0.15
 MEAN_RETRY = 1.6
 """client-go waits for 1 to 2.2 retry periods."""
 MOMENTS_MAX = 30
-AFTER_STEP_S = 30.0
-"""A run may last so long after a step, even if the bounds expect no outage from it."""
+SLOW_WATCH_S = (10.0, 60.0)
+"""A slow disk or link is watched for forty times its latency, within these limits."""
+AFTERMATH_S = 30.0
+"""A run may last so long after a step or a watched period, even if the bounds expect no outage from it."""
 
 
 class Observation(NamedTuple):
@@ -50,6 +54,8 @@ class Observation(NamedTuple):
     heartbeats: dict[Fault, list[float]]
     takeovers: list[float]
     """When the controller manager got a new leader."""
+    elections: int
+    """How often etcd got a leader in a new term."""
     refused: list[Fault]
     """The steps that etcd has rejected, or not confirmed in time."""
 
@@ -91,11 +97,15 @@ class _Simulation(MaintainedPlane):
     def __init__(self, plane: Plane, schedule: Schedule, goal: Goal, seed: int) -> None:
         super().__init__(plane, schedule, goal, seed)
         self._successes: dict[str, list[float]] = defaultdict(list)
+        self._windows = unite(self._list_windows())
+        self._writes: dict[Endpoint, dict[float, float]] = defaultdict(dict)
+        """When each write has succeeded, by when it was sent."""
+        self._retired: dict[str, float] = {}
         self._holders: dict[str, str] = {}
         self._read_leases: set[str] = set()
         """Those that a candidate without a fault has read since their last renewal."""
         self._tainted: set[str] = set()
-        self._seen = Observation({}, {fault: [] for fault in goal.faults}, {fault: [] for fault in goal.faults}, [], [])
+        self._seen = Observation({}, {fault: [] for fault in goal.faults}, {fault: [] for fault in goal.faults}, [], 0, [])
         self._doomed = {self._processes[key].name for fault in schedule for key in self._list_hit(fault)}
 
     def run(self, limits: Limits) -> Observation:
@@ -113,8 +123,10 @@ class _Simulation(MaintainedPlane):
             self._plan(fault)
         for seconds, fault, balancer, server in warnings:
             self._at(fault.start - seconds, balancer.stopping.add, server)
+        terms = self._list_terms()
         self._pass(lead_s + 0.05)
-        horizon_s = max([self._goal.horizon_s, *[fault.start + AFTER_STEP_S for fault in self._schedule if fault.step]])
+        ends = [*[fault.start for fault in self._schedule if fault.step], *[window.end for window in self._windows]]
+        horizon_s = max([self._goal.horizon_s, *[end + AFTERMATH_S for end in ends]])
         while self._now < horizon_s and not self._is_done():
             limits.check()
             start = self._find_last_start(self._now)
@@ -127,8 +139,9 @@ class _Simulation(MaintainedPlane):
             self._update_backends()
             self._retire_candidates()
             self._pass(STEP_S)
+            terms |= self._list_terms()
         outages = {name: self._list_outages(name) for name in self._goal.names}
-        return self._seen._replace(outages=outages, refused=self._administrator.refused)
+        return self._seen._replace(outages=outages, elections=max(0, len(terms) - 1), refused=self._administrator.refused)
 
     def _warm_up(self) -> None:
         """Start the first member and the first candidates ahead of the others, so that they are the leaders."""
@@ -166,10 +179,25 @@ class _Simulation(MaintainedPlane):
         for component, candidates in self._candidates.items():
             taints_nodes = component == CONTROLLER_MANAGER and self._nodes
             if not taints_nodes and self._has_recovered(component, self._find_last_start(inf)):
+                self._retired.setdefault(component, self._now)
                 for process in candidates.values():
                     process.crash()
 
     # ---- observations
+
+    def _list_windows(self) -> Iterator[Period]:
+        """Yield the periods in which an outage may start at any time, and not only with a fault. Users keep writing in them."""
+        disruptive = [member for member in self._plane.list_processes(ETCD) if not member.timers.has_pre_vote]
+        for fault in self._schedule:
+            if fault.manner.is_slow:
+                least, most = SLOW_WATCH_S
+                yield Period(fault.start, min(fault.end, fault.start + min(most, max(least, 40 * fault.latency))))
+            for member in disruptive:
+                if fault.component in (None, ETCD) and fault.start < fault.end < inf:
+                    yield Period(fault.end, fault.end + 2 * member.timers.etcd_election)
+
+    def _list_terms(self) -> set[int]:
+        return {own.member.server.leadership.term for own in self._members.values() if own.member and own.is_leader}
 
     def _reconnect(self) -> None:
         """End the users' connections that work, so that the next fault may meet them on a server that has returned."""
@@ -186,11 +214,13 @@ class _Simulation(MaintainedPlane):
         user = self._users[endpoint]
         assert user.connection
         request = create(LEASES.path(candidate.NAMESPACE), {"metadata": {"generateName": "probe-"}})
-        user.connection.send(request, partial(self._note_write, endpoint))
+        self._writes[endpoint][self._now] = inf
+        user.connection.send(request, partial(self._note_write, endpoint, self._now))
 
-    def _note_write(self, endpoint: Endpoint, response: Response) -> None:
+    def _note_write(self, endpoint: Endpoint, sent: float, response: Response) -> None:
         for name, own in self._probed.items():
             if own == endpoint and response.code == HTTPStatus.CREATED:
+                self._writes[endpoint][sent] = self._now
                 self._successes[name].append(self._now)
 
     def answered(self, server: str, call: Call, response: Response, begun: float, ended: float) -> None:  # noqa: ARG002
@@ -217,6 +247,7 @@ class _Simulation(MaintainedPlane):
 
     def _find_last_start(self, time: float) -> float:
         starts = [*[fault.start for fault in self._schedule], *self._completions]
+        starts += [min(time, window.end) for window in self._windows if window.start <= time]
         if self._administrator.is_busy:
             starts.append(self._now)
         return max((start for start in starts if start <= time), default=-inf)
@@ -238,8 +269,33 @@ class _Simulation(MaintainedPlane):
         )
 
     def _list_outages(self, name: str) -> list[Period]:
-        periods = [Period(fault.start, self._find_recovery(name, fault.start)) for fault in self._schedule if not fault.step]
+        sudden = [fault for fault in self._schedule if not (fault.step or fault.manner.is_slow)]
+        periods = [Period(fault.start, self._find_recovery(name, fault.start)) for fault in sudden]
         # Most steps interrupt nothing, and the usual wait for the next request is no outage.
         usual_s = STEP_S + (self._retry_ms / 1000 if name in self._candidates else STEP_S)
         waits = [Period(time, self._find_recovery(name, time)) for time in self._completions]
-        return unite([*periods, *[wait for wait in waits if wait.length > usual_s]])
+        periods = unite([*periods, *[wait for wait in waits if wait.length > usual_s]])
+        for window in self._windows:
+            # The waits of concurrent writes overlap, so they must not be united.
+            longest = find_longest(
+                wait for wait in self._list_waits(name) if wait.start <= window.end and wait.end > window.start
+            )
+            overlapping = [period for period in periods if period.start < longest.end and longest.start < period.end]
+            if longest.length > find_longest(overlapping).length:
+                periods = sorted({*periods, longest}.difference(overlapping))
+        return periods
+
+    def _list_waits(self, name: str) -> Iterator[Period]:
+        """Yield the time from each write until it or a later one succeeds, or from each missed renewal to the next success."""
+        if name in self._probed:
+            end = self._now
+            for sent, succeeded in reversed(self._writes[self._probed[name]].items()):
+                end = min(end, succeeded)
+                if sent >= 0:
+                    yield Period(sent, end)
+            return
+        timing = max((process.timers.election for process in self._plane.list_running(name)), key=lambda own: own.retry_period)
+        for last, following in pairwise([*self._successes[name], self._retired.get(name, self._now)]):
+            due = max(0.0, last + float(timing.retry_period))
+            if following - due > timing.request_timeout:
+                yield Period(due, following)

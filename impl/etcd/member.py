@@ -49,6 +49,8 @@ class MemberOptions:
     applies_apart: bool = False
     """Whether `step` leaves committed entries to `apply_next`, as etcd's Raft loop leaves them to another goroutine."""
     raft_bugs: RaftBugs = field(default_factory=RaftBugs)
+    syncs_in_parallel: bool = False
+    """Whether a leader's messages, and entries that are durable already, do not wait for a sync. Only a slow disk reveals it."""
 
     @property
     def election_tick(self) -> int:
@@ -67,7 +69,9 @@ class Phase(StrEnum):
 _IN_ORDER = (Phase.WRITE, Phase.SYNC, Phase.SEND, Phase.APPLY)
 """Messages and responses promise that entries are durable, so the sync precedes both."""
 _SYNCED_LAST = (Phase.WRITE, Phase.APPLY, Phase.SYNC, Phase.SEND)
-"""This is the order of the bug `single_member_answers_before_sync` (etcd#14370)."""
+"""This is the order of the bug `single_member_answers_before_sync` (etcd#14370), unless the applied entries are durable."""
+_SENT_FIRST = (Phase.WRITE, Phase.SEND, Phase.APPLY, Phase.SYNC)
+"""A leader writes to its disk while its followers do (etcdserver/raft.go)."""
 
 
 class Member:
@@ -227,7 +231,10 @@ class Member:
     def _begin(self, ready: Ready, now_ms: int) -> None:
         raft = self.node.raft
         alone = self.options.server.bugs.single_member_answers_before_sync and raft.tracker.is_singleton()
-        self._take_up(ready, _SYNCED_LAST if alone else _IN_ORDER, 0)
+        phases: tuple[Phase, ...] = _SYNCED_LAST if alone else _IN_ORDER
+        if self.options.syncs_in_parallel and not _must_sync_first(ready):
+            phases = _SENT_FIRST if raft.state is StateType.StateLeader else _SYNCED_LAST
+        self._take_up(ready, phases, 0)
         self.server.lead(raft.lead, raft.term, now_ms, leads=raft.state is StateType.StateLeader)
 
     def _write(self, ready: Ready, _: int) -> bool:
@@ -383,6 +390,13 @@ _DOES: Mapping[Phase, Callable[[Member, Ready, int], bool]] = {
     Phase.SEND: Member._send,
     Phase.APPLY: Member._apply,
 }
+
+
+def _must_sync_first(ready: Ready) -> bool:
+    """Whether a Ready has something to apply that is not on the disk yet (etcd shouldWaitWALSync)."""
+    if ready.entries and ready.committed_entries and ready.committed_entries[-1].index >= ready.entries[0].index:
+        return True
+    return ready.snapshot is not None
 
 
 def _opened(disk: Disk, options: MemberOptions) -> tuple[Backend, dict[int, bytes]]:

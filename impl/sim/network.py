@@ -52,6 +52,8 @@ class Network:
         self.delivered = 0
         # Messages for which this returns True are lost, whatever the conditions.
         self.swallow: Callable[[Any], bool] | None = None
+        # The milliseconds that a slow link adds, by sender and receiver.
+        self.lag: Callable[[Any, Any], int] | None = None
         self._world = world
         self._stream = world.stream("network")
         self._observe = observer
@@ -102,6 +104,8 @@ class Network:
     def _forward(self, sender: Endpoint, receiver: Endpoint, message: Any) -> None:
         conditions, stream, now_ms = self.conditions, self._stream, self._world.now_ms
         arrival_ms = now_ms + stream.between(*conditions.delay_ms)
+        if self.lag is not None:
+            arrival_ms += self.lag(sender, receiver)
         if conditions.late and stream.chance(conditions.late):
             arrival_ms += stream.between(*conditions.late_ms)
         else:

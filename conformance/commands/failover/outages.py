@@ -185,6 +185,8 @@ def _merge_explanations(rows: Sequence[FailoverDetails], explain: Callable[[Fail
 
 
 def _explain_excesses(row: FailoverDetails) -> Iterator[str]:
+    if row.latency:
+        yield from row.latency.sentences
     if row.accepted is not None:
         yield f"accepted (*): {row.accepted or 'no reason given'}"
         for excess in row.excesses:
@@ -199,7 +201,7 @@ def _explain_excesses(row: FailoverDetails) -> Iterator[str]:
     if row.excesses and row.procedure and row.procedure.beside and row.procedure.risk:
         yield row.procedure.risk
     for fix, causes in fixes.items():
-        yield from causes
+        yield from dict.fromkeys(causes)
         if fix:
             yield f"  fix: {fix}"
 

@@ -76,6 +76,19 @@ class FailoverHazard(Struct):
     """The command that prints its steps."""
 
 
+class LatencyEffects(Struct):
+    """What slow disks or links do, apart from any other fault."""
+
+    request: float | None
+    """The most seconds that they add to a request; null if a slow member completes none."""
+    keeps_etcd_leader: bool | None
+    """Whether etcd keeps its leader, wherever that is; null if it depends on chance or load."""
+    renews_leases: bool | None
+    """Whether leaders renew their Leases in time, wherever they are; null in the same way."""
+    sentences: list[str]
+    """The same in words, with the reasons."""
+
+
 class ProcessLayout(Struct):
     """A process of the control plane, before any failure."""
 
@@ -175,6 +188,8 @@ class FailoverDetails(Details):
     """The user's reason, which may be empty, for accepting the excesses of this failure; null if there are none or they count."""
     procedure: ProcedureLayout | None = None
     """The steps, if the failure has any."""
+    latency: LatencyEffects | None = None
+    """What its slow disks or links do; null if it has none."""
     layout: PlaneLayout | None = None
     """The control plane, in the first result of each cluster."""
     versions: list[str] = field(default_factory=list)

@@ -243,7 +243,7 @@ def test_an_invariant_counts_the_pod_on_the_dead_node(tmp_path, most, verdict):
     [
         ({"flags": {MANAGER: {"leader-elect-resource-lock": "other"}}}, "resource-lock of"),
         ({"flags": {MANAGER: {"node-monitor-grace-perod": "9s"}}}, "grace-perod"),
-        ({"flags": {"etcd": {"pre-vote": False}}}, "pre-vote"),
+        ({"flags": {"etcd": {"force-new-cluster": True}}}, "force-new-cluster"),
         ({"require": {"pods-replaced": "1h"}}, "no workload"),
         ({"flags": {MANAGER: {"pod-eviction-timeout": "30s"}}}, "was removed"),
         ({"flags": {"kube-apiserver": {"etcd-servers": "https://192.0.2.1:2379"}}}, "no known member"),
