@@ -22,11 +22,13 @@ from kubeproof.conformance.failover.spec import API_WRITES, SERVICE_WRITES
 from kubeproof.conformance.failover.steps import Action
 from kubeproof.impl.apiserver.server_endpoints import VALID_S
 from kubeproof.impl.client import candidate
+from kubeproof.impl.client.coordination import AS_RELEASED as COORDINATOR
 from kubeproof.impl.client.manager import ControllerManager
 from kubeproof.impl.control_plane.api_server import REGISTRATION_S, ApiServerProcess, Unobserved
 from kubeproof.impl.control_plane.bugs import AS_RELEASED
 from kubeproof.impl.control_plane.cluster import API_SERVER
 from kubeproof.impl.control_plane.connection import Address
+from kubeproof.impl.control_plane.election_controller import ElectionController
 from kubeproof.impl.control_plane.endpoint import Balancer, has_etcd
 from kubeproof.impl.control_plane.endpoint import Endpoint as Balancing
 from kubeproof.impl.control_plane.etcd import EtcdProcess
@@ -35,6 +37,7 @@ from kubeproof.impl.control_plane.machine import Machine, Process
 from kubeproof.impl.control_plane.names import CONTROLLER_MANAGER
 from kubeproof.impl.control_plane.program import Component, Elected
 from kubeproof.impl.controllers.node_lifecycle import node_lifecycle
+from kubeproof.impl.election import Options as ElectionOptions
 from kubeproof.impl.etcd.member import MemberOptions
 from kubeproof.impl.etcd.requests import Member
 from kubeproof.impl.etcd.server import ServerOptions
@@ -74,6 +77,14 @@ class Goal(NamedTuple):
     """The machines that get the leaders and connections, ahead of those that fail."""
 
 
+def _make_election_options(record: records.Process) -> ElectionOptions:
+    timing = record.timers.election
+    options = replace(
+        candidate.DEFAULT, release_on_cancel=timing.release_on_cancel, release_only_own=False, cancel_before_release=False
+    )
+    return candidate.set_timing(options, *map(float, (timing.lease_duration, timing.renew_deadline, timing.retry_period)))
+
+
 class SimulatedPlane(Unobserved):
     """The processes that a goal needs, by their machines and components."""
 
@@ -104,6 +115,7 @@ class SimulatedPlane(Unobserved):
         self._users = {endpoint: self._add_client(endpoint) for endpoint in dict.fromkeys(self._probed.values())}
         needed = {*goal.names, CONTROLLER_MANAGER} if goal.faults else goal.names
         self._candidates = {name: self._add_candidates(name) for name in (*ELECTED, *plane.operators) if name in needed}
+        self._coordinated = [name for name in plane.coordinated if name in self._candidates]
         retries = [process.timers.election.retry_period for name in self._candidates for process in plane.list_running(name)]
         self._retry_ms = int(1000 * max(retries, default=1))
         self._electors = self._add_electors()
@@ -165,7 +177,14 @@ class SimulatedPlane(Unobserved):
             stores = [self._members[member].name for member in self._sort(used, ETCD, ())]
             machine = Machine(self._world, host)
             servers[host] = self._processes[host, API_SERVER] = kind(
-                f"api-{number}", machine, self._connections, stores, f"192.0.2.{number}", self, release=self._plane.release
+                f"api-{number}",
+                machine,
+                self._connections,
+                stores,
+                f"192.0.2.{number}",
+                self,
+                release=self._plane.release,
+                coordinates_elections=record.timers.is_coordinated,
             )
         return servers
 
@@ -203,11 +222,6 @@ class SimulatedPlane(Unobserved):
         }
 
     def _add_candidate(self, record: records.Process) -> Elected:
-        timing = record.timers.election
-        options = replace(
-            candidate.DEFAULT, release_on_cancel=timing.release_on_cancel, release_only_own=False, cancel_before_release=False
-        )
-        options = candidate.set_timing(options, *map(float, (timing.lease_duration, timing.renew_deadline, timing.retry_period)))
         controllers = []
         if record.component == CONTROLLER_MANAGER and self._nodes:
             # These few nodes say nothing about the state of a zone, so the wait for a taint is counted instead.
@@ -220,8 +234,10 @@ class SimulatedPlane(Unobserved):
             self._connections,
             self._resolve(self._plane.get_endpoint(record)),
             partial(ControllerManager, controllers, release=self._plane.release),
-            options,
+            replace(_make_election_options(record), coordinated=record.timers.is_coordinated),
         )
+        if record.minor:
+            process.versions = (f"1.{record.minor}.0",) * 2
         process.exited = partial(self._restart, record.host, record.component)
         self._processes[record.host, record.component] = process
         return process
@@ -298,7 +314,17 @@ class SimulatedPlane(Unobserved):
                 if not balancer.passes_check(server):
                     balancer.take_out(server.name)
 
-    def _elect(self, groups: Sequence[Sequence[Elected | Session]]) -> None:
+    def _elect_coordinated(self) -> None:
+        """Start the election controllers, and let them elect the first candidates of the oldest version."""
+        if not self._coordinated:
+            return
+        gated = [record for record in self._list_records(API_SERVER) if record.timers.is_coordinated]
+        self._elect([[ElectionController(self._servers[each.host], timing=_make_election_options(each)) for each in gated]])
+        groups = [sorted(self._candidates[name].values(), key=lambda process: process.versions) for name in self._coordinated]
+        self._elect(groups, COORDINATOR.grant_duration)
+        self._pass(COORDINATOR.election_duration * self._stream.between(100, 200) / 100)
+
+    def _elect(self, groups: Sequence[Sequence[Elected | Session]], turn_s: float = STEP_S) -> None:
         """Let the first candidate of each group lead that can, and start the others at random phases."""
         groups = [[process for process in group if process.machine.name not in self._created] for group in groups]
         for turn in range(max(map(len, groups), default=0)):
@@ -306,7 +332,7 @@ class SimulatedPlane(Unobserved):
             for process in starting:
                 process.start()
             if starting:
-                self._pass(STEP_S)
+                self._pass(turn_s)
         for group in groups:
             for process in group:
                 self._world.after(self._stream.between(0, self._retry_ms), process.start)

@@ -101,6 +101,7 @@ class _Simulation(MaintainedPlane):
         self._writes: dict[Endpoint, dict[float, float]] = defaultdict(dict)
         """When each write has succeeded, by when it was sent."""
         self._retired: dict[str, float] = {}
+        self._depositions: dict[str, list[float]] = defaultdict(list)
         self._holders: dict[str, str] = {}
         self._read_leases: set[str] = set()
         """Those that a candidate without a fault has read since their last renewal."""
@@ -160,6 +161,7 @@ class _Simulation(MaintainedPlane):
         for service, proxy in self._proxies:
             service.follow(proxy)
         self._write_all()
+        self._elect_coordinated()
         self._elect([[*own.values()] for own in self._candidates.values()])
         self._pass(self._stream.between(self._retry_ms, 2 * self._retry_ms) / 1000)
         for endpoint, balancer in self._balancers.items():
@@ -178,7 +180,8 @@ class _Simulation(MaintainedPlane):
         """Stop the electors that can no longer change an observation, since their requests are most of the work."""
         for component, candidates in self._candidates.items():
             taints_nodes = component == CONTROLLER_MANAGER and self._nodes
-            if not taints_nodes and self._has_recovered(component, self._find_last_start(inf)):
+            is_needed = taints_nodes or self._may_be_deposed(component)
+            if not is_needed and self._has_recovered(component, self._find_last_start(inf)):
                 self._retired.setdefault(component, self._now)
                 for process in candidates.values():
                     process.crash()
@@ -232,7 +235,10 @@ class _Simulation(MaintainedPlane):
             return
         body = response.body
         name = body["metadata"].get("name")
-        if name in self._candidates and (holder := body["spec"].get("holderIdentity")):
+        if name in self._coordinated and call.request.headers["user-agent"].startswith(API_SERVER):
+            if body["spec"].get("preferredHolder") and self._now >= 0:  # A grant makes no leader, and this ends one's renewals.
+                self._depositions[name].append(self._now)
+        elif name in self._candidates and (holder := body["spec"].get("holderIdentity")):
             self._successes[name].append(self._now)
             self._read_leases.discard(name)
             if name == CONTROLLER_MANAGER and self._holders.get(name, holder) != holder:
@@ -259,7 +265,17 @@ class _Simulation(MaintainedPlane):
     def _has_recovered(self, name: str, start: float) -> bool:
         return start == -inf or self._find_recovery(name, start) < inf
 
+    def _may_be_deposed(self, name: str) -> bool:
+        """Whether a better candidate may yet return, or has left no leader. It is older, or has missed an election."""
+        if name not in self._coordinated:
+            return False
+        can_be_better = len(self._schedule) > 1 or len({each.versions for each in self._candidates[name].values()}) > 1
+        is_returning = any(self._now < fault.end + AFTERMATH_S < inf for fault in self._schedule)
+        return (can_be_better and is_returning) or not self._has_recovered(name, max(self._depositions[name], default=-inf))
+
     def _is_done(self) -> bool:
+        if any(map(self._may_be_deposed, self._coordinated)):
+            return False
         last = self._find_last_start(inf)
         if self._now < last or not all(self._has_recovered(name, last) for name in self._goal.names):
             return False
@@ -271,6 +287,7 @@ class _Simulation(MaintainedPlane):
     def _list_outages(self, name: str) -> list[Period]:
         sudden = [fault for fault in self._schedule if not (fault.step or fault.manner.is_slow)]
         periods = [Period(fault.start, self._find_recovery(name, fault.start)) for fault in sudden]
+        periods += [Period(time, self._find_recovery(name, time)) for time in self._depositions[name]]
         # Most steps interrupt nothing, and the usual wait for the next request is no outage.
         usual_s = STEP_S + (self._retry_ms / 1000 if name in self._candidates else STEP_S)
         waits = [Period(time, self._find_recovery(name, time)) for time in self._completions]

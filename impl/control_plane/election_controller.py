@@ -9,6 +9,7 @@ from kubeproof.impl.client.candidate import DEFAULT, TICKS
 from kubeproof.impl.client.coordination import AS_RELEASED, CONTROLLER, make_coordinator
 from kubeproof.impl.control_plane.api_server import ApiServerProcess
 from kubeproof.impl.control_plane.program import Elected
+from kubeproof.impl.election import Options
 from kubeproof.impl.election.coordinator import Coordinator
 from kubeproof.impl.release import Behaviour
 
@@ -16,10 +17,10 @@ from kubeproof.impl.release import Behaviour
 class ElectionController(Elected):
     """Competes for a classic Lease through its own API server, with which it starts, pauses and exits."""
 
-    def __init__(self, server: ApiServerProcess, coordinator: Coordinator = AS_RELEASED) -> None:
+    def __init__(self, server: ApiServerProcess, coordinator: Coordinator = AS_RELEASED, timing: Options = DEFAULT) -> None:
         machine, release = server.machine, server.connections.release
         options = replace(
-            DEFAULT,
+            timing,
             request_timeout=TICKS,  # Its lock is given a renew deadline of 10 nanoseconds, and so has the shortest timeout.
             release_on_cancel=True,
             release_retries=release.has(Behaviour.LEASE_RELEASE_RETRIED),
