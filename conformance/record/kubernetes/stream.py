@@ -23,7 +23,8 @@ from urllib3.exceptions import InvalidHeader
 from kubeproof.conformance.record.kubernetes.client import UNAUTHORIZED, Client, stream_lines
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.logs.facts.objects import parse_resource_version
-from kubeproof.conformance.systems.kubernetes.logs.facts.reduction import reduce_object
+from kubeproof.conformance.systems.kubernetes.logs.facts.reduction import KEPT, OF_LEASES, reduce_object
+from kubeproof.impl.client.requests import LEASES
 
 FORBIDDEN = 403
 NOT_FOUND = 404
@@ -228,7 +229,7 @@ class Stream:
 
     def _select_fields(self, object_: Object) -> Object:
         if not self._all_fields:
-            return reduce_object(object_)
+            return reduce_object(object_, OF_LEASES if self._path == LEASES.everywhere else KEPT)
         if isinstance(metadata := object_.get("metadata"), dict):
             metadata.pop("managedFields", None)
         return object_

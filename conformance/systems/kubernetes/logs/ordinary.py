@@ -11,10 +11,10 @@ from collections.abc import Mapping, Sequence
 
 from kubeproof.conformance.run.format import CheckedTrace
 from kubeproof.conformance.run.gaps import Gap, GapKind
-from kubeproof.conformance.systems.kubernetes.logs.advice import get_advice
+from kubeproof.conformance.systems.kubernetes.logs.advice import OF_COORDINATED_ELECTION, get_advice
 from kubeproof.conformance.systems.kubernetes.logs.facts.properties import ONE_LEADER
 from kubeproof.conformance.systems.kubernetes.logs.facts.tenures import Tenure
-from kubeproof.conformance.systems.kubernetes.logs.incident import campaigns, errors, faults, leases, starts, terms
+from kubeproof.conformance.systems.kubernetes.logs.incident import campaigns, coordinated, errors, faults, leases, starts, terms
 from kubeproof.conformance.systems.kubernetes.logs.incident.summary import find_main_events
 from kubeproof.conformance.systems.kubernetes.logs.incident.timeline import Severity, Timeline, Weight, make_mark
 from kubeproof.conformance.systems.kubernetes.logs.judge import LogChecker
@@ -89,20 +89,29 @@ def add_ordinary_logs(
 
     # Leader election, from the logs of the candidates for each Lease.
     by_lease = collect_beliefs(logs)
+    elections = coordinated.collect_coordinated(logs)
+    vacancies = []
+    for lease, entries in elections.items():
+        coordinated.draw_decisions(entries, timeline)
+        vacancies += coordinated.draw_logged_vacancies(entries, by_lease.get(lease, ()), tenures.get(lease, ()), timeline)[-1:]
     for lease, beliefs in by_lease.items():
         needs[ONE_LEADER] = NO_HANDOVER
         audited = tenures.get(lease, ())
         # Where audit logs tell whether two processes have written, what these have believed is no violation.
         audited_span = (audited[0].first.time, audited[-1].last.time) if audited and ONE_LEADER in account.checked else None
         check_lease(beliefs, outcomes, audited_span)
-        leases.draw_beliefs(beliefs, timeline, {entry for entry, _ in outcomes.violations})
+        leases.draw_beliefs(beliefs, timeline, {entry for entry, _ in outcomes.violations}, is_coordinated=lease in elections)
     campaigns.draw_lease_errors(logs, by_lease, of_starts, timeline)
     if not needs and not found.events and not outcomes.checked:
         kinds = {entry.kind for log in logs for entry in log.entries}
         needs = dict.fromkeys(list_concerned(kinds), NO_LEADERS)
 
     # Either kind of log suffices to check a property, unless the other one has an obstacle.
-    account.findings[:0] = [finding._replace(advice=get_advice(finding.property, provider)) for _, finding in outcomes.violations]
+    of_elections = {belief.last for lease in elections for belief in by_lease.get(lease, ())}
+    account.findings[:0] = [
+        finding._replace(advice=OF_COORDINATED_ELECTION if entry in of_elections else get_advice(finding.property, provider))
+        for entry, finding in outcomes.violations
+    ]
     account.gaps += [Gap(GapKind.UNSETTLED, why, (id_,)) for id_, why in outcomes.doubts.items()]
     violated = {finding.property for finding in found.violations}
     obstacles = {id_: why for id_, why in (checker.findings.obstacles | outcomes.obstacles).items() if id_ not in violated}
@@ -110,7 +119,7 @@ def add_ordinary_logs(
     account.outside = {id_: why for id_, why in (account.outside | needs | obstacles).items() if id_ not in account.checked}
 
     reservations = [*outcomes.doubts.items(), *outcomes.obstacles.items()]
-    remarks = [*found.remarks, *[why for id_, why in reservations if id_ not in violated]]
+    remarks = [*vacancies, *found.remarks, *[why for id_, why in reservations if id_ not in violated]]
     remarks += [f"{log.name} {LOSES_EVENTS}" for log in logs if any(entry.hint == LOSES_EVENTS for entry in log.entries)]
     if not violated:
         remarks.insert(0, _quote_main_error(timeline, Severity.OUTAGE if account.checked else Severity.WARNING))

@@ -34,7 +34,7 @@ from kubeproof.conformance.systems.kubernetes.logs.facts.properties import (
 from kubeproof.conformance.systems.kubernetes.logs.facts.providers import recognize_users
 from kubeproof.conformance.systems.kubernetes.logs.facts.tenures import Tenure
 from kubeproof.conformance.systems.kubernetes.logs.history.history import REMEMBERED, TOO_FEW_VERSIONS
-from kubeproof.conformance.systems.kubernetes.logs.incident import leases
+from kubeproof.conformance.systems.kubernetes.logs.incident import coordinated, leases
 from kubeproof.conformance.systems.kubernetes.logs.incident.timeline import Timeline
 from kubeproof.conformance.systems.kubernetes.logs.judge import LogChecker
 from kubeproof.conformance.systems.kubernetes.logs.policy import suggest_policy_for_controllers, suggest_policy_rules
@@ -67,6 +67,8 @@ def build_log_result(checker: LogChecker, files: Sources, components: ComponentL
         result = add_ordinary_logs(result, checker, components, tenures, timeline, _recognize_provider(checker))
     for of_lease in tenures.values():
         leases.draw_tenures(of_lease, timeline, files.locate)
+    vacancies = coordinated.draw_audited_vacancies(checker.shared.tenures, timeline, files.locate)
+    result = result._replace(remarks=[*vacancies[-1:], *result.remarks])
     if checker.findings.found[ONE_LEADER]:
         for unfenced in checker.shared.unfenced.values():
             leases.draw_unfenced(unfenced, tenures[unfenced.lease], timeline, files.locate)
@@ -126,7 +128,7 @@ def list_findings(checker: LogChecker, files: Sources, invariants: Sequence[str]
         guard = FailedGuard(*property_.guard) if property_.guard else None
         for finding in found[property_.id]:
             advice = "" if finding.code in TOLERATED else get_advice(finding.code or finding.property, provider)
-            findings.append(_locate(finding, files)._replace(guard=guard, advice=advice))
+            findings.append(_locate(finding, files)._replace(guard=guard, advice=finding.advice or advice))
     return findings + [_locate(finding, files) for name in invariants for finding in found[name]]
 
 

@@ -179,6 +179,9 @@ class LeaseSpec(Fields, frozen=True, omit_defaults=True):
     lease_duration_seconds: int | None = None
     renew_time: str | None = None
     lease_transitions: int | None = None
+    strategy: str | None = None
+    """Only a coordinated election has one. Its holder is chosen by the API server, which counts no transitions."""
+    preferred_holder: str | None = None
 
 
 class Lease(Object, frozen=True):

@@ -21,10 +21,12 @@ from kubeproof.conformance.systems.kubernetes.objects.writes import CONTROLLER_A
 from kubeproof.impl.control_plane.names import ALL_ACCOUNTS, CONTROLLER_MANAGER, SCHEDULER
 
 COMPONENTS = frozenset({"kube-controller-manager", "cloud-controller-manager", "kube-scheduler"})
-NO_ELECTORS = frozenset({"kubectl", "helm", "kube-apiserver"})
+API_SERVER = "kube-apiserver"
+NO_ELECTORS = frozenset({"kubectl", "helm", API_SERVER})
 """These clients may write a Lease without taking part in its election."""
 LOOPBACK = ("127.", "::1")
 COMPONENTS_OF_USERS = {
+    "system:apiserver": API_SERVER,
     f"system:{SCHEDULER}": SCHEDULER,
     f"system:{CONTROLLER_MANAGER}": CONTROLLER_MANAGER,
     **{CONTROLLER_ACCOUNTS + account: CONTROLLER_MANAGER for account in ALL_ACCOUNTS.values()},

@@ -4,8 +4,8 @@ It has the fields that properties and selectors read, and a few that users' inva
 secret, such as `env`, `args` or the annotation of `kubectl apply`. content.py applies the same filter to compare a recorded
 object with a whole one.
 
-Recorded lines say only that they are "reduced". So adding a field here needs a new mark: older recordings would seem to lack
-it.
+Recorded lines say only that they are "reduced". So a further field, as in OF_LEASES, must not be compared: older recordings
+would seem to lack it.
 """
 
 from __future__ import annotations
@@ -42,6 +42,8 @@ KEPT: Selection = {
         **_keep_whole("phase allocatable hard used replicas readyReplicas availableReplicas"),
     },
 }
+OF_LEASES: Selection = KEPT | {"spec": KEPT["spec"] | _keep_whole("strategy preferredHolder")}
+"""What is recorded of a Lease. Other kinds may have anything under these names."""
 
 
 def reduce_object(object_: dict[str, Any], kept: Selection = KEPT) -> dict[str, Any]:

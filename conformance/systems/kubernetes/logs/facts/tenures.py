@@ -15,6 +15,8 @@ from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Request
 
 MAX_LISTED_WRITES = 200
 """This many writes of a former leader are kept with their lines. The others are only counted."""
+ELECTION_S = 30.0
+"""A coordinated Lease that is expired for longer is an outage. An election takes up to 15 s, and its controller may fail over."""
 
 
 class Line(NamedTuple):
@@ -24,9 +26,18 @@ class Line(NamedTuple):
     place: int
 
 
+class Vacancy(NamedTuple):
+    """A version of a coordinated Lease that was still read long after its expiry. If it is a grant, it names the `elected`."""
+
+    expiry: Line
+    read_at: float
+    elected: str
+    preferred: str
+
+
 @dataclass(slots=True)
 class Tenure:
-    """The holder of a Lease from its `first` renewal to its `last`; "" from a release on."""
+    """The holder of a Lease from its `first` renewal to its `last`; "" from a release or a grant by the API server on."""
 
     lease: str
     holder: str
@@ -36,6 +47,7 @@ class Tenure:
     """Whether the updates have no bodies. The holder is then their sender's address, which successive processes may share."""
     pauses: Sequence[tuple[Line, Line]] = ()
     """The anonymous renewals between which others are missing."""
+    vacancies: tuple[Vacancy, ...] = ()
 
 
 @dataclass(slots=True)

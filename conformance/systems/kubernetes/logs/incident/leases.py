@@ -38,7 +38,9 @@ LEASE_S = 15.0
 _UUID = re.compile(r"_[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$")
 
 
-def draw_beliefs(beliefs: Sequence[Belief], timeline: Timeline, wrong: Collection[Entry]) -> None:
+def draw_beliefs(
+    beliefs: Sequence[Belief], timeline: Timeline, wrong: Collection[Entry], *, is_coordinated: bool = False
+) -> None:
     """Add what the candidates for one Lease have logged. `wrong` are the lines that complete violations."""
     lease = shorten_lease_name(beliefs[0].lease)
     subject = f"Lease {beliefs[0].lease}"
@@ -77,7 +79,8 @@ def draw_beliefs(beliefs: Sequence[Belief], timeline: Timeline, wrong: Collectio
         if successor := overlapping.get(belief):
             timeline.add(name, Band(end, last.time, "former", f"stale leader of Lease {lease}", (last.log.path, last.line)))
             after = f"{format_time_span(last.time - successor.first.time)} after {successor.name} has acquired it"
-            what = f"{name} does not give up Lease {lease} until {after}: it was paused or stalled"
+            why = "its clock is behind, or it was paused" if is_coordinated else "it was paused or stalled"
+            what = f"{name} does not give up Lease {lease} until {after}: {why}"
             weight, severity = (Weight.WRONG, Severity.VIOLATION) if last in wrong else (Weight.LEADER, Severity.OUTAGE)
             timeline.add(name, make_mark(last, weight, what, severity, subject).attribute_to(_list_last_errors(belief)))
         elif belief.is_given_up and last.kind is Kind.STOPS:

@@ -3,20 +3,25 @@
 It compares consecutive versions of each Lease of an election. A takeover must wait until the Lease has expired or was released
 (`lease_takeover_after_expiry`), only the holder may release it (`release_only_own`), and leaseTransitions must count the
 changes of holder (`lease_transitions_counted`). It also records each holder's tenure for the incident timeline.
+
+In a coordinated election the API server writes the holder, which is leader only from its own first renewal on.
 """
 
 from __future__ import annotations
 
 from functools import partial
 
+from kubeproof.conformance.systems.kubernetes.logs.advice import OF_COORDINATED_ELECTION
 from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import (
     CLOCKS_DIFFER_S,
     Moment,
     format_timestamp,
     measure_seconds_between,
 )
+from kubeproof.conformance.systems.kubernetes.logs.facts.findings import make_finding
 from kubeproof.conformance.systems.kubernetes.logs.facts.objects import IN_NODE_LEASES, Lease, LeaseSpec
-from kubeproof.conformance.systems.kubernetes.logs.facts.tenures import Line, Tenure
+from kubeproof.conformance.systems.kubernetes.logs.facts.processes import API_SERVER
+from kubeproof.conformance.systems.kubernetes.logs.facts.tenures import ELECTION_S, Line, Tenure, Vacancy
 from kubeproof.conformance.systems.kubernetes.logs.history.history import Life, Version
 from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Rule, Shared
 
@@ -30,7 +35,8 @@ class Elections(Rule):
     def __init__(self, shared: Shared) -> None:
         super().__init__(shared)
         self._moments: dict[Life, Moment] = {}
-        """When each Lease was last changed."""
+        """When each Lease was last renewed or granted."""
+        self._coordinated: set[Life] = set()
         self._tenures: dict[str, Tenure] = {}
 
     def changed(self, version: Version, known: Version | None) -> None:
@@ -39,20 +45,45 @@ class Elections(Rule):
             return
         life = version.life
         begin = self._moments.get(life)
-        self._moments[life] = self.clocks.bound_change_time(version.write)
         holder = new.holder_identity or ""
-        self._note_tenure(version, new, holder)
-        if known is None or begin is None or (old := get_election_spec(known)) is None:
+        old = get_election_spec(known) if known else None
+        if new.strategy:
+            self._coordinated.add(life)
+        elif holder:  # A release drops the strategy.
+            self._coordinated.discard(life)
+        if not _keeps_renewal(old, new):
+            self._moments[life] = self.clocks.bound_change_time(version.write)
+            self._note_tenure(version, new, "" if self._is_grant(version, old, new) else holder)
+        if life in self._coordinated:
+            self._note_vacancy(version, new)
+        if known is None or old is None:
             return
         is_direct = known is version.before and version.is_direct
         self._check_transitions(version, new, known, old, is_direct)
         if is_direct and old.holder_identity and not holder:
             self._check_release(version, known, old.holder_identity)
-        elif is_direct and holder and holder != old.holder_identity:
+        elif is_direct and holder and holder != old.holder_identity and begin is not None:
             self._check_takeover(version, new, known, old, begin)
 
     def retired(self, life: Life) -> None:
         self._moments.pop(life, None)
+        self._coordinated.discard(life)
+
+    def _is_grant(self, version: Version, old: LeaseSpec | None, new: LeaseSpec) -> bool:
+        if not new.strategy:
+            return False
+        if version.write and version.write.actor:
+            return self.processes.actors[version.write.actor].product == API_SERVER
+        return old is not None and old.holder_identity != new.holder_identity
+
+    def _note_vacancy(self, version: Version, spec: LeaseSpec) -> None:
+        tenure = self._tenures.get(version.life.name)
+        if tenure is None or version.write is None or version.read is None:
+            return
+        expiry = Line(version.write.ended + (spec.lease_duration_seconds or 0), version.place)
+        if version.read.began - expiry.time > ELECTION_S + self.clocks.shown_s:
+            elected = "" if tenure.holder else spec.holder_identity or ""
+            tenure.vacancies += (Vacancy(expiry, version.read.began, elected, spec.preferred_holder or ""),)
 
     def _note_tenure(self, version: Version, spec: LeaseSpec, holder: str) -> None:
         lease = version.life.name
@@ -71,6 +102,8 @@ class Elections(Rule):
         old_holder = old.holder_identity
         new_holder = new.holder_identity
         if old.lease_transitions is None or new.lease_transitions is None:
+            return
+        if new.strategy or (old.strategy and not is_direct):
             return
         counted = new.lease_transitions - old.lease_transitions
         self.checked("lease_transitions_counted")
@@ -126,15 +159,23 @@ class Elections(Rule):
         if is_early_by_server_clocks and begin.after and end.before:
             passed = end.before.ended - begin.after.began
         if passed is not None and passed + CLOCKS_DIFFER_S < duration_s:
-            self.violated(
+            takes = "is granted" if new.strategy else "takes"
+            finding = make_finding(
                 "lease_takeover_after_expiry",
                 version.life,
-                f"{new.holder_identity} takes Lease {version.life.name} {passed:.1f} s after "
+                f"{new.holder_identity} {takes} Lease {version.life.name} {passed:.1f} s after "
                 f"{old.holder_identity} renewed it for {duration_s} s",
                 (known.place, f"{old.holder_identity} renews it at {old.renew_time}"),
-                (version.place, f"{new.holder_identity} takes it at {new.renew_time}"),
-                is_certain=partial(self.clocks.is_within, duration_s, begin, end),
+                (version.place, f"{new.holder_identity} {takes} it at {new.renew_time}"),
             )
+            advice = OF_COORDINATED_ELECTION if new.strategy else ""
+            self.findings.add(finding._replace(advice=advice), partial(self.clocks.is_within, duration_s, begin, end))
+
+
+def _keeps_renewal(old: LeaseSpec | None, new: LeaseSpec) -> bool:
+    """Whether the API server has only set the strategy or the preferred holder, which does not extend the Lease."""
+    is_same = old is not None and (old.holder_identity, old.renew_time) == (new.holder_identity, new.renew_time)
+    return bool(new.strategy and (new.preferred_holder or is_same))
 
 
 def get_election_spec(version: Version) -> LeaseSpec | None:

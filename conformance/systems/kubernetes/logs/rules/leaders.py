@@ -121,6 +121,8 @@ class Leaders(Candidates):
         role = self.processes.find_role(version.write.actor, version.life.name) if version.write else None
         if role is not None and old is not None and new is not None:
             last = old.holder_identity or self._last_holders.get(role.lease)
+            if new.strategy:  # The previous version may be the API server's, which names the new holder already.
+                last = self._last_holders.get(role.lease)
             if last and new.holder_identity and new.holder_identity != last and last in role.identities:
                 # Components call themselves HOST_UUID.
                 is_restart = role.has_rivals and last.partition("_")[0] == new.holder_identity.partition("_")[0]
@@ -178,7 +180,7 @@ class Leaders(Candidates):
                 return None
             # The actor may have held the Lease in versions that no log has.
             later = following and get_election_spec(following)
-            is_same_tenure = later and later.lease_transitions == spec.lease_transitions is not None
+            is_same_tenure = later and not later.strategy and later.lease_transitions == spec.lease_transitions is not None
             if following and not following.is_direct and not is_same_tenure:
                 return None
             if following is None or (last is not None and following.at > last):

@@ -150,7 +150,9 @@ class Leases(Rule):
         )
         if sequence is not None and known is not None and _follows(version, known):
             previous = sequence.writes[-1]
-            if request is not None and not self._is_of_elector(request) and spec != previous.spec:
+            if spec.strategy and write.holder != previous.holder:
+                self.interferences.append(Interference(lease, "the API server elects its holder", place))
+            elif request is not None and not self._is_of_elector(request) and spec != previous.spec:
                 self.interferences.append(Interference(lease, f"{self._name(request)} changes it by {request.verb}", place))
             else:
                 self._latest[lease] = sequence

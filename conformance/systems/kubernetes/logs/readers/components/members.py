@@ -19,7 +19,18 @@ from kubeproof.conformance.systems.kubernetes.logs.readers.components.entries im
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.messages import Kind
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.temporary import find_temporary
 
-LEASE_KINDS = (Kind.ATTEMPTS, Kind.ACQUIRES, Kind.RENEWS, Kind.FAILS, Kind.LEASE_ERROR, Kind.WORKS, Kind.EXITS)
+LEASE_KINDS = (
+    Kind.ATTEMPTS,
+    Kind.ACQUIRES,
+    Kind.RENEWS,
+    Kind.FAILS,
+    Kind.LEASE_ERROR,
+    Kind.WORKS,
+    Kind.EXITS,
+    Kind.EXPIRED,
+    Kind.GRANTS,
+    Kind.PREFERS,
+)
 RESTORE_S = 600.0
 """The members of a cluster are restored one after the other, within this many seconds."""
 

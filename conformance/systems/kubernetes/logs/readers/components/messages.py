@@ -47,6 +47,9 @@ class Kind(Enum):
     RENEWS = auto()
     FAILS = auto()
     LEASE_ERROR = auto()  # perhaps other: a Lease
+    EXPIRED = auto()  # other: the Lease of a coordinated election, as for the next two
+    GRANTS = auto()
+    PREFERS = auto()
     WORKS = auto()  # only the holder of a Lease does this
     READY = auto()  # a process has started successfully
     EXITS = auto()
@@ -208,6 +211,9 @@ PATTERNS = (
     _pattern(Kind.ACQUIRES, "uccessfully ", rf"uccessfully acquired lease{_LEASE}"),
     _pattern(Kind.RENEWS, "uccessfully ", rf"uccessfully renewed lease{_LEASE}"),
     _pattern(Kind.FAILS, "ailed to renew lease", rf"ailed to renew lease{_LEASE}"),
+    _pattern(Kind.EXPIRED, " has expired", rf"(?:lock has expired:|Lease has expired){_LEASE}"),
+    _pattern(Kind.GRANTS, " holder ", rf"Lease{_LEASE} (?:expired, resetting it and|had no holder,) setting holder to"),
+    _pattern(Kind.PREFERS, " holder ", rf"Lease{_LEASE} holder changed from"),
     _pattern(Kind.LEASE_ERROR, "rror retrieving ", rf"rror retrieving (?:resource|lease) lock(?:{_LEASE})?"),
     # Leader election and heartbeats (k8s.io/component-helpers, apimachinery/lease) share a message. Only the first has a lock.
     _pattern(Kind.LEASE_ERROR, "ailed to update ", rf"Failed to update (?:lock|lease)(?! opti){_LEASE}"),
