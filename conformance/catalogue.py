@@ -65,6 +65,11 @@ SUBJECTS = (
         translations={"election": "conformance.systems.election.trace.checking:check_against_specification"},
     ),
     Subject(
+        "coordinated-election",
+        model="conformance.systems.coordinated.model:model",
+        maps={"coordinated_election": "conformance.systems.coordinated.refinement:COORDINATED_ELECTION"},
+    ),
+    Subject(
         "store",
         model="conformance.systems.store.model:model",
         maps={"mvcc": "conformance.systems.store.refinement:MVCC"},

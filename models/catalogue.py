@@ -8,7 +8,7 @@ from kubeproof.models.logic.links import Link
 from kubeproof.models.logic.specification import Specification
 
 NAMES = (
-    *("raft", "membership", "reads", "lease_reads", "mvcc", "watch", "lease", "backup", "election"),
+    *("raft", "membership", "reads", "lease_reads", "mvcc", "watch", "lease", "backup", "election", "coordinated_election"),
     *("api", "admission", "scheduling", "filters", "conditional_binding"),
     *("replica_set", "surge", "rolling_update", "availability", "stateful_set", "job"),
     *("disruption", "volume_binding", "ownership"),

@@ -141,7 +141,7 @@ class CoordinatedBounds:
         """Whether a later fault can lose the first update of a holder that remains the best candidate."""
         if not election.is_certain or election.period.end == inf:
             return False
-        abrupt = {fault.start for fault in self._bounds.schedule if fault.manner is not Manner.GRACEFUL}
+        abrupt = {fault.start for fault in self._bounds.schedule if fault.manner not in (Manner.GRACEFUL, Manner.PLANNED)}
         for holder in self._routes:
             others = [self._bound_absences(other) for other in self._routes if other is not holder]
             if holder is election.leader and others:
@@ -157,7 +157,7 @@ class CoordinatedBounds:
     def _may_stall(self, election: Election) -> bool:
         """Whether a request of this election can fail, or a preferred holder can exit."""
         bounds = self._bounds
-        times = [fault.start for fault in bounds.schedule if election.covers(fault.start)]
+        times = [fault.start for fault in bounds.schedule if election.covers(fault.start) and not fault.creates]
         for process, outages in self._routes.items():
             for time in times:
                 if self._stays(process, time) and any(outage.start <= time < outage.end for outage in outages):

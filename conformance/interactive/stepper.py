@@ -17,6 +17,7 @@ from kubeproof.conformance.explore.plain import GlobalState
 from kubeproof.conformance.explore.system import Model
 from kubeproof.conformance.interactive.address import Address
 from kubeproof.conformance.interactive.choices import group_choices, label_outcomes, select_choice
+from kubeproof.conformance.interactive.coordinated import ElectionPresenter
 from kubeproof.conformance.interactive.failover import FailoverPresenter
 from kubeproof.conformance.interactive.goals import Goals
 from kubeproof.conformance.interactive.presenter import EnabledStep, Presenter, TrackedState
@@ -29,6 +30,7 @@ from kubeproof.conformance.run.verdict import InvalidInput, shortened
 from kubeproof.conformance.scenarios import recorded
 from kubeproof.conformance.scenarios.by_hand import STEPS_MAX, MoveNumber, UnboundedModel, make_missing_step_error, parse_path
 from kubeproof.conformance.scenarios.scenario import Scenario
+from kubeproof.conformance.systems.coordinated.steps import Election
 
 RUN_ON_MAX = 200
 """Some models never converge, since their time passes without a limit."""
@@ -53,7 +55,8 @@ class Stepper:
         self.unbounded = UnboundedModel(scenario if is_exact else _choose_workload(scenario))
         self.scenario = self.unbounded.scenario
         cluster = self.unbounded.cluster
-        self.presenter = Presenter(self.unbounded) if cluster is None else FailoverPresenter(self.unbounded, cluster)
+        plain_presenter = ElectionPresenter if isinstance(self.unbounded.model.system, Election) else Presenter
+        self.presenter = plain_presenter(self.unbounded) if cluster is None else FailoverPresenter(self.unbounded, cluster)
         self.goals = Goals(self.unbounded.model, self.unbounded.bounded)
         self.start = Position(self, self.presenter.start())
         self.list_enabled = lru_cache(SCREENS_KEPT)(self._list_enabled)

@@ -23,6 +23,7 @@ from kubeproof.conformance.explore.system import DROP, DUPLICATE, Model, System
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.scenarios.scenario import Scenario
+from kubeproof.conformance.systems.coordinated.steps import Election
 from kubeproof.conformance.systems.kubernetes.model.failover import faults, narration
 from kubeproof.conformance.systems.kubernetes.model.failover.names import Names
 from kubeproof.conformance.systems.kubernetes.model.failover.system import Cluster
@@ -138,7 +139,7 @@ class UnboundedModel:
         A size that also changes the first state stays as it is, since the result would be another system.
         """
         model = self.bounded
-        if model.is_whole:  # Its bounds select a sample of executions.
+        if model.is_whole and not isinstance(model.system, Election):  # Its bounds select a sample of executions.
             return model
         size = self.scenario.size
         budgets = [model.set_by.get(name, name) for name in (*model.budgets, *model.faults, DROP, DUPLICATE)]

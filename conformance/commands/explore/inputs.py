@@ -59,7 +59,7 @@ def explore_input(name: str, settings: Sequence[str], inputs: UserInputs, limits
     from kubeproof.conformance.scenarios.scenario import list_stated, load
 
     scenario = load(name, settings, how.node, inputs.files)
-    if scenario.files:
+    if _has_several_searches(scenario):
         from kubeproof.conformance.failover.search.result import explore_files
 
         return explore_files(name, scenario, list_stated(name, settings), _read_expectations(inputs), limits, how)
@@ -73,7 +73,7 @@ def load_input(
     from kubeproof.conformance.scenarios.scenario import list_stated, load
 
     scenario = load(name, settings, node, inputs.files)
-    if scenario.files:
+    if _has_several_searches(scenario):
         from kubeproof.conformance.failover.search.result import choose_scenario
 
         chosen, note = choose_scenario(name, scenario, list_stated(name, settings), _read_expectations(inputs))
@@ -81,6 +81,14 @@ def load_input(
             tell(note)
         return chosen
     return scenario.add_invariants(_write_invariants(inputs))
+
+
+def _has_several_searches(scenario: Scenario) -> bool:
+    if scenario.files or not scenario.options.get("feature_gates"):
+        return bool(scenario.files)
+    from kubeproof.conformance.failover.search.elections import names_gate
+
+    return names_gate(scenario)
 
 
 def has_files(name: str) -> bool:

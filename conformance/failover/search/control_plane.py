@@ -15,6 +15,7 @@ from kubeproof.conformance.failover.readers.facts import ENDPOINT_TIMERS, TRACK_
 from kubeproof.conformance.failover.records import ELECTED, ENDPOINT, ETCD
 from kubeproof.conformance.failover.search.reading import ClusterFiles
 from kubeproof.conformance.failover.skew import list_minors
+from kubeproof.conformance.systems.election.coordinated_time import GATE
 from kubeproof.conformance.systems.kubernetes.model.failover.faults import EXTERNAL, STACKED
 from kubeproof.conformance.systems.kubernetes.model.failover.gates import CONSISTENCY, WATCH_LIST
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count, join_with_and
@@ -46,7 +47,8 @@ def translate_plane(cluster: ClusterFiles) -> PlaneModel:
     if plane is None:
         return modelled
     modelled.gaps += _list_unelected(plane)
-    modelled.gaps += [f"the coordinated election of {name}" for name in plane.coordinated]
+    if plane.coordinated and not any(server.timers.is_coordinated for server in plane.list_running(API_SERVER)):
+        modelled.gaps.append(f"a control plane that elects no {plane.coordinated[0]}, as no API server has the gate {GATE}")
     if any(name == GATES_FLAG for name, _ in cluster.gaps):
         _read_gates(cluster, modelled)
     if others := [f"1.{minor}" for minor in list_minors(plane) if minor != plane.version.minor]:

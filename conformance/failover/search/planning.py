@@ -10,6 +10,7 @@ from functools import cached_property
 import msgspec
 from msgspec.structs import replace
 
+from kubeproof.conformance.failover.search import elections
 from kubeproof.conformance.failover.search import invariants as of_invariants
 from kubeproof.conformance.failover.search.control_plane import PlaneModel, translate_plane
 from kubeproof.conformance.failover.search.reading import ClusterFiles
@@ -49,7 +50,9 @@ class Search:
 
     @property
     def workload(self) -> str:
-        """The kind and the name of its workload."""
+        """The kind and the name of its workload, or the component whose leader is elected."""
+        if self.activity == elections.ACTIVITY:
+            return str(self.scenarios[0].options["component"])
         if self.owner is None:
             return str(self.scenarios[0].options["workload"])
         ref = self.owner.ref
@@ -89,8 +92,18 @@ def plan_searches(cluster: ClusterFiles, scenario: Scenario, stated: Collection[
         plan.account.findings += [Finding(VERSION_SKEW, f"{skew.cause}: {skew.fix}") for skew in versions.skews]
     if cluster.left_out:
         plan.account.gaps.append(report_left_out(cluster.left_out))
-    base = _apply_settings(scenario, modelled.settings, stated)
-    base = _apply_settings(base, {"fault": ",".join(_choose_faults(base))}, stated)
+    coordinated = [
+        Search([own], activity=elections.ACTIVITY) for own in elections.list_elections(cluster.plane, scenario, stated)
+    ]
+    wanted = {*str(scenario.options.get("workload", "")).split("/")} if "workload" in stated else set()
+    plan.searches += [search for search in coordinated if wanted <= {search.workload, search.activity} or not scenario.files]
+    if plan.searches:
+        plan.reductions.append(elections.REDUCTION)
+        if wanted and scenario.files:
+            return plan
+    base = _apply_settings(elections.omit_election(scenario), modelled.settings, stated)
+    if scenario.files:
+        base = _apply_settings(base, {"fault": ",".join(_choose_faults(base))}, stated)
     release = None if cluster.release is MIXED else cluster.release.value
     base = replace(base, files=[], invariants={}, distinct=[], release=release, bugs=[*base.bugs, *modelled.bugs])
     if cluster.objects:

@@ -66,6 +66,8 @@ def read_cluster(
     paths: Sequence[str], invariants: Sequence[Invariant], accepted: Sequence[Acceptance], release: GivenRelease, limits: Limits
 ) -> ClusterFiles:
     """Read the files of a cluster. A `release` overrides theirs. Raises InvalidInput and LimitReached."""
+    if not paths:
+        return ClusterFiles(read_release(release), invariants)
     if paths.count("-") > 1:
         raise InvalidInput("-", None, "expected standard input only once")
     charts = [*filter(_needs_rendering, paths)]

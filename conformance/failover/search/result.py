@@ -28,6 +28,7 @@ from kubeproof.conformance.run.names import require_known
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
 from kubeproof.conformance.scenarios.explore import OUTSIDE_FAILOVER, How, explore_scenario
 from kubeproof.conformance.scenarios.scenario import Scenario
+from kubeproof.conformance.systems.coordinated.properties import HAZARDS as ELECTION_HAZARDS
 from kubeproof.conformance.systems.kubernetes.inputs.applications import Application
 from kubeproof.conformance.systems.kubernetes.invariants import READABLE, Invariant, read_invariants
 from kubeproof.conformance.systems.kubernetes.invariants.static import select_for
@@ -89,7 +90,7 @@ def read_plan(
     own = read_invariants(scenario.invariants, name, has_tables=True)
     invariants = [*dict.fromkeys(applying), *[invariant.resolve(READABLE) for invariant in (*own, *expected.given)]]
     cluster = read_cluster(scenario.files, invariants, expected.accepted, scenario.release, limits)
-    taken = {*GUARANTEES, *HAZARDS}
+    taken = {*GUARANTEES, *HAZARDS, *ELECTION_HAZARDS}
     for invariant in cluster.invariants:
         if invariant.name in taken:
             raise invariant.make_error("expected another name: a property or another invariant has this one")
@@ -104,14 +105,13 @@ def choose_scenario(name: str, scenario: Scenario, stated: Sequence[str], expect
         raise InvalidInput(scenario.files[0], None, f"expected a workload that can be searched: {_explain_nothing(plan)}")
     first, *others = plan.searches
     note = ""
-    if others:
+    if others and scenario.files:
         note = f"this is the {_name_search(first)}; for another, use --set workload={' or '.join(map(_select, others[:3]))}"
     return first.scenarios[-1], note
 
 
 def _select(search: Search) -> str:
-    assert search.owner is not None
-    return f"{search.owner.ref.name}/{search.activity}"
+    return f"{search.owner.ref.name}/{search.activity}" if search.owner else search.workload
 
 
 def explore_files(
@@ -121,9 +121,9 @@ def explore_files(
     started = time.perf_counter()
     subject = name if Path(name).suffix else " ".join([name, *scenario.files])
     forbidden = [*scenario.forbid, *how.forbids]
-    require_known("forbid", forbidden, HAZARDS)
+    require_known("forbid", forbidden, [*HAZARDS, *ELECTION_HAZARDS])
     if how.refines or scenario.refines or how.checkpoint or how.cluster:
-        raise InvalidInput(subject, None, "expected no --refines, --checkpoint or --ray with files")
+        raise InvalidInput(subject, None, "expected no --refines, --checkpoint or --ray with files or a coordinated election")
     try:
         cluster, plan = read_plan(name, scenario, stated, expected, limits)
     except LimitReached as limit:
@@ -268,9 +268,9 @@ def _describe(searched: SearchResult, cluster: ClusterFiles) -> WorkloadSearch:
     return WorkloadSearch(
         workload=searched.search.workload,
         activity=searched.search.activity,
-        replicas=size["replicas"],
+        replicas=size.get("candidates") or size["replicas"],
         real_replicas=real_replicas,
-        nodes=size["nodes"],
+        nodes=size.get("candidates") or size["nodes"],
         real_nodes=real_nodes,
         settings=searched.details.settings or "",
         verdict=searched.result.verdict,

@@ -72,7 +72,7 @@ class WorkloadSearch(Struct):
     workload: str
     """Its kind and name, or the name of a built-in one."""
     activity: str
-    """`rollout`, `creation`, `eviction`, `scaling`, `deletion` of a pod, or the `run` of a Job; empty for a built-in one."""
+    """`rollout`, `creation`, `eviction`, `scaling`, `deletion` of a pod, `run` of a Job, `election`, or empty if built in."""
     replicas: int
     """The number of its pods in the search."""
     real_replicas: int | None

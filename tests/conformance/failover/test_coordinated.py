@@ -2,6 +2,7 @@
 
 from fractions import Fraction
 from math import inf
+from random import Random
 
 import pytest
 
@@ -11,6 +12,8 @@ from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.systems.election.coordinated_time import analyze_coordinated
 from kubeproof.conformance.systems.election.failover_time import Timing
 from tests.conformance.failover.clusters import MANAGER, SCHEDULER, change, check, read
+from tests.conformance.failover.test_bounds import generate_cluster, generate_story, list_excesses
+from tests.sampling import sample
 
 SERVER = "kube-apiserver"
 ON = {"feature-gates": "CoordinatedLeaderElection=true"}
@@ -100,3 +103,14 @@ def test_the_times_of_the_real_scheduler_lie_within_the_formulas(name, first, la
 def test_a_holder_survives_a_lost_write_if_it_retries_within_the_grant(renew, retry, is_permanent):
     timed = failover_time("15s", renew, retry, coordinated=True)
     assert ("no leader permanently" in timed.message) == is_permanent
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("seed", sample(range(24), [0]))
+def test_simulations_stay_within_the_bounds(tmp_path, seed):
+    random = Random(seed)
+    cluster = generate_cluster(random)
+    for name in (SERVER, MANAGER, SCHEDULER):
+        cluster["flags"][name] = cluster["flags"].get(name, {}) | ON
+    spec = read(tmp_path, **cluster, story=generate_story(random, read(tmp_path, **cluster).plane))
+    assert [excess for excess in list_excesses(spec, seed) if not bound(spec, excess[0]).doubt] == []

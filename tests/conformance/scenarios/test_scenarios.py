@@ -91,6 +91,7 @@ def test_what_it_refines_must_be_able_to_judge_it(tmp_path: Path) -> None:
 
 
 NOT_REFINING = {
+    "coordinated-election": "a clock can be behind, which the specification excludes",
     "register": "it has no specification",
     "two-phase-commit": "likewise",
     "follower": "its leader is no implementation, but sends whatever the specification allows",

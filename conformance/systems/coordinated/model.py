@@ -1,0 +1,78 @@
+"""The settings of the system `coordinated-election`. docs/coordinated-election.md explains them."""
+
+from __future__ import annotations
+
+import re
+from typing import cast
+
+from kubeproof.conformance.explore.system import Model, System
+from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.systems.coordinated.narration import describe, narrate
+from kubeproof.conformance.systems.coordinated.properties import HAZARDS, LEADER_RETURNS, ONE_LEADER, Properties
+from kubeproof.conformance.systems.coordinated.steps import BUDGET, FAULTS, Election
+from kubeproof.impl.election.coordinator import Coordinator
+from kubeproof.impl.election.options import Options
+
+SYSTEM = "coordinated-election"
+FIXES = ("regrant", "requeue_after_error")
+RELEASES_LEASE = {"kube-scheduler": True, "kube-controller-manager": False}
+AS_RELEASED = "Kubernetes as released does not guarantee it; the search confirms that its hazards are the only exceptions"
+
+
+def model(
+    candidates: int = 3,
+    faults: int = 2,
+    fault: str = "",
+    versions: str = "1.34",
+    component: str = "kube-scheduler",
+    fixes: str = "",
+) -> Model:
+    """Build the model, with the default durations in ticks. Without a `fault`, each fault is of any kind."""
+    options = Options(
+        lease_duration=6,
+        renew_deadline=4,
+        retry_period=1,
+        request_timeout=2,
+        release_on_cancel=RELEASES_LEASE[component],
+        coordinated=True,
+    )
+    fixed = fixes.split(",")
+    coordinator = Coordinator(
+        grant_duration=2,
+        election_duration=2,
+        requeue_interval=2,
+        regrant="regrant" in fixed,
+        requeue_after_error="requeue_after_error" in fixed,
+    )
+    kinds = fault.split(",") if fault else FAULTS
+    election = Election(component.removeprefix("kube-"), _read_minors(versions, candidates), options, coordinator, kinds, faults)
+    properties = Properties(election)
+    return Model(
+        cast(System, election),
+        ("election",),
+        messages_max=0,
+        budgets={BUDGET: None},
+        bounds={BUDGET: faults},
+        is_whole=True,
+        always=(ONE_LEADER,),
+        observable=properties.define_hazards(),
+        recoverable=(properties.define_recovery(),),
+        preventions={name: prevention for name, (_, prevention) in HAZARDS.items()},
+        not_guaranteed={} if coordinator.regrant else {LEADER_RETURNS: AS_RELEASED},
+        describe=describe,
+        narrate=narrate,
+        faults=(BUDGET,),
+    )
+
+
+vars(model)["choices"] = {"fault": ("", *FAULTS), "component": tuple(RELEASES_LEASE), "fixes": ("", *FIXES)}
+vars(model)["may_be_mixed"] = ("fault", "fixes")
+
+
+def _read_minors(versions: str, candidates: int) -> list[int]:
+    """Return the minor version of each candidate. The last one stands for all further candidates."""
+    given = versions.split(",")
+    if len(given) > candidates or not all(re.fullmatch(r"1\.[1-9][0-9]", version) for version in given):
+        raise InvalidInput("options.versions", None, f"expected up to {candidates} versions such as 1.33,1.34, got {versions!r}")
+    minors = [int(version.removeprefix("1.")) for version in given]
+    return minors + minors[-1:] * (candidates - len(minors))
