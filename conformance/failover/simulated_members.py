@@ -142,9 +142,13 @@ class Administrator(Process):
     """Takes steps one after the other. A request to etcd is repeated until it succeeds or the time of its step is up."""
 
     def __init__(
-        self, machine: Machine, connections: Connections, members: Mapping[str, ChangingMember], complete: Callable[[Step], None]
+        self,
+        machine: Machine,
+        connections: Connections,
+        members: Mapping[str, ChangingMember],
+        complete: Callable[[Step, bool], None],
     ) -> None:
-        """`complete` does the part of a step that is no request to etcd."""
+        """`complete` does the part of a step that is no request to etcd, and learns whether that was accepted."""
         super().__init__("administrator", machine, connections)
         self.refused: list[Fault] = []
         self._members = members
@@ -180,16 +184,16 @@ class Administrator(Process):
         else:
             self._end_step()
 
-    def _end_step(self) -> None:
+    def _end_step(self, *, is_accepted: bool = True) -> None:
         self._number += 1
-        self._complete(self._queue.popleft()[1])
+        self._complete(self._queue.popleft()[1], is_accepted)
         if self._queue:
             self._begin_step()
 
     def _time_out(self, number: int) -> None:
         if number == self._number:
             self.refused.append(self._queue[0][0])
-            self._end_step()
+            self._end_step(is_accepted=False)
 
     def _request(self, number: int) -> None:
         if number != self._number:

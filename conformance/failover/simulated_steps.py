@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from kubeproof.conformance.failover.faults import Fault, Schedule
 from kubeproof.conformance.failover.plane import Plane
+from kubeproof.conformance.failover.records import ETCD
 from kubeproof.conformance.failover.simulated_members import Administrator, ChangingMember
 from kubeproof.conformance.failover.simulated_plane import Goal, SimulatedPlane
 from kubeproof.conformance.failover.steps import Action, Step
@@ -24,8 +25,9 @@ class MaintainedPlane(SimulatedPlane):
         self._administrator.start()
         self._completions: list[float] = []
         """When each step has ended."""
-        actions = (Action.ADD_BACKEND, Action.REMOVE_BACKEND)
-        first = {step.host: step.action for step in reversed(self._steps) if step.action in actions}
+        self._launched: set[str] = set()
+        """The machines whose etcd has been started. It fails and restarts until it is added."""
+        first = {step.host: step.action for step in reversed(self._steps) if step.action.changes_backends}
         self._awaited = self._created.intersection(self._servers)
         """The new machines whose API servers have not worked yet."""
         self._unlisted = {host for host in self._awaited if first.get(host) is Action.ADD_BACKEND}
@@ -41,13 +43,17 @@ class MaintainedPlane(SimulatedPlane):
         else:
             self._at(fault.start, self._inject, fault)
 
-    def _complete(self, step: Step) -> None:
+    def _complete(self, step: Step, is_accepted: bool) -> None:
         """Do what a step does outside etcd. A stop has a fault of its own in the schedule."""
         self._completions.append(self._now)
         if step.action is Action.START:
             for host, component in self._processes:
                 if host == step.host and step.component in (None, component):
                     self._launch(host, component)
+        elif step.action.adds_member and step.host in self._launched:
+            self._launch(step.host, ETCD)
+        elif step.action is Action.REMOVE_MEMBER and is_accepted:
+            self._launched.discard(step.host)
         elif step.action is Action.ADD_BACKEND:
             self._unlisted.discard(step.host)
         elif step.action is Action.REMOVE_BACKEND and step.host in self._servers:
@@ -57,6 +63,7 @@ class MaintainedPlane(SimulatedPlane):
     def _launch(self, host: str, component: str) -> None:
         process = self._processes[host, component]
         if isinstance(process, ChangingMember):
+            self._launched.add(host)
             process.join()
         if isinstance(process, ChangingMember) or (host, component) in self._unstarted:
             self._unstarted.discard((host, component))
@@ -72,4 +79,4 @@ class MaintainedPlane(SimulatedPlane):
 
     def _list_configured(self) -> list[Balancer]:
         """Return the endpoints that have a list of backends."""
-        return [own for endpoint, own in self._balancers.items() if endpoint.kind in ("balancer", "vip", "local", "dns")]
+        return [own for endpoint, own in self._balancers.items() if endpoint.is_balancing]
