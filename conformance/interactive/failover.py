@@ -19,7 +19,8 @@ from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.scenarios.by_hand import UnboundedModel
 from kubeproof.conformance.systems.kubernetes.model.failover.conditions import compile_condition
 from kubeproof.conformance.systems.kubernetes.model.failover.given import PODS_PER_NODE_MAX
-from kubeproof.conformance.systems.kubernetes.model.failover.labels import MACHINES, label_moves
+from kubeproof.conformance.systems.kubernetes.model.failover.labels import label_moves
+from kubeproof.conformance.systems.kubernetes.model.failover.maintenance import ADMINISTRATOR, MACHINES
 from kubeproof.conformance.systems.kubernetes.model.failover.names import Names
 from kubeproof.conformance.systems.kubernetes.model.failover.narration import narrate_move
 from kubeproof.conformance.systems.kubernetes.model.failover.state import Left, State
@@ -28,7 +29,7 @@ from kubeproof.conformance.systems.kubernetes.model.failover.unbounded import KI
 from kubeproof.conformance.systems.kubernetes.model.failover.workloads import Workload
 from kubeproof.impl.client.requests import STATEFUL_SETS
 
-_ACTORS = ("controller-manager", "scheduler", "network", "apiserver", "etcd", MACHINES, "kubelet", "clock", "user")
+_ACTORS = ("controller-manager", "scheduler", "network", "apiserver", "etcd", MACHINES, "kubelet", "clock", "user", ADMINISTRATOR)
 """How the names of actors start, in the order in which they are listed."""
 
 

@@ -23,6 +23,7 @@ from kubeproof.conformance.scenarios import recorded
 from kubeproof.conformance.scenarios.scenario import Scenario
 from kubeproof.conformance.systems.kubernetes.model.failover import conditions, faults
 from kubeproof.conformance.systems.kubernetes.model.failover.given import Given
+from kubeproof.conformance.systems.kubernetes.model.failover.roster import Action
 from kubeproof.conformance.systems.kubernetes.model.failover.transcript import Request, Step
 from kubeproof.conformance.systems.kubernetes.objects import fields
 from kubeproof.impl.client.requests import Object
@@ -87,6 +88,8 @@ def read_counterexample(path: str, limits: Limits) -> Counterexample:
         raise InvalidInput(path, 2, "args.objects: expected a first step with the objects at the start")
     broken = plain.find_violated_invariant(model, way[-1][1])
     violated = broken.id if broken else next(iter(scenario.forbid), "")
+    if violated == faults.OUTAGE and any(action.name == Action.BEGIN for action, _ in way):
+        raise InvalidInput(path, 1, "expected an outage without maintenance: a real replay changes no members of etcd")
     return Counterexample(violated, steps, _count_members(scenario, way), _compile_invariant(scenario, violated))
 
 

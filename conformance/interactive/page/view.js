@@ -95,8 +95,9 @@ function drawDifference(object) {
   return drawPart("tr", "", object, name, drawCell(object.cached, object.stored), drawCell(object.stored, object.cached));
 }
 
-function describeEtcd({ topology, elections, restores }) {
+function describeEtcd({ topology, leader, elections, restores }) {
   const facts = [`${topology} etcd`];
+  if (!leader) facts.push("without a quorum");
   if (elections > 0) facts.push(`after ${formatCount(elections, "election")}`);
   if (restores > 0) facts.push(`after ${formatCount(restores, "restore")}`);
   return facts.join(", ");
@@ -105,18 +106,27 @@ function describeEtcd({ topology, elections, restores }) {
 function drawMachines({ machines, etcd }) {
   const isElected = etcd.change && !machines.some((machine) => machine.change);  // Otherwise a member is lost, or is back.
   const drawMember = (name) => {
+    if (etcd.absent.includes(name)) return element("span", { class: "process" }, element("small", {}, `${name} is no member`));
     let role = name === etcd.leader ? "leader" : "follower";
+    if (etcd.stopped.includes(name)) role = "stopped";
     if (etcd.lost.includes(name)) role = "lost";
     const part = { change: role === "leader" && isElected && "changed" };
-    return drawPart("span", `process is-${role}`, part, element("b", {}, name), role !== "follower" && ` ${role}`);
+    return drawPart("span", `process is-${role}`, part, element("b", {}, name), role !== "follower" && ` ${role}`, etcd.learners.includes(name) && " learner");
   };
   const isStacked = etcd.topology === "stacked";
-  const boxes = machines.map((machine, index) => {
-    const name = element("span", {}, element("b", {}, machine.name), " ", element("small", {}, machine.is_lost ? "lost" : "API server"));
+  const boxes = machines.filter(isPresent).map((machine, index) => {
+    const name = element("span", {}, element("b", {}, machine.name), " ", element("small", {}, describeMachine(machine)));
     return drawPart("div", `row machine${machine.is_lost ? " is-lost" : ""}`, machine, name, " ", isStacked && drawMember(etcd.members[index]));
   });
   const rows = isStacked ? [boxes] : [boxes, etcd.members.map(drawMember)];
   return rows.map((row) => element("div", { class: "cards is-narrow" }, row));
+}
+
+function describeMachine(machine) {
+  if (machine.is_lost) return "lost";
+  let text = machine.is_stopped ? "stopped" : "API server";
+  if (machine.lacks_member) text += " without etcd";
+  return machine.is_backend ? text : `${text}, no backend`;
 }
 
 function drawObject(object) {

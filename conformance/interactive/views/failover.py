@@ -27,6 +27,7 @@ from kubeproof.conformance.systems.kubernetes.model.failover.items import BUDGET
 from kubeproof.conformance.systems.kubernetes.model.failover.labels import describe_requests
 from kubeproof.conformance.systems.kubernetes.model.failover.names import Names
 from kubeproof.conformance.systems.kubernetes.model.failover.narration import COLLECTIONS, name_role
+from kubeproof.conformance.systems.kubernetes.model.failover.roster import Roster
 from kubeproof.conformance.systems.kubernetes.model.failover.state import (
     BACKUP,
     FORMER,
@@ -58,8 +59,8 @@ def make_failover_view(names: Names, state: State, capacity: int | None) -> Fail
         nodes.append(_show_node(names, state.items, node, pods.pop(node.name, []), capacity))
     lagging = [delay for delay in state.delays if not delay.is_in_flight]
     return FailoverView(
-        machines=[Machine(name=f"cp-{number}", is_lost=number in names.lost) for number in range(names.masters)],
-        etcd=_show_etcd(names),
+        machines=_show_machines(names, state.past.roster),
+        etcd=_show_roster(names, state.past.roster) if state.past.roster else _show_etcd(names),
         leases=[_show_lease(names, state, task) for task in faults.LEADERS.values()],
         objects=[
             StoredObject(name=_name_object(names, item), kind=item.value["kind"], summary=_summarize(names, item))
@@ -70,6 +71,36 @@ def make_failover_view(names: Names, state: State, capacity: int | None) -> Fail
         nodes=sorted(nodes, key=_order_by_name),
         # A finished pod whose node the search has forgotten is among them, too.
         unscheduled=sorted([pod for others in pods.values() for pod in others], key=_order_by_name),
+    )
+
+
+def _show_machines(names: Names, roster: Roster | None) -> list[Machine]:
+    if roster is None or not roster.is_stacked:
+        return [Machine(name=f"cp-{number}", is_lost=number in names.lost) for number in range(names.masters)]
+    machines = [
+        Machine(
+            name=f"cp-{names.number_machine(position)}",
+            is_lost=machine.status == "lost",
+            is_stopped=machine.status == "stopped",
+            is_backend=machine.is_backend,
+            lacks_member=machine.status == "running" and not machine.votes,
+        )
+        for position, machine in enumerate(roster.machines)
+    ]
+    return sorted(machines, key=_order_by_name)
+
+
+def _show_roster(names: Names, roster: Roster) -> Etcd:
+    machines = {f"etcd-{names.number_machine(position)}": machine for position, machine in enumerate(roster.machines)}
+    members = {name: machine for name, machine in machines.items() if machine.role}
+    return replace(
+        _show_etcd(names),
+        members=[f"etcd-{number}" for number in range(len(machines))],
+        lost=[name for name, member in members.items() if member.status == "lost"],
+        leader="" if roster.leader is None else [*machines][roster.leader],
+        learners=tuple(name for name, member in members.items() if member.role == "learner"),
+        stopped=tuple(name for name, member in members.items() if member.status != "lost" and not member.runs_member),
+        absent=tuple(name for name in machines if name not in members),
     )
 
 

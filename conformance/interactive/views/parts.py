@@ -27,10 +27,17 @@ class Machine(Part, frozen=True, kw_only=True):
     """A control-plane node with its API server. The model does not know on which of them a leader runs."""
 
     is_lost: bool
+    is_stopped: bool = False
+    is_backend: bool = True
+    lacks_member: bool = False
 
 
 class Etcd(Part, frozen=True, kw_only=True):
-    """The store. Its members are interchangeable: the `leader` is the next of them after each of the `elections`."""
+    """The store. Its members are interchangeable: the `leader` is the next of them after each of the `elections`.
+
+    During maintenance, `members` has a name for each machine, also for those that are `absent` from the cluster, and the `leader`
+    is empty without a quorum.
+    """
 
     topology: str
     members: list[str]
@@ -38,6 +45,9 @@ class Etcd(Part, frozen=True, kw_only=True):
     leader: str
     elections: int
     restores: int
+    learners: tuple[str, ...] = ()
+    stopped: tuple[str, ...] = ()
+    absent: tuple[str, ...] = ()
 
 
 class Process(Part, frozen=True, kw_only=True):

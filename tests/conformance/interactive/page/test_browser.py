@@ -278,3 +278,27 @@ def test_the_page_follows_the_scheme_and_fits_the_window(page, failover, scheme,
         if link != "#home":
             expect(page.locator(".view")).to_be_visible()
     page.set_viewport_size({"width": 1280, "height": 800})
+
+
+def test_a_member_is_replaced_by_hand_between_faults(page, failover, tmp_path):
+    page.goto(failover)
+    page.click("text=Start stepping")
+    expect_step(page, 0)
+    for words in ("starts maintenance", "removes the member etcd-0", "scheduler-0 crashes", "creates the machine cp-3"):
+        take(page, words)
+    take(page, "adds etcd-3 as a learner")
+    assert list_reached(page) == []
+    take(page, "cp-1 is lost")
+    assert list_reached(page) == ["Hazard: outage"]
+    assert [" ".join(text.split()) for text in page.locator(".machine").all_inner_texts()] == [
+        "cp-0 API server without etcd etcd-0 is no member",
+        "cp-1 lost etcd-1 lost",
+        "cp-2 API server etcd-2",
+        "cp-3 stopped etcd-3 stopped learner",
+    ]
+    with page.expect_download() as download:
+        page.keyboard.press("s")
+    download.value.save_as(tmp_path / "path.ndjson")
+    assert "etcd has 1 of 2 voters, which is no majority" in open_run(str(tmp_path / "path.ndjson")).steps[-1].sentence
+    take(page, "is restored")
+    assert page.locator(".machine").count() == 3

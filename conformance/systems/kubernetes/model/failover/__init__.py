@@ -21,6 +21,7 @@ component, a user's request, or a fault. Start reading at `system`, `state` and 
     conditions                        users' invariants and conditions in CEL
     names  narration  transcript      stable names along a path, and its steps as sentences and as data
     unbounded  labels                 for stepping by hand: all moves whatever the budgets, and a line for each
+    maintenance  roster               the moves of an administrator by hand, and the machines that they change
     informers                         a far slower model with the informers of each process, as a cross-check
 """
 

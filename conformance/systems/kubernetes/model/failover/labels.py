@@ -14,6 +14,7 @@ from kubeproof.conformance.explore.system import Label
 from kubeproof.conformance.systems.kubernetes.model.failover import faults, steps
 from kubeproof.conformance.systems.kubernetes.model.failover.controllers import OWNERS
 from kubeproof.conformance.systems.kubernetes.model.failover.effects import Effect
+from kubeproof.conformance.systems.kubernetes.model.failover.maintenance import MACHINES
 from kubeproof.conformance.systems.kubernetes.model.failover.names import TAKEOVERS, Names
 from kubeproof.conformance.systems.kubernetes.model.failover.narration import (
     COLLECTIONS,
@@ -32,7 +33,6 @@ from kubeproof.impl.controllers.job import is_finished
 
 WRITES_LENGTH = 80
 """The writes of a step are abridged if they take more characters."""
-MACHINES = "control plane"
 _NEW_IMAGE = re.compile(r"\(\S+\.image: \S+ -> (\S+)\)")
 _MAJOR_VERBS = ("create", "delete", "remove", "evict", "bind", "scale", "start", "stop", "observe", "reject", "declare")
 
@@ -67,7 +67,7 @@ def _label_move(names: Names, state: State, move: Move) -> Label:
 
 
 def _strikes_control_plane(move: Move) -> bool:
-    return move.fault not in (None, faults.NODE)
+    return move.fault not in (None, faults.NODE) and move.change is None
 
 
 def _word_step(names: Names, move: Move) -> Label | None:

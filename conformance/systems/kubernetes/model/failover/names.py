@@ -30,6 +30,7 @@ class Names(Struct, frozen=True):
       The kinds in `paused` have a former leader that has not exited.
     - `senders` has the process that has sent each request on the network. It may have exited since.
     - `lost` has the numbers of the lost control-plane nodes, and `lost_processes` the leaders that were lost with them.
+    - `positions` has the numbers of the machines with which a roster has started: the leader first, and the lost ones last.
     """
 
     workload: str
@@ -46,6 +47,7 @@ class Names(Struct, frozen=True):
     etcd_leader: int = 0
     elections: int = 0
     restores: int = 0
+    positions: tuple[int, ...] = ()
 
     def include(self, state: State, move: Move | None = None) -> Names:
         """Return the names with new ones for the pods of a state that have none, and for those that its move creates."""
@@ -62,6 +64,10 @@ class Names(Struct, frozen=True):
             names = names._add(renaming)
             names = replace(names, tokens={new: names.tokens[old] for old, new in renaming.items()})
         return names
+
+    def number_machine(self, position: int) -> int:
+        """Return the number of a machine of the roster."""
+        return self.positions[position] if position < len(self.positions) else position
 
     def name_token(self, token: str) -> str:
         """Return the name of a pod or a node."""
@@ -148,6 +154,11 @@ class Names(Struct, frozen=True):
     def _follow_machines(self, state: State, move: Move) -> Names:
         """Count etcd's elections and the lost machines. A machine that is lost without an election does not have the leader."""
         lost_members = self.lost if self.etcd == faults.STACKED else ()
+        if move.change and (roster := move.after.past.roster):
+            if state.past.roster:
+                return replace(self, elections=self.elections + (roster.leader not in (None, state.past.roster.leader)))
+            positions = sorted(range(self.masters), key=lambda number: (number in lost_members, number != self.etcd_leader))
+            return replace(self, positions=tuple(positions))
         if move.name == faults.ETCD_LEADER:
             ring = [(self.etcd_leader + distance) % self.masters for distance in range(1, self.masters + 1)]
             leader = next(member for member in ring if member not in lost_members)

@@ -15,6 +15,7 @@ from kubeproof.conformance.systems.kubernetes.model.failover import faults, step
 from kubeproof.conformance.systems.kubernetes.model.failover.controllers import CLAIM_PROTECTION, COLLECTORS
 from kubeproof.conformance.systems.kubernetes.model.failover.effects import Change, Effect, Exchange
 from kubeproof.conformance.systems.kubernetes.model.failover.items import BUDGETS, CLAIMS, Items
+from kubeproof.conformance.systems.kubernetes.model.failover.maintenance import describe_change
 from kubeproof.conformance.systems.kubernetes.model.failover.names import TAKEOVERS, Names
 from kubeproof.conformance.systems.kubernetes.model.failover.server import EVICTION_PATH, rebuild_request
 from kubeproof.conformance.systems.kubernetes.model.failover.state import BACKUP, NETWORK, REPLICA, Delay, State
@@ -93,6 +94,8 @@ def describe(state: State) -> str:
 
 def _describe_move(names: Names, state: State, move: Move) -> tuple[str, str]:
     """Return the actor of a move, and its sentence."""
+    if move.change:
+        return describe_change(names, state, move)
     assert move.effect is not None
     process = names.name_process(move.task, move.holder)
     subject = name_actor(names, move.task, move.holder)
@@ -146,6 +149,8 @@ def _describe_move(names: Names, state: State, move: Move) -> tuple[str, str]:
 
 def describe_quorum_loss(names: Names, state: State, move: Move) -> str:
     """Return why etcd has to be restored."""
+    if state.past.roster and state.past.roster.leader is None:
+        return "etcd has no quorum"
     if move.fault != faults.MACHINE:
         return "etcd loses its quorum"
     # The machines are interchangeable, so they have no names.

@@ -25,6 +25,7 @@ from kubeproof.conformance.systems.kubernetes.model.failover.items import (
     Renaming,
     intern_tuple,
 )
+from kubeproof.conformance.systems.kubernetes.model.failover.roster import Roster
 from kubeproof.conformance.systems.kubernetes.model.failover.symmetry import BY_SHAPE, rename_items
 from kubeproof.conformance.systems.kubernetes.model.failover.syncs import Task
 
@@ -71,7 +72,7 @@ class Past(NamedTuple):
 
     `former` has the kinds of process of which a former leader is still active. `successes` counts the containers that have
     exited with code 0. `sizes` are those to which users have scaled the workload, in order. For `idle`, see `work_queue`.
-    `has_left_dependents` says that an owner was removed while pods still referred to it.
+    `has_left_dependents` says that an owner was removed while pods still referred to it. For `roster`, see `maintenance`.
     """
 
     former: tuple[str, ...] = ()
@@ -81,6 +82,7 @@ class Past(NamedTuple):
     sizes: tuple[int, ...] = ()
     idle: Task | None = None
     has_left_dependents: bool = False
+    roster: Roster | None = None
 
 
 class State(Struct, frozen=True, gc=False):

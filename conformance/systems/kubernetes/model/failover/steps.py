@@ -36,6 +36,7 @@ from kubeproof.conformance.systems.kubernetes.model.failover.items import (
     intern_value,
     make_clock,
 )
+from kubeproof.conformance.systems.kubernetes.model.failover.roster import Change
 from kubeproof.conformance.systems.kubernetes.model.failover.server import intern_request
 from kubeproof.conformance.systems.kubernetes.model.failover.sharing import share
 from kubeproof.conformance.systems.kubernetes.model.failover.state import (
@@ -105,6 +106,7 @@ class Move(Struct, frozen=True, gc=False):
     - `beyond` names a bound that the step would exceed. Such a step is not taken.
     - `removals` are syncs of kubelets that follow the effect immediately.
     - `fault` is the kind of fault that the move is (`faults.NAMES`), or None for an ordinary step.
+    - `change` is that of a move of `maintenance`.
     """
 
     name: str
@@ -119,6 +121,7 @@ class Move(Struct, frozen=True, gc=False):
     beyond: str | None = None
     removals: tuple[Effect, ...] = ()
     fault: str | None = None
+    change: Change | None = None
 
 
 class Settings(NamedTuple):

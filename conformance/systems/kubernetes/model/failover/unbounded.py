@@ -4,7 +4,9 @@ A search omits moves for three reasons: its budgets, its kinds of fault, and the
 of a cluster that has none of these limits. A state still counts down the budgets of the scenario, but never below 0, so that a
 search can go on from it.
 
-One move exists only here: a user deletes a pod by force. Searches assume that no user does, as it voids the guarantee that a
+The moves of `maintenance` exist only here.
+
+So does one more: a user deletes a pod by force. Searches assume that no user does, as it voids the guarantee that a
 pod of a StatefulSet runs once (k8s.io/docs/tasks/run-application/force-delete-stateful-set-pod).
 """
 
@@ -18,6 +20,7 @@ from msgspec.structs import replace
 from kubeproof.conformance.explore.system import Event, Message, Step
 from kubeproof.conformance.systems.kubernetes.model.failover import faults
 from kubeproof.conformance.systems.kubernetes.model.failover.items import OUTAGES
+from kubeproof.conformance.systems.kubernetes.model.failover.maintenance import add_maintenance
 from kubeproof.conformance.systems.kubernetes.model.failover.names import Names
 from kubeproof.conformance.systems.kubernetes.model.failover.narration import FORCE_DELETE
 from kubeproof.conformance.systems.kubernetes.model.failover.server import intern_request
@@ -94,7 +97,7 @@ class UnboundedCluster:
         """Return all moves of a state."""
         unlimited = replace(state, left=PLENTY)
         moves = [*self._full.list_moves(unlimited), *self._generate_forced_deletions(unlimited)]
-        return [replace(move, after=self._charge(state, move)) for move in moves]
+        return [replace(move, after=self._charge(state, move)) for move in add_maintenance(self.names, unlimited, moves)]
 
     def _generate_forced_deletions(self, state: State) -> Iterator[Move]:
         """Yield `kubectl delete --force` for each pod that is terminating, or whose kubelet cannot confirm a deletion."""
@@ -112,7 +115,8 @@ class UnboundedCluster:
         """Yield the moves that the budgets and the kinds of fault allow, each with the state that `list_moves` gives it."""
         cluster = self._with_own_faults if state.left.faults else self._without_faults
         left = PLENTY if state.left.delays else PLENTY._replace(delays=0)
-        for move in cluster.list_moves(replace(state, left=left)):
+        moves = cluster.list_moves(replace(state, left=left))
+        for move in add_maintenance(self.names, state, moves) if state.past.roster else moves:
             if move.beyond is None and not self.list_exceeded(state, move):
                 yield move, self._charge(state, move)
 
@@ -122,7 +126,7 @@ class UnboundedCluster:
         is_other_kind = move.fault is not None and move.name != DISCONNECT and move.fault not in self.bounded.kinds
         if is_other_kind or (move.begun is not None and not self._may_matter(state, move.begun.holder)):
             exceeded.append(KINDS)
-        if move.name == FORCE_DELETE:
+        if move.name == FORCE_DELETE or (move.change and not move.fault):
             exceeded.append(BY_HAND)
         return exceeded
 
@@ -159,5 +163,7 @@ class UnboundedCluster:
 
 def happens_by_itself(move: Move) -> bool:
     """Whether a move happens soon without a fault, a delay or a user. A resync, a backup and a repair can take hours."""
+    if move.change:
+        return False
     is_new_backup = move.name == CATCH_UP and move.holder == BACKUP
     return move.costs is None and move.begun is None and move.name not in (RESYNC, RECONNECT) and not is_new_backup
