@@ -24,7 +24,8 @@ def reported(pod: Object, known: NodePod, host: str, now: float, clock: str) -> 
     status["phase"] = _phase(pod, known, all_parts, now)
     if known.reason:
         status |= {"reason": known.reason, "message": known.message}
-    if any(each.run for each in known.containers):
+    # The sandbox gets its address before an image is pulled or a container is configured (kuberuntime_manager.go, SyncPod).
+    if any(each.run or each.how.waiting for each in known.containers):
         status |= {"podIP": known.address, "podIPs": [{"ip": known.address}]}
     inits = sum(each.is_init for each in all_parts)
     status |= {"initContainerStatuses": statuses[:inits]} if inits else {}

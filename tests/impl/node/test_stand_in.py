@@ -97,6 +97,15 @@ def test_events_say_what_is_wrong(behavior: str, expected: list[tuple[str, str]]
     assert [(each["reason"], each["message"]) for each in world.send("GET", "/api/v1/events")["items"]] == expected
 
 
+def test_a_pod_has_its_sandbox_although_its_image_cannot_be_pulled() -> None:
+    world = world_with({}, {}, "web=unpullable")
+    assert state(world) == "Pending ImagePullBackOff"
+    status = world.send("GET", f"{PODS}/pod")["status"]
+    conditions = {each["type"]: each["status"] for each in status["conditions"]}
+    assert (conditions["PodReadyToStartContainers"], conditions["Ready"]) == ("True", "False")
+    assert status["podIP"]
+
+
 def test_a_slow_container_becomes_ready_later() -> None:
     world = world_with({}, {}, "web=slow")
     assert [state(world, 29), state(world, 2)] == ["Running running", "Running ready"]
