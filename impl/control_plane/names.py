@@ -64,6 +64,14 @@ FURTHER_ACCOUNTS = {
 }
 """The same for the other controllers of the releases, which a plan may name, too."""
 ALL_ACCOUNTS = ACCOUNTS | FURTHER_ACCOUNTS
+CLOUD_NAMES = frozenset(
+    {
+        "cloud-controller-manager",
+        *("cloud-node-controller", "cloud-node-lifecycle-controller", "node-route-controller", "service-lb-controller"),
+        *("route-controller", "service-controller"),
+    }
+)
+"""The cloud's manager, its controllers (k8s.io/cloud-provider, names), and the service accounts that only they have."""
 ALIASES = {
     "bootstrap-signer-controller": "bootstrapsigner",
     "certificatesigningrequest-approving-controller": "csrapproving",

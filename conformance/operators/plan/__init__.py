@@ -31,7 +31,7 @@ from kubeproof.conformance.systems.kubernetes.invariants import Invariant, read_
 from kubeproof.conformance.systems.kubernetes.objects.confidential import conceal
 from kubeproof.impl.apiserver.registry.kinds import KINDS
 from kubeproof.impl.apiserver.strategy import Kind, Object
-from kubeproof.impl.control_plane.names import ALL_ACCOUNTS, CONTROLLER_MANAGER, SCHEDULER, find_flag_names
+from kubeproof.impl.control_plane.names import ALL_ACCOUNTS, CLOUD_NAMES, CONTROLLER_MANAGER, SCHEDULER, find_flag_names
 from kubeproof.impl.node.stand_in import Rule
 from kubeproof.impl.release import MIXED, Release
 
@@ -214,12 +214,16 @@ class _Reader(FieldReader):
         names: list[str] = []
         for field, value in items:
             name = self.read_text(field, value, "the name of a controller or component")
+            if name in CLOUD_NAMES:
+                reason = "its provider cannot reach the simulated cloud; give its audit log to `kubeproof check` instead"
+                raise self.make_error(field, f"expected a controller that calls no cloud, got {name}: {reason}")
             if name in (CONTROLLER_MANAGER, SCHEDULER):
                 names.append(name)
             elif flag_names := find_flag_names(name):
                 names += flag_names
             else:
-                raise self.make_error(field, explain_unknown_value(name, (CONTROLLER_MANAGER, SCHEDULER, *ALL_ACCOUNTS)))
+                known = [flag_name for flag_name in ALL_ACCOUNTS if flag_name not in CLOUD_NAMES]
+                raise self.make_error(field, explain_unknown_value(name, (CONTROLLER_MANAGER, SCHEDULER, *known)))
         return tuple(dict.fromkeys(names))
 
     def read_hazards(self, value: Any) -> dict[str, ExpectedViolation]:
