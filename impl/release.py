@@ -343,6 +343,17 @@ class Behaviour(Enum):
         "A ready pod that first appears in the cache when its node is not ready is marked as not ready.",
         "pkg/controller/nodelifecycle/node_lifecycle_controller.go, processPod",
     )
+    BACKENDS_SYNCED_SEPARATELY = Row(
+        Release.V1_31,
+        "The Service controller updates backends in a second worker, and ignores a Service's removal without its finalizer.",
+        "staging/src/k8s.io/cloud-provider/controllers/service/controller.go",
+    )
+    NETWORK_REASON_OVERWRITTEN = Row(
+        Release.V1_36,
+        "The route controller also rewrites `NetworkUnavailable` if only its reason differs, such as a network plugin's.",
+        "staging/src/k8s.io/cloud-provider/controllers/route/route_controller.go, updateNetworkingCondition",
+        is_in_mix=True,
+    )
     EMPTY_COLLECTIONS_DELETED = Row(
         Release.V1_31,
         "Each collection of a terminating namespace is deleted, even an empty one.",

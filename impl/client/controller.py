@@ -49,6 +49,20 @@ class Next(NamedTuple):
     """Whether the key is requeued with exponential backoff."""
 
 
+class Remember(NamedTuple):
+    """Puts a value into a collection of the view that no informer fills, where other workers find it. None removes it."""
+
+    resource: Resource
+    key: Key
+    value: Object | None
+
+
+class Enqueue(NamedTuple):
+    """Adds a key to the queue of the first worker that has the name of this step's controller."""
+
+    key: Hashable
+
+
 class Failed(Exception):
     """Aborts a step. The key is requeued with exponential backoff, and keeps its memory."""
 
@@ -58,6 +72,8 @@ Work = Generator[Request, Response, None]
 Step = Generator[Request, Response, Next | None]
 Reporting = Generator[Request | Report, Any, Next | None]
 """A step that also yields reports, which become Events."""
+Sharing = Generator[Request | Remember | Enqueue, Any, Next | None]
+"""A step of a controller with several workers, each of which is declared as a `Controller`."""
 Keys = Callable[[View, Change], Iterable[Hashable]]
 """The keys on whose steps a change may have an effect. The view has the change already."""
 
@@ -101,7 +117,7 @@ class Controller(NamedTuple):
     name: str
     """The name of its service account."""
     watches: tuple[Watched, ...]
-    reconcile: Callable[[View, Any, Any, float], Step | Work | Reporting]
+    reconcile: Callable[[View, Any, Any, float], Step | Work | Reporting | Sharing]
     """It is given the view, the memory of the key (None at first), the key and the time."""
     starts: tuple[Hashable, ...] = ()
     """The keys that are reconciled at the start, such as that of a periodic pass, which continues by `after_s`."""
@@ -116,6 +132,8 @@ class Controller(NamedTuple):
     """Its name in `--controllers`, if its service account is that of another controller."""
     consistent_in: tuple[Resource, ...] = ()
     """Further collections in which it waits for its own writes, in the releases that give it a ConsistencyStore."""
+    runs_in: Callable[[Release], bool] = lambda _release: True
+    """Returns whether a release has it."""
 
     def find_awaited(self, release: Release) -> tuple[Resource, ...] | None:
         """Return the collections in which it waits for its own writes in a release. None means all."""

@@ -10,10 +10,10 @@ from typing import Any, NamedTuple
 
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.client.bugs import NO_BUGS, Bugs
-from kubeproof.impl.client.controller import Change, Controller, Failed, Keys, Next
+from kubeproof.impl.client.controller import Change, Controller, Enqueue, Failed, Keys, Next, Remember
 from kubeproof.impl.client.informer import News
 from kubeproof.impl.client.process import Requests, named
-from kubeproof.impl.client.reports import Recorder, Report
+from kubeproof.impl.client.reports import Recorder
 from kubeproof.impl.client.requests import Object, Resource, collection_of
 from kubeproof.impl.client.times import relative
 from kubeproof.impl.client.view import Key, View, ViewState, key_of
@@ -66,7 +66,7 @@ class Workers:
         self, controllers: Iterable[Controller], bugs: Bugs = NO_BUGS, patience: Patience = PATIENCE, release: Release = MIXED
     ) -> None:
         self.view, self._bugs, self.patience = View(release), bugs, patience
-        self._workers = [_Worker(each, self) for each in controllers]
+        self._workers = [_Worker(each, self) for each in controllers if each.runs_in(release)]
         self._versions: dict[Resource, int] = {}
         """Of the newest change that was seen of each collection."""
         self._listeners: dict[Resource, list[tuple[_Worker, Keys]]] = {}
@@ -169,6 +169,10 @@ class Workers:
             return found is None or found["metadata"]["uid"] != written.uid
         return self._versions.get(written.resource, written.version) >= written.version
 
+    def enqueue(self, name: str, key: Hashable) -> None:
+        """Add a key to the queue of a controller's first worker."""
+        next(worker for worker in self._workers if worker.controller.name == name).queue.add(key)
+
     def sees_all(self, resource: Resource) -> bool:
         """Whether all objects of a collection are seen."""
         return resource in self._listeners and resource not in self._selected
@@ -235,11 +239,15 @@ class _Worker:
         try:
             while True:
                 request = work.send(response)
-                if isinstance(request, Report):
-                    yield from self._recorder.record(request, now, user_agent)
-                else:
+                if isinstance(request, Request):
                     response = yield named(request, user_agent)
                     self._note(key, request, response, now)
+                elif isinstance(request, Remember):
+                    self._workers.view.put(*request)
+                elif isinstance(request, Enqueue):
+                    self._workers.enqueue(self.controller.name, request.key)
+                else:
+                    yield from self._recorder.record(request, now, user_agent)
         except StopIteration as end:
             self._end(key, end.value or Next(), now)
         except Failed:

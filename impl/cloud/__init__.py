@@ -16,7 +16,7 @@ def cloud_controllers(cloud: Cloud, options: Options = DEFAULT, bugs: Bugs = AS_
     return (
         *nodes.controllers(cloud, options.node_status_update_frequency),
         node_lifecycle.controller(cloud, options.node_monitor_period, bugs),
-        services.controller(cloud, bugs),
+        *services.controllers(cloud, bugs),
         *volumes.controllers(cloud),
         *([routes.controller(cloud, period, cluster, bugs)] if cluster else []),
     )

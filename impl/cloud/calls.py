@@ -101,6 +101,11 @@ class EnsureLoadBalancer:
         balancer = Balancer(self.service, self.nodes, self.ports, address)
         return resources._replace(balancers=put(resources.balancers, balancer))
 
+    def list_ingress(self, resources: Resources) -> list[dict[str, str]]:
+        """Return the response to the completed call, for the status of the Service."""
+        balancer = find(resources.balancers, self.service)
+        return [{"ip": balancer.address}] if balancer else []
+
 
 @dataclass(frozen=True, slots=True)
 class UpdateLoadBalancer:

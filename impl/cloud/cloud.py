@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any, NamedTuple
 
-from kubeproof.impl.cloud.calls import Change, GetLoadBalancer, Read
+from kubeproof.impl.cloud.calls import Change, EnsureLoadBalancer, GetLoadBalancer, Read
 from kubeproof.impl.cloud.resources import Resources
 
 
@@ -39,7 +39,7 @@ class State(NamedTuple):
 
 
 def answer(state: State, call: Read | Change, now: float) -> tuple[State, Any]:
-    """The cloud after a call, and the answer: what a read finds, the resources after a change, or a Refusal."""
+    """The cloud after a call, and the answer: what a read finds, the result of a change, or a Refusal."""
     state = advanced(state, now)
     name = type(call).__name__
     if name in state.behaviour.refused:
@@ -53,7 +53,7 @@ def answer(state: State, call: Read | Change, now: float) -> tuple[State, Any]:
         state = advanced(state._replace(begun=(*state.begun, (due, call))), now)
     if (due or last) > now:
         return state, Refusal(f"{name} is not done yet", (due or last) - now)
-    return state, state.resources
+    return state, call.list_ingress(state.resources) if isinstance(call, EnsureLoadBalancer) else state.resources
 
 
 def advanced(state: State, now: float) -> State:

@@ -16,7 +16,7 @@ from kubeproof.impl.cloud.calls import InstanceExists, InstanceShutdown
 from kubeproof.impl.cloud.cloud import Cloud
 from kubeproof.impl.cloud.nodes import NAME
 from kubeproof.impl.cloud.steps import CloudStep, CloudWork, called, in_cloud
-from kubeproof.impl.cloud.taints import SHUTDOWN, UNINITIALIZED, has_taint, with_shutdown, without_shutdown
+from kubeproof.impl.cloud.taints import SHUTDOWN_TAINT, UNINITIALIZED, has_taint, is_shutdown, with_shutdown, without_shutdown
 from kubeproof.impl.controllers.node_taints import patch_taints
 
 PASS = Key("", "")
@@ -33,8 +33,9 @@ def monitor(period: float, bugs: Bugs, view: View, _memory: None, _key: Key, _no
 
 
 def _check(node: Object, bugs: Bugs) -> CloudWork:
+    taints = node["spec"].get("taints") or ()
     if has_condition(node, "Ready"):
-        if has_taint(node, SHUTDOWN):
+        if any(map(is_shutdown, taints)):
             yield from patch_taints(node["metadata"]["name"], without_shutdown)
         return
     name, provider_id = node["metadata"]["name"], node["spec"].get("providerID", "")
@@ -43,7 +44,7 @@ def _check(node: Object, bugs: Bugs) -> CloudWork:
         if not has_taint(node, UNINITIALIZED) or bugs.new_instances_missing:
             path = NODES.path("", name)
             yield from sent(delete_by_name(path) if bugs.nodes_deleted_by_name else delete(path, node["metadata"]["uid"]))
-    elif not has_taint(node, SHUTDOWN):
+    elif SHUTDOWN_TAINT not in taints:
         shown = yield from called(InstanceShutdown(name, provider_id))
         if shown and shown.is_shut_down:
             yield from patch_taints(name, with_shutdown)

@@ -9,8 +9,9 @@ import re
 from functools import partial
 
 from kubeproof.impl.client.controller import Controller, Failed, Next, Watched, no_keys, sent
-from kubeproof.impl.client.requests import NODES, Object, patch_by_name, replace
+from kubeproof.impl.client.requests import NODES, Object, replace
 from kubeproof.impl.client.view import Key, View
+from kubeproof.impl.cloud.addresses import select_addresses, write_addresses
 from kubeproof.impl.cloud.calls import InstanceMetadata
 from kubeproof.impl.cloud.cloud import Cloud
 from kubeproof.impl.cloud.resources import Instance
@@ -40,8 +41,11 @@ def reconcile(view: View, _memory: None, key: Key, _now: float) -> CloudWork:
         instance = yield from called(InstanceMetadata(key.name, node["spec"].get("providerID", "")))
         if instance is None:
             raise Failed(f"the cloud has no instance for the node {key.name}")
+        if not (instance.provider_id or node["spec"].get("providerID")):
+            raise Failed(f"the cloud has no provider ID for the node {key.name}")
+        select_addresses(node, instance.list_addresses())  # The taint stays if the instance lacks a provided address.
         new = yield from sent(replace(NODES.path(*key), initialized(node, instance)))
-        yield from _write_addresses(new, instance)
+        yield from write_addresses(new, instance)
         return
     labels = node["metadata"].get("labels") or {}
     changed = {new: labels[old] for old, new in LABELS.items() if old in labels and labels.get(new) != labels[old]}
@@ -66,19 +70,10 @@ def compare_addresses(period: float, view: View, _memory: None, _key: Key, _now:
             try:
                 instance = yield from called(InstanceMetadata(node["metadata"]["name"], node["spec"].get("providerID", "")))
                 if instance:
-                    yield from _write_addresses(node, instance)
+                    yield from write_addresses(node, instance)
             except Failed:
                 continue
     return Next(after_s=period)
-
-
-def _write_addresses(node: Object, instance: Instance) -> CloudWork:
-    found = {"Hostname": instance.name, "InternalIP": instance.address}
-    shown = {each["type"]: each["address"] for each in node["status"].get("addresses") or ()}
-    if instance.address and shown != found:
-        addresses = [*({"type": type_, "address": address} for type_, address in found.items()), {"$patch": "replace"}]
-        path = f"{NODES.path('', node['metadata']['name'])}/status"
-        yield from sent(patch_by_name(path, {"status": {"addresses": addresses}}))
 
 
 def controllers(cloud: Cloud, period: float) -> tuple[Controller, ...]:

@@ -6,6 +6,13 @@ from bisect import bisect_left
 from typing import NamedTuple, TypeVar
 
 
+class Address(NamedTuple):
+    """An address of an instance, with a type such as InternalIP."""
+
+    type: str
+    address: str
+
+
 class Instance(NamedTuple):
     """A virtual machine. `name` is that of its node."""
 
@@ -17,6 +24,14 @@ class Instance(NamedTuple):
     address: str = ""
     is_shut_down: bool = False
     labels: tuple[tuple[str, str], ...] = ()
+    addresses: tuple[Address, ...] | None = None
+    """All its addresses, unless they are just its name and its internal `address`."""
+
+    def list_addresses(self) -> tuple[Address, ...]:
+        """Return the addresses that the provider reports."""
+        if self.addresses is not None:
+            return self.addresses
+        return (Address("Hostname", self.name), Address("InternalIP", self.address)) if self.address else ()
 
 
 class Route(NamedTuple):
@@ -25,6 +40,7 @@ class Route(NamedTuple):
     cidr: str
     node: str
     name: str
+    is_blackhole: bool = False
 
 
 class Balancer(NamedTuple):

@@ -19,6 +19,7 @@ from kubeproof.impl.cloud.calls import Change, CreateRoute, DeleteRoute, ListRou
 from kubeproof.impl.cloud.cloud import Cloud, Refusal
 from kubeproof.impl.cloud.resources import Route
 from kubeproof.impl.cloud.steps import CloudStep, CloudWork, called, in_cloud
+from kubeproof.impl.release import Behaviour, Release
 
 PASS = Key("", "")
 CREATED = {"status": "False", "reason": "RouteCreated", "message": "RouteController created a route"}
@@ -33,7 +34,7 @@ def reconcile(period: float, cluster: str, bugs: Bugs, view: View, _memory: None
         return Next(after_s=period)
     nodes = {node["metadata"]["name"]: node for node in view.all(NODES)}
     for route in routes:
-        if _is_within(route.cidr, cluster) and route.cidr not in _cidrs(nodes.get(route.node)):
+        if _is_owned(route.cidr, cluster) and (route.is_blackhole or route.cidr not in _cidrs(nodes.get(route.node))):
             yield from _delete(route, bugs)
     existing = {(route.node, route.cidr) for route in routes}
     targets = {route.node for route in routes}
@@ -42,7 +43,7 @@ def reconcile(period: float, cluster: str, bugs: Bugs, view: View, _memory: None
         if cidrs or name in targets:
             missing = [CreateRoute(name, cidr) for cidr in cidrs if (name, cidr) not in existing]
             has_all = (yield from _have_created(missing)) and bool(cidrs)
-            yield from _write_condition(node, CREATED if has_all else MISSING, now)
+            yield from _write_condition(view.release, node, CREATED if has_all else MISSING, now)
     return Next(after_s=period)
 
 
@@ -51,18 +52,15 @@ def _cidrs(node: Object | None) -> list[str]:
     return node["spec"].get("podCIDRs") or [] if node else []
 
 
-def _is_within(cidr: str, cluster: str) -> bool:
-    """Whether a route is for pods of the cluster. Others are left alone."""
-    inner = ip_network(cidr, strict=False)
-    return any(
-        inner.version == outer.version and inner.subnet_of(outer)  # type: ignore[arg-type]
-        for outer in map(ip_network, cluster.split(","))
-    )
+def _is_owned(cidr: str, cluster: str) -> bool:
+    """Whether the first or last address of a route is one for pods, even if it is wider (isResponsibleForRoute)."""
+    routed = ip_network(cidr, strict=False)
+    return any(routed[0] in pods or routed[-1] in pods for pods in map(ip_network, cluster.split(",")))
 
 
 def _delete(route: Route, bugs: Bugs) -> CloudWork:
     """Delete a route, unless its node exists although the controller has not seen it."""
-    if not bugs.unseen_nodes_without_routes:
+    if not (bugs.unseen_nodes_without_routes or route.is_blackhole):
         found = yield get(NODES.path("", route.node))
         if found.code != 404 and (found.code != 200 or route.cidr in _cidrs(found.body)):
             return
@@ -77,10 +75,11 @@ def _have_created(missing: list[CreateRoute]) -> Generator[Read | Change, Any, b
     return has_all
 
 
-def _write_condition(node: Object, wanted: dict[str, str], now: float) -> CloudWork:
+def _write_condition(release: Release, node: Object, wanted: dict[str, str], now: float) -> CloudWork:
     conditions = node["status"].get("conditions") or ()
     shown: Object = next((each for each in conditions if each["type"] == "NetworkUnavailable"), {})
-    if any(shown.get(name) != wanted[name] for name in ("status", "reason")):
+    compared = ("status", "reason") if release.has(Behaviour.NETWORK_REASON_OVERWRITTEN) else ("status",)
+    if any(shown.get(name) != wanted[name] for name in compared):
         time = timestamp(now)
         condition = {"type": "NetworkUnavailable", **wanted, "lastHeartbeatTime": time, "lastTransitionTime": time}
         path = f"{NODES.path('', node['metadata']['name'])}/status"

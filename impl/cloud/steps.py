@@ -6,14 +6,14 @@ from collections.abc import Callable, Generator
 from typing import Any
 
 from kubeproof.impl.apiserver.messages import Request
-from kubeproof.impl.client.controller import Failed, Next, Step
+from kubeproof.impl.client.controller import Enqueue, Failed, Next, Remember, Sharing
 from kubeproof.impl.client.view import View
 from kubeproof.impl.cloud.calls import Change, Read
 from kubeproof.impl.cloud.cloud import Cloud, Refusal
 
-CloudWork = Generator[Request | Read | Change, Any, None]
+CloudWork = Generator[Request | Remember | Enqueue | Read | Change, Any, None]
 """A part of a step, or a whole one after which there is nothing to remember and nothing to wait for."""
-CloudStep = Generator[Request | Read | Change, Any, Next | None]
+CloudStep = Generator[Request | Remember | Enqueue | Read | Change, Any, Next | None]
 
 
 class Refused(Failed):
@@ -32,10 +32,10 @@ def called(call: Read | Change) -> Generator[Read | Change, Any, Any]:
     return answer
 
 
-def in_cloud(cloud: Cloud, reconcile: Callable[..., CloudStep | CloudWork]) -> Callable[[View, Any, Any, float], Step]:
+def in_cloud(cloud: Cloud, reconcile: Callable[..., CloudStep | CloudWork]) -> Callable[[View, Any, Any, float], Sharing]:
     """A step whose calls the cloud answers."""
 
-    def step(view: View, memory: Any, key: Any, now: float) -> Step:
+    def step(view: View, memory: Any, key: Any, now: float) -> Sharing:
         work, answer = reconcile(view, memory, key, now), None
         while True:
             try:
@@ -43,6 +43,6 @@ def in_cloud(cloud: Cloud, reconcile: Callable[..., CloudStep | CloudWork]) -> C
             except StopIteration as end:
                 result: Next | None = end.value
                 return result
-            answer = (yield asked) if isinstance(asked, Request) else cloud.answer(asked, now)
+            answer = (yield asked) if isinstance(asked, Request | Remember | Enqueue) else cloud.answer(asked, now)
 
     return step

@@ -42,6 +42,7 @@ from kubeproof.impl.scheduler.configuration import DEFAULT
 from kubeproof.impl.scheduler.framework import PodInfo, Snapshot, schedule
 from kubeproof.impl.sim.world import World
 from tests.conformance.systems.kubernetes.manifests.test_stoppages import has_surplus_pod
+from tests.impl.cloud.test_as_released import remove_a_service_without_its_finalizer, report_as_network_plugin
 from tests.impl.election.world import World as Electors
 
 WEB = {"app": "web"}
@@ -69,6 +70,12 @@ def test_a_row_changes_what_the_reference_does(behaviour):
     since = behaviour.value.since
     assert run(since or MIXED) == having
     assert run((MIXED, *KNOWN)[KNOWN.index(since)] if since else SUPPORTED[-1]) == lacking
+
+
+# ---- in a cloud
+
+experiment(Behaviour.BACKENDS_SYNCED_SEPARATELY, having=1, lacking=0)(remove_a_service_without_its_finalizer)
+experiment(Behaviour.NETWORK_REASON_OVERWRITTEN, having="RouteCreated", lacking="CalicoIsUp")(report_as_network_plugin)
 
 
 # ---- by model checking

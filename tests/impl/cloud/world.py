@@ -13,6 +13,7 @@ from kubeproof.impl.client.manager import ControllerManager
 from kubeproof.impl.client.times import timestamp
 from kubeproof.impl.cloud import Bugs, Cloud, Options, cloud_controllers
 from kubeproof.impl.cloud.resources import Instance, Resources
+from kubeproof.impl.release import Release
 
 NODES, SERVICES = "/api/v1/nodes", "/api/v1/namespaces/default/services"
 OPTIONS = Options(cluster_cidr="10.244.0.0/16", node_status_update_frequency=60)
@@ -28,8 +29,9 @@ def instance(number: int, **fields: Any) -> Instance:
 class World:
     """`crash` starts the controllers again, without their memory."""
 
-    def __init__(self, bugs: Bugs = Bugs(), nodes: int = 0) -> None:  # noqa: B008
+    def __init__(self, bugs: Bugs = Bugs(), nodes: int = 0, release: Release = Release.V1_34) -> None:  # noqa: B008
         self.now, self.bugs = 1_800_000_000.0, bugs
+        self.release = release
         self.writes: list[tuple[str, str]] = []
         self.cloud = Cloud(Resources(tuple(instance(number) for number in range(1, nodes + 1))))
         self.server = Alone(lambda: timestamp(self.now), Random(1))
@@ -53,7 +55,9 @@ class World:
         self.start()
 
     def start(self) -> None:
-        self.manager = ControllerManager(cloud_controllers(self.cloud, OPTIONS, self.bugs), self._handle, lambda: None)
+        self.manager = ControllerManager(
+            cloud_controllers(self.cloud, OPTIONS, self.bugs), self._handle, lambda: None, release=self.release
+        )
         self.wait(0)
 
     def send(self, method: str, path: str, body: Any = None, content_type: str = "application/json") -> Any:

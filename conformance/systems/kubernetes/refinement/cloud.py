@@ -50,9 +50,9 @@ from kubeproof.conformance.systems.kubernetes.refinement.store import (
 )
 from kubeproof.impl.client.requests import NODES, SERVICES
 from kubeproof.impl.cloud import USER_AGENT
+from kubeproof.impl.cloud.balancers import FINALIZER
 from kubeproof.impl.cloud.calls import InstanceExists
 from kubeproof.impl.cloud.cloud import State
-from kubeproof.impl.cloud.services import FINALIZER
 from kubeproof.impl.cloud.taints import UNINITIALIZED, has_taint
 from kubeproof.models import cloud as spec
 

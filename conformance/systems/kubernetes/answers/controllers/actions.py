@@ -70,12 +70,18 @@ class _Wait(Struct, forbid_unknown_fields=True):
     seconds: float
 
 
+class _Address(Struct):
+    type: str
+    address: str
+
+
 class _Instance(Struct, rename="pascal"):
     provider_id: str = msgspec.field(name="ProviderID", default="")
     type: str = ""
     zone: str = ""
     region: str = ""
     address: str = ""
+    addresses: list[_Address] | None = None
     shutdown: bool = False
     labels: dict[str, str] | None = None
     additional_labels: dict[str, str] | None = None
@@ -85,6 +91,7 @@ class _Route(Struct, rename="pascal"):
     cidr: str = msgspec.field(name="CIDR")
     node: str = ""
     name: str = ""
+    blackhole: bool = False
 
     def __post_init__(self) -> None:
         ip_network(self.cidr, strict=False)

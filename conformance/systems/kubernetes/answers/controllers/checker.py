@@ -97,7 +97,7 @@ class ControllersChecker(ComparingChecker):
         self._cluster.start("kube-controller-manager", partial(_start_controller_manager, release))
         self._cluster.start("scheduler", BINDER)
         if self._user.cloud:
-            self._cluster.start(USER_AGENT, partial(_start_cloud_controller_manager, self._user.cloud))
+            self._cluster.start(USER_AGENT, partial(_start_cloud_controller_manager, release, self._user.cloud))
         self._user.register_all(NODES)
         self._cluster.run_until_quiet(0, LONGEST_S)
         self._names.canonicalize(0, self._list_recorded_objects())
@@ -243,9 +243,9 @@ def _compare_cloud(cloud: Cloud, step: Step, varies: list[str]) -> Iterator[Diff
                 yield Difference(number, step.number, part, *difference)
 
 
-def _start_cloud_controller_manager(cloud: Cloud, handle: Handle, notify: Any) -> ControllerManager:
+def _start_cloud_controller_manager(release: Release, cloud: Cloud, handle: Handle, notify: Any) -> ControllerManager:
     options = RECORDED_WITH._replace(node_monitor_period=1)
-    return ControllerManager(cloud_controllers(cloud, options), handle, notify, USER_AGENT)
+    return ControllerManager(cloud_controllers(cloud, options), handle, notify, USER_AGENT, release=release)
 
 
 def _start_controller_manager(release: Release, handle: Handle, notify: Any) -> ControllerManager:

@@ -14,7 +14,7 @@ from typing import Any
 from kubeproof.conformance.systems.kubernetes.answers.controllers.recording import Object
 from kubeproof.impl.cloud import Behaviour, Cloud
 from kubeproof.impl.cloud.calls import Change, InstanceMetadata, Read
-from kubeproof.impl.cloud.resources import Instance, Resources, Route
+from kubeproof.impl.cloud.resources import Address, Instance, Resources, Route
 
 
 class RecordedCloud(Cloud):
@@ -39,10 +39,17 @@ def set_cloud(cloud: Cloud, now: float, given: Object) -> None:
         )
     if "Routes" in given:
         listed = given["Routes"].values() if isinstance(given["Routes"], dict) else given["Routes"] or ()
-        routes = (Route(route["CIDR"], route.get("Node", ""), route.get("Name", "")) for route in listed)
-        cloud.set(now, routes=tuple(sorted(routes)))
+        cloud.set(now, routes=tuple(sorted(map(_parse_route, listed))))
     if "Refuse" in given:
         cloud.set(now, Behaviour(refused=frozenset(given["Refuse"] or ())))
+
+
+def _parse_route(given: Object) -> Route:
+    return Route(given["CIDR"], given.get("Node", ""), given.get("Name", ""), given.get("Blackhole", False))
+
+
+def _encode_route(route: Route) -> Object:
+    return {"Name": route.name, "Node": route.node, "CIDR": route.cidr} | ({"Blackhole": True} if route.is_blackhole else {})
 
 
 def _parse_instance(name: str, given: Object) -> Instance:
@@ -55,6 +62,7 @@ def _parse_instance(name: str, given: Object) -> Instance:
         given.get("Address", ""),
         given.get("Shutdown", False),
         tuple(sorted((given.get("Labels") or given.get("AdditionalLabels") or {}).items())),
+        tuple(Address(each["type"], each["address"]) for each in given["Addresses"] or ()) if "Addresses" in given else None,
     )
 
 
@@ -69,7 +77,7 @@ def find_cloud_differences(cloud: Cloud, calls: Any, recorded_resources: Any) ->
         yield "cloud calls", expected, recorded_calls
     resources = cloud.state.resources
     if isinstance(recorded_resources, list):
-        routes = _deduplicate([{"Name": route.name, "Node": route.node, "CIDR": route.cidr} for route in resources.routes])
+        routes = _deduplicate([*map(_encode_route, resources.routes)])
         if routes != _deduplicate(recorded_resources):
             yield "routes", routes, _deduplicate(recorded_resources)
     elif recorded_resources is not None:

@@ -10,7 +10,6 @@ from __future__ import annotations
 import json
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
-from functools import partial
 from typing import Any
 
 from kubeproof.conformance.explore.system import Event
@@ -224,9 +223,9 @@ def build_node_ranges(bugs: Bugs) -> Cluster:
 UNREACHABLE_STATUS = {"conditions": [{"type": "Ready", "status": "Unknown"}]}
 
 
-def _build_cloud_manager(bugs: Bugs, controller: Any, first: Resources, **faults: Any) -> Manager:
+def _build_cloud_manager(bugs: Bugs, controllers: Any, first: Resources, **faults: Any) -> Manager:
     return Manager(
-        lambda cloud: (controller(cloud, bugs=bugs.apply_to(CloudBugs())),),
+        lambda cloud: controllers(cloud, bugs.apply_to(CloudBugs())),
         agent="cloud-controller-manager",
         outside=Clouds(first),
         **faults,
@@ -243,7 +242,9 @@ def _define_instance_check(promise: str, sentence: str, resources: Resources, *s
     """Return the builder of a cluster in which the cloud's node lifecycle controller must not delete the node."""
 
     def build(bugs: Bugs) -> Cluster:
-        manager = _build_cloud_manager(bugs, partial(cloud_nodes.controller, period=5), resources, has_clock=True)
+        manager = _build_cloud_manager(
+            bugs, lambda cloud, bugs: [cloud_nodes.controller(cloud, 5, bugs)], resources, has_clock=True
+        )
         return Cluster(
             ClusterProperty(promise, sentence, _is_node_kept),
             {CLOCK: Clock(5), "manager": manager, **programs},
@@ -286,7 +287,7 @@ def build_load_balancer(bugs: Bugs) -> Cluster:
     promise = ClusterProperty(
         "balancers_go", "When its service is deleted, a load balancer is deleted, too.", is_cleaned_up, is_goal=True
     )
-    manager = _build_cloud_manager(bugs, balancers.controller, Resources(), crashes=True, has_clock=True)
+    manager = _build_cloud_manager(bugs, balancers.controllers, Resources(), crashes=True, has_clock=True)
     service = create_object(SERVICES, "web", spec={"type": "LoadBalancer", "ports": [{"port": 80}]})
     programs = {CLOCK: Clock(10), "manager": manager, "user": User((send("DELETE", SERVICES.path(DEFAULT, "web")),))}
     return Cluster(promise, programs, (service,), {"crashes": 1, "time": 1})

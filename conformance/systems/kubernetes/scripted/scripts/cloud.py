@@ -100,7 +100,7 @@ def balancers() -> Script:
         Converge(6),
     )
     rules = cloud.balancers_have_a_service, cloud.services_have_their_balancer
-    return Script(rules, [node("a")], actions, cloud_controllers=lambda provider: [services.controller(provider)])
+    return Script(rules, [node("a")], actions, cloud_controllers=services.controllers)
 
 
 def _make_route_controllers(provider: Cloud) -> list[Controller]:
@@ -257,7 +257,7 @@ def refused_balancers() -> Script:
         *(_cloud_refuses(), Wait(60), patch(SERVICES, "web", metadata={"finalizers": None}), Converge(1)),
     ]
     rules = what_is_foreign_stays, cloud.balancers_have_a_service, cloud.services_have_their_balancer
-    return Script(rules, setup, actions, cloud_controllers=lambda provider: [services.controller(provider)])
+    return Script(rules, setup, actions, cloud_controllers=services.controllers)
 
 
 def refused_routes() -> Script:

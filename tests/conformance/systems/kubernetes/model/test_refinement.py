@@ -11,7 +11,7 @@ from kubeproof.conformance.catalogue import load_first_mapping, load_model_facto
 from kubeproof.conformance.explore.explorer import Broken, Exploration
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.scenarios.refine import refine
-from kubeproof.impl.cloud import node_lifecycle, services
+from kubeproof.impl.cloud import balancers, node_lifecycle
 from kubeproof.impl.cloud.calls import GetLoadBalancer, InstanceExists
 from kubeproof.impl.controllers import deployment
 from tests.conformance.refinement.inductive import hold_in_every_state
@@ -88,7 +88,7 @@ def test_the_deletion_of_a_node_is_rejected_if_the_cloud_has_its_instance(monkey
 @pytest.mark.long
 def test_the_removal_of_a_finalizer_is_rejected_if_the_cloud_keeps_the_load_balancer(monkeypatch):
     assert find_reasons_of_cloud("load-balancer") == set()
-    monkeypatch.setattr(services, "GetLoadBalancer", lambda _name: GetLoadBalancer("default/other"))
+    monkeypatch.setattr(balancers, "GetLoadBalancer", lambda _name: GetLoadBalancer("default/other"))
     assert find_reasons_of_cloud("load-balancer") == {"remove_finalizer.balancer_is_deleted"}
 
 

@@ -146,7 +146,7 @@ def test_the_specification_rejects_the_mistake(rule: str, specification: str, re
         ),
         (
             "scripted-balancers",
-            ("cloud/services.py", "if not (_has_finalizer(service) or", "if not (True or"),
+            ("cloud/balancers.py", "if not (_has_finalizer(service) or", "if not (True or"),
             "cloud",
             "request_balancer.has_finalizer",
         ),
