@@ -115,9 +115,13 @@ def test_replaced_controllers_get_the_names_of_the_flag(tmp_path: Path) -> None:
         (f"{STEPS}- delete: {SHOP.replace('name: a', 'name: a/b')}\n", "steps[1].delete.metadata.name: expected a name"),
         (f"{STEPS}- create: absent.yaml\n", "plan.yaml:3: steps[1].create: expected a file or folder"),
         (f"{STEPS}- lose-pod: {{name: a, selector: {{a: b}}}}\n", "steps[1].lose-pod: expected exactly one of name, selector"),
+        *[
+            (f"{STEPS}replaces: [{name}]\n", f"replaces[0]: expected a controller that calls no cloud, got {name}: its provider")
+            for name in ("service-lb-controller", "route-controller", "cloud-node-controller", "cloud-controller-manager")
+        ],
         (
             f"{STEPS}replaces: [jobs-controller]\n",
-            "replaces[0]: expected one of 54 names, got 'jobs-controller', did you mean job-",
+            "replaces[0]: expected one of 51 names, got 'jobs-controller', did you mean job-",
         ),
         (f"{STEPS}- evict: {{pod: a}}\n", "steps[1].evict.pod: expected one of name, selector"),
         (f"{STEPS}- delete: {SHOP[:-1]}, propagationPolicy: orphan}}\n", "got 'orphan', did you mean Orphan?"),
