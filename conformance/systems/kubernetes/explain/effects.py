@@ -25,6 +25,7 @@ from kubeproof.impl.client.requests import (
     PODS,
     REPLICA_SETS,
     REPLICATION_CONTROLLERS,
+    SERVICES,
     Object,
 )
 from kubeproof.impl.client.times import seconds, timestamp
@@ -55,6 +56,8 @@ def apply_call(old: Object, call: Call) -> Object:
     if call.body is None:
         raise UnknownEffect("the body is not recorded")
     new = apply_patch(old, call.body) if call.method == "PATCH" else call.body
+    if call.subresource == "status" and call.resource == SERVICES and call.method == "PATCH":
+        return old | {"metadata": new["metadata"], "status": _default_ip_modes(new.get("status") or {})}
     if call.subresource == "status" and "status" in new:
         return old | {"status": new["status"]}
     if call.subresource or new.get("spec") != old.get("spec"):
@@ -126,6 +129,11 @@ def is_final(value: Object) -> bool:
     if "deletionTimestamp" not in metadata or metadata.get("deletionGracePeriodSeconds") or metadata.get("finalizers"):
         return False
     return value.get("kind") != "Namespace" or not value["spec"].get("finalizers")
+
+
+def _default_ip_modes(status: Object) -> Object:
+    ingress = [{"ipMode": "VIP"} | point if "ip" in point else point for point in at(status, "loadBalancer", "ingress") or ()]
+    return status | {"loadBalancer": {"ingress": ingress}} if ingress else status
 
 
 def _replaces_finalizers(patch: Object) -> bool:

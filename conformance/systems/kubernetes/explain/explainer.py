@@ -169,6 +169,8 @@ class Explainer:
             windows.append((settings.lag_s, settings.skew_s))
         if self._store.is_disturbed(call.began):
             windows.append((self._store.find_longest_lag(call.began), 0))
+        if self._subject.usually_waits(call):
+            windows.append((settings.lag_s + self._bound_wait(call), settings.skew_s))
         searches: list[Search] = []
         for lag_s, skew_s in windows:
             turns = islice(_take_turns(self._list_options(call, lag_s, skew_s)), FREE_SYNCS if is_idle else None)
@@ -182,7 +184,7 @@ class Explainer:
             lack = "the logs lack the versions that a cache may have had before their start"
         nearest = min((search.nearest for search in searches if search.nearest), key=lambda miss: miss.distance, default=Miss())
         may_be_reaction = all(map(is_volatile, nearest.differences)) and not (call.method == "POST" and lack)
-        if may_be_reaction and self._store.is_cut_from_cause(call):
+        if may_be_reaction and self._subject.may_overtake(call) and self._store.is_cut_from_cause(call):
             lack = lack or AT_END
         elif lack := lack or self._inherit_lack(call):
             self._lacks[call] = lack
@@ -223,6 +225,23 @@ class Explainer:
         options = self._list_options(call, self._store.settings.lag_s, 0, is_stalled=True)
         self._search(islice(_take_turns(options), STALLED_SYNCS), STALLED_SYNCS, is_decisive=True)
         return call in self._explained
+
+    def _bound_wait(self, call: Call) -> float:
+        """Return how long the sync of a write may have waited for a provider: at most since the last write for its key."""
+        earlier = [self._queues[key][position - 1] for key, position in self._positions[call].items() if position]
+        return min([self._subject.longest_wait_s, *[call.began - write.began for write in earlier]])
+
+    def _may_follow_wait(self, call: Call) -> bool:
+        """Whether a write may be right if its sync has waited unusually long for a provider."""
+        settings = self._store.settings
+        options = self._list_options(call, settings.lag_s + self._subject.longest_wait_s, settings.skew_s)
+        for count, (_, _, search) in enumerate(_take_turns(options)):
+            if count >= FREE_SYNCS and not self._budget.pay(count, self._subject.cost, is_decisive=True):
+                return True
+            self._budget.spent += 1
+            if search.advance() or search.cache.lack:
+                return True
+        return False
 
     def _may_follow_loss(self, call: Call) -> bool:
         """Whether a status is right if requests of its sync were lost on their way, which no audit log shows."""
@@ -327,6 +346,8 @@ class Explainer:
             return Gap(GapKind.UNSETTLED, AT_END)
         if reason := self._subject.doubt(call):
             return Gap(GapKind.UNSETTLED, reason)
+        if self._subject.longest_wait_s and self._may_follow_wait(call):
+            return Gap(GapKind.UNSETTLED, "a slow call to the provider may have delayed it; if so, say so with --cache-lag")
         if any(search.cache.presumes for search in searches):
             return Gap(GapKind.UNSETTLED, PRESUMED)
         return None

@@ -82,3 +82,9 @@ class Subject(NamedTuple):
     """Whether the content of its new objects comes from outside the cluster. A creation can then be checked without its body."""
     start_decided: Callable[[Attempt], Steps] | None = None
     """Replaces `start` in an incomplete recording, if unseen objects could lead to any decision. It takes the logged one."""
+    longest_wait_s: float = 0
+    """How long a sync may wait for a provider after it has read its cache. A write that fits such a wait is no violation."""
+    usually_waits: Callable[[Call], bool] = lambda _call: False
+    """Whether such a wait is usual before a write, and so explains it."""
+    may_overtake: Callable[[Call], bool] = lambda _call: True
+    """Whether a write may well follow its cause so quickly that it is logged first."""

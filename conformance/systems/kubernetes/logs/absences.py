@@ -60,7 +60,7 @@ def _count_waiting(checker: LogChecker, component: str, since: float, until: flo
 def _is_sent_by(component: str, exchange: Exchange) -> bool:
     if exchange.request.sender == SCHEDULER or exchange.request.subresource == "binding":
         return component == SCHEDULER
-    return bool(exchange.agent) and component != SCHEDULER
+    return bool(exchange.agent) and not exchange.cloud_controller and component != SCHEDULER
 
 
 def _calls_for(component: str, exchange: Exchange) -> bool:

@@ -212,13 +212,16 @@ def _decode_call(exchange: Exchange) -> Call:
     is_trimmed = bool(list_trimmed_parts(response))
     if is_trimmed:
         response = None
-    # The node controller does send empty patches. With a whole response, nothing suggests that one was trimmed.
-    may_be_empty = METHODS[request.verb] == "DELETE" or (body == {} and response and not request.subresource)
-    if not may_be_empty and (is_trimmed or is_trimmed_request(body, request.subresource)):
+    # The node controllers do send empty patches. With a whole response, nothing suggests that one was trimmed.
+    is_sent_empty = not request.subresource or exchange.cloud_controller
+    may_be_empty = METHODS[request.verb] == "DELETE" or (body == {} and response and is_sent_empty)
+    # The Service controller writes its finalizer by a patch of the status, which has no status.
+    is_about_finalizer = exchange.plural == "services" and request.verb == "patch" and b'finalizers"' in exchange.sent
+    if not may_be_empty and (is_trimmed or (is_trimmed_request(body, request.subresource) and not is_about_finalizer)):
         body = None
     return Call(
         request.place,
-        request.sender if exchange.agent or exchange.user else "",
+        exchange.cloud_controller or (request.sender if exchange.agent or exchange.user else ""),
         METHODS[request.verb],
         Resource(exchange.group_version, exchange.plural),
         Key("" if exchange.plural == "namespaces" else exchange.namespace, name),
@@ -228,7 +231,8 @@ def _decode_call(exchange: Exchange) -> Call:
         response,
         request.began,
         request.ended,
-        _read_release(exchange.agent),
+        # A provider numbers its own versions. The latest cloud controllers can send each write of the earlier ones.
+        KNOWN[-1] if exchange.cloud_controller else _read_release(exchange.agent),
         _read_user(exchange.user),
     )
 

@@ -49,13 +49,16 @@ def _start_lifecycle(attempt: Attempt) -> Steps:
     node = view.get(NODES, key)
     if node is None:
         return
-    taints = [*items(node, "spec", "taints"), *items(body, "spec", "taints")]
-    if any(taint.get("key") == SHUTDOWN for taint in taints):
+    if "taints" in (at(body, "spec") or ()) and _is_shut_down(node) != _is_shut_down(body):
         attempt.view.note_lack("the cloud's node controller may use the same account")
     if attempt.variant is Occasion.CHANGED:
         yield from NODE_CONDITIONS.reconcile(view, None, key, attempt.now)
     else:
         yield from intercept(LIFECYCLE.reconcile(view, _recall(node, attempt), "nodes", attempt.now), _hide_lease)
+
+
+def _is_shut_down(node: Object | None) -> bool:
+    return any(taint.get("key") == SHUTDOWN for taint in items(node, "spec", "taints"))
 
 
 def _hide_lease(request: Request) -> object:

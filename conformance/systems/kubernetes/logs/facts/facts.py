@@ -205,7 +205,7 @@ class Outcome(Struct, array_like=True, gc=False, tag=2):
 class Exchange(Struct, array_like=True, gc=False, tag=3):
     """An audited request with both its bodies, which the reference is to explain or to read (explanations.py).
 
-    `agent` and `user` are empty unless the controller manager or the scheduler has sent it.
+    `agent` and `user` are empty unless a controller manager or the scheduler has sent it.
     """
 
     ended: float
@@ -219,6 +219,7 @@ class Exchange(Struct, array_like=True, gc=False, tag=3):
     content: bytes
     agent: str
     user: bytes
+    cloud_controller: str = ""
 
 
 Fact = Sighting | Listing | Outcome

@@ -54,6 +54,7 @@ from kubeproof.conformance.systems.kubernetes.logs.facts.reading import (
     read_list_items,
     read_rows,
 )
+from kubeproof.conformance.systems.kubernetes.logs.readers.cloud_senders import identify_cloud_controller
 from kubeproof.conformance.systems.kubernetes.logs.readers.heartbeats import read_heartbeat
 from kubeproof.conformance.systems.kubernetes.logs.readers.servers import Servers
 from kubeproof.impl.control_plane.names import CONTROLLER_MANAGER, SCHEDULER
@@ -233,7 +234,9 @@ class AuditReader:
 
     def _keep_exchange(self, event: AuditEvent, reference: _Reference, request: Request, code: int) -> None:
         """Keep a write of a built-in controller, or a request that shows what such a controller may have seen."""
-        is_built_in = self._processes.actors[request.actor].product in BUILT_IN
+        actor = self._processes.actors[request.actor]
+        cloud_controller = identify_cloud_controller(actor.user, event.user_agent)
+        is_built_in = actor.product in BUILT_IN or bool(cloud_controller)
         if request.verb == "get":
             # Kubelets and standbys read their own objects all the time, and these reads add nothing.
             if code != 200 or not event.response_object or not (is_built_in or reference.resource == "pods"):
@@ -261,6 +264,7 @@ class AuditReader:
             bytes(event.response_object),
             event.user_agent if is_built_in else "",
             bytes(event.user) if is_built_in else b"",
+            cloud_controller,
         )
         self._exchanges.add((exchange,))
 
