@@ -6,6 +6,7 @@ The whole state can be exported as one hashable value, and restored.
 from __future__ import annotations
 
 from collections.abc import Collection, Hashable, Iterable, Iterator
+from contextlib import contextmanager
 from typing import Any, NamedTuple
 
 from kubeproof.impl.apiserver.messages import Request, Response
@@ -67,6 +68,8 @@ class Workers:
     ) -> None:
         self.view, self._bugs, self.patience = View(release), bugs, patience
         self._workers = [_Worker(each, self) for each in controllers if each.runs_in(release)]
+        self._first = {worker.controller.name: worker for worker in reversed(self._workers)}
+        self._working: _Worker | None = None
         self._versions: dict[Resource, int] = {}
         """Of the newest change that was seen of each collection."""
         self._listeners: dict[Resource, list[tuple[_Worker, Keys]]] = {}
@@ -113,7 +116,18 @@ class Workers:
     def work(self, now: float, user_agent: str) -> Requests:
         """Run the step of each key that is due. Each request names the program and the controller that sends it."""
         for worker in self._workers:
+            self._working = worker
             yield from worker.work(now, f"{user_agent}/{worker.controller.name}")
+
+    @contextmanager
+    def block(self) -> Iterator[None]:
+        """Let only the others work while the present worker waits in the middle of a step. Its queue still gets keys."""
+        workers, blocked = self._workers, self._working
+        self._workers = [worker for worker in workers if worker is not blocked]
+        try:
+            yield
+        finally:
+            self._workers, self._working = workers, blocked
 
     def tasks(self) -> Iterator[tuple[int, Hashable, float | None]]:
         """The number of each controller that has something to do, the key, and the time unless it is due."""
@@ -171,7 +185,7 @@ class Workers:
 
     def enqueue(self, name: str, key: Hashable) -> None:
         """Add a key to the queue of a controller's first worker."""
-        next(worker for worker in self._workers if worker.controller.name == name).queue.add(key)
+        self._first[name].queue.add(key)
 
     def sees_all(self, resource: Resource) -> bool:
         """Whether all objects of a collection are seen."""

@@ -2,7 +2,7 @@
 
 Without faults, each action of the user comes when all processes are idle, and all watch events arrive immediately. On its way
 the execution passes numbered fault points: a request may fail, its sender may crash, the user's next action may race with it,
-and a watch may lag or break.
+and a watch may lag or break. A call to the cloud may also be slow, or be applied after its timeout.
 
 The given faults are injected at their points. Each point after the last of them is recorded in `offers`, from which model.py
 starts further executions with one more fault.
@@ -53,6 +53,7 @@ from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.apiserver.watch import Watch
 from kubeproof.impl.client.manager import ControllerManager
 from kubeproof.impl.client.requests import collection_of
+from kubeproof.impl.cloud import USER_AGENT as CLOUD_MANAGER
 from kubeproof.impl.cloud import Cloud
 from kubeproof.impl.cloud.calls import Change as CloudChange
 from kubeproof.impl.cloud.calls import Read
@@ -67,6 +68,10 @@ CRASH = "crash"
 """The fault by which a process crashes just after its write."""
 ERROR = "error"
 """The fault by which a request fails without an effect."""
+SLOW_CALL = "slow call"
+"""The fault by which a call to the cloud takes until all other workers have reacted to the user's next action."""
+LATE_CALL = "late call"
+"""The fault by which a call to the cloud times out, and is applied before one of the user's later actions."""
 CALL = "call"
 """The step in which a process changes the cloud."""
 CAUGHT_UP = "catch up"
@@ -116,6 +121,14 @@ class Step(NamedTuple):
         return f"{what} ({self.violation})" if self.violation else what
 
 
+class _LateCall(NamedTuple):
+    """A call that has timed out, and is applied when only so many actions are `left`."""
+
+    left: int
+    call: CloudChange
+    sender_cache: SenderCache | None
+
+
 class _Crashed(Exception):
     """The process that is working crashes."""
 
@@ -136,7 +149,11 @@ class _Cloud(Cloud):
     def answer(self, call: Read | CloudChange, now: float) -> Any:
         if self.resync:
             return self.resync.call_cloud(call, now)
-        return self._call(call, partial(super().answer, call, now))
+        return self._call(call, partial(self.apply, call, now))
+
+    def apply(self, call: Read | CloudChange, now: float) -> Any:
+        """Respond to a call without any fault."""
+        return super().answer(call, now)
 
 
 class Execution(Processes):
@@ -171,6 +188,9 @@ class Execution(Processes):
         """For each faulty watch, the number of remaining actions at which it recovers, and its name."""
         self._delivered: set[Connection] = set()
         """The watches that have had their chance of a fault during the present action."""
+        self._slow_calls = 0
+        """The number of those that are in flight."""
+        self._late_calls: list[_LateCall] = []
         self._delay = Delay(())
         self._failing = Fail()
         self._is_reading = self._is_converging = False
@@ -201,6 +221,7 @@ class Execution(Processes):
             self._start(name)
         self._work()
         while self._actions:
+            self._apply_late_calls()
             self._delivered.clear()
             self._act(self._actions.popleft())
             self._work()
@@ -316,10 +337,12 @@ class Execution(Processes):
         self._is_reading = False
         self._responses = []
         self._cached_at_turn = read_cached(self._running.get(MANAGER), self.history)
+        process = self._running[name]
         try:
             yield from super()._take_turn(name)
         except _Crashed:
-            self._start(name)
+            if self._running[name] is process:  # Otherwise it has restarted during a slow call.
+                self._start(name)
         self._cached_at_turn = None
 
     # ---- requests
@@ -375,16 +398,21 @@ class Execution(Processes):
         return response._replace(body=self._connections[process][-1])
 
     def _call_cloud(self, call: Read | CloudChange, perform: Callable[[], Any]) -> Any:
-        process = "cloud-controller-manager"
+        process = CLOUD_MANAGER
         self._sender_cache = read_sender_cache(self._running.get(process), self.history.now, self._responses)
         self._offer_race(process, CLOUD, f"{process} calls {call}")
         if self._pass_fault_point(process, CLOUD, {ERROR: f"the cloud refuses {call}"}, call):
             return Refusal("the cloud is unavailable")
+        if not isinstance(call, Read) and self._offer_late_call(call):
+            return Refusal("the call has timed out")
+        is_slow = self._offer_slow_call(call)
         before = self.history.cloud.state.resources
         result = perform()
         if self.history.cloud.state.resources != before:
-            self._record_step(CALL, f"{process} calls {call}", CLOUD, call)
+            self._record_step(CALL, f"the cloud completes {call}" if is_slow else f"{process} calls {call}", CLOUD, call)
             self._offer_crash(process, CLOUD)
+        elif self._slow_calls and not isinstance(call, Read):
+            self._record_step("idle call", f"{process} calls {call}, which changes nothing")
         return result
 
     def _interleave_before_access(self, request: Request) -> None:
@@ -414,6 +442,44 @@ class Execution(Processes):
     def _offer_crash(self, process: str, subject: str) -> None:
         if self._pass_fault_point(process, subject, {CRASH: f"{process} crashes and restarts"}):
             raise _Crashed
+
+    def _offer_slow_call(self, call: Read | CloudChange) -> bool:
+        """Return whether a call is slow, after all that happens in the meantime."""
+        is_user_next = self._actions and isinstance(self._actions[0], Send | Change)
+        sentence = f"{CLOUD_MANAGER} calls {call}, which takes long"
+        if not (is_user_next and self._pass_fault_point(CLOUD_MANAGER, CLOUD, {SLOW_CALL: sentence})):
+            return False
+        manager = self._running[CLOUD_MANAGER]
+        assert isinstance(manager, ControllerManager)
+        turn = self._is_reading, self._responses, self._sender_cache, self.history.read
+        self._slow_calls += 1
+        with manager.workers.block():
+            self._act(self._actions.popleft())
+            self._work()
+        self._slow_calls -= 1
+        self._delivered.clear()
+        self._is_reading, self._responses, self._sender_cache, self.history.read = turn
+        if self._running[CLOUD_MANAGER] is not manager:
+            if not isinstance(call, Read):
+                self._late_calls.append(_LateCall(len(self._actions), call, self._sender_cache))
+            raise _Crashed
+        return True
+
+    def _offer_late_call(self, call: CloudChange) -> bool:
+        """Return whether a call times out. It has a fault point for each action before which it may be applied."""
+        fault = {LATE_CALL: f"{CLOUD_MANAGER} calls {call}, which times out"}
+        for left in range(len(self._actions), 0, -1):
+            if self._pass_fault_point(CLOUD_MANAGER, CLOUD, fault):
+                self._late_calls.append(_LateCall(left, call, self._sender_cache))
+                return True
+        return False
+
+    def _apply_late_calls(self) -> None:
+        for late in [late for late in self._late_calls if late.left >= len(self._actions)]:
+            self._late_calls.remove(late)
+            self._sender_cache = late.sender_cache
+            self._cloud.apply(late.call, self.history.now)
+            self._record_step(CALL, f"the cloud applies {late.call}, for which no worker waits any more", CLOUD, late.call)
 
     def _pass_fault_point(self, process: str, subject: str, faults: dict[str, str], cause: object = None) -> str:
         """Pass a point at which these faults are possible, each given with its sentence. Return the one to inject, or ""."""

@@ -18,7 +18,17 @@ from kubeproof.conformance.explore.system import Action, Event, Message, Model, 
 from kubeproof.conformance.run.collector import pause_collector
 from kubeproof.conformance.run.names import require_known
 from kubeproof.conformance.systems.kubernetes.rules.rule import Rule
-from kubeproof.conformance.systems.kubernetes.scripted.execution import CRASH, ERROR, QUIESCENT, RACE, Execution, Fault, Step
+from kubeproof.conformance.systems.kubernetes.scripted.execution import (
+    CRASH,
+    ERROR,
+    LATE_CALL,
+    QUIESCENT,
+    RACE,
+    SLOW_CALL,
+    Execution,
+    Fault,
+    Step,
+)
 from kubeproof.conformance.systems.kubernetes.scripted.script import Script
 from kubeproof.conformance.systems.kubernetes.scripted.scripts import SCRIPTS
 from kubeproof.conformance.systems.kubernetes.scripted.watches import DELAY, DISCONNECT, EXPIRE
@@ -107,6 +117,8 @@ def model(
     breaks: bool = False,
     crashes: bool = False,
     errors: bool = False,
+    slow_calls: bool = False,
+    late_calls: bool = False,
     fixed: bool = False,
     bugs: Sequence[str] = (),
     release: Release = MIXED,
@@ -120,6 +132,7 @@ def model(
     explored = (released.fixed or released) if fixed else released
     explored = _inject_bugs(explored, bugs)
     chosen = {RACE: races, DELAY: delays, EXPIRE: breaks, DISCONNECT: breaks, CRASH: crashes, ERROR: errors}
+    chosen |= {SLOW_CALL: slow_calls, LATE_CALL: late_calls}
     executions = Executions(
         explored._replace(release=release), frozenset([kind for kind, is_on in chosen.items() if is_on]), faults
     )

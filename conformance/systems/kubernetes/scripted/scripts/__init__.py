@@ -48,7 +48,8 @@ def _build_with_resync_rule(make: Callable[[], Script]) -> Script:
     """Build a script, and add the rule `resync_changes_nothing` if it runs any component."""
 
     def add(script: Script) -> Script:
-        return script._replace(rules=[*script.rules, resync_changes_nothing], fixed=script.fixed and add(script.fixed))
+        rules = script.rules if resync_changes_nothing in script.hazards else [*script.rules, resync_changes_nothing]
+        return script._replace(rules=rules, fixed=script.fixed and add(script.fixed))
 
     script = make()
     return add(script) if script.controllers or script.cloud_controllers or script.scheduler or script.kubelets else script

@@ -16,6 +16,7 @@ from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.objects.states import Objects
 from kubeproof.conformance.systems.kubernetes.rules import cloud, placement
 from kubeproof.conformance.systems.kubernetes.rules.conduct import BYSTANDER, CONDUCT, what_is_foreign_stays
+from kubeproof.conformance.systems.kubernetes.rules.resyncs import resync_changes_nothing
 from kubeproof.conformance.systems.kubernetes.rules.volumes import (
     claims_are_provisioned,
     claims_get_their_own_volume,
@@ -67,6 +68,8 @@ from kubeproof.impl.cloud.provisioner import DRIVER, provisioner
 from kubeproof.impl.cloud.resources import Disk, Instance, Route
 
 UNINITIALIZED = {"key": cloud.UNINITIALIZED, "value": "true", "effect": "NoSchedule"}
+BEYOND_RESYNCS_S = 125
+"""The Service controller resyncs Services every 30 s, and nodes every 100 s."""
 
 
 def cloud_has(sentence: str, **resources: object) -> Change:
@@ -101,6 +104,20 @@ def balancers() -> Script:
     )
     rules = cloud.balancers_have_a_service, cloud.services_have_their_balancer
     return Script(rules, [node("a")], actions, cloud_controllers=services.controllers)
+
+
+def slow_balancers() -> Script:
+    """A node joins just after a Service is created. If the cloud is slow, the load balancer lacks that node."""
+    actions = _create_service("web"), node("b"), Converge(BEYOND_RESYNCS_S)
+    hazards = cloud.services_have_their_balancer, resync_changes_nothing
+    return Script([cloud.balancers_have_a_service], [node("a")], actions, cloud_controllers=services.controllers, hazards=hazards)
+
+
+def late_balancers() -> Script:
+    """A Service is created and deleted. If the cloud applies a call after its timeout, the load balancer leaks."""
+    actions = _create_service("web"), Wait(6), delete(SERVICES, "web"), Converge(BEYOND_RESYNCS_S)
+    hazards = cloud.balancers_have_a_service, cloud.services_have_their_balancer
+    return Script([], [node("a")], actions, cloud_controllers=services.controllers, hazards=hazards)
 
 
 def _make_route_controllers(provider: Cloud) -> list[Controller]:
@@ -363,6 +380,6 @@ def stranded_disks() -> Script:
 
 
 SCRIPTS = (
-    *(balancers, routes, instances, disks, provisioning),
+    *(balancers, slow_balancers, late_balancers, routes, instances, disks, provisioning),
     *(refused_balancers, refused_routes, joining_instances, stranded_disks),
 )
