@@ -21,6 +21,7 @@ from kubeproof.conformance.failover.simulated_plane import NODE_WRITES, Goal
 from kubeproof.conformance.failover.simulation import Observation
 from kubeproof.conformance.failover.slowness import REQUESTS_OF_RECOVERY, Slowness, find_slowness
 from kubeproof.conformance.failover.spec import API_WRITES, LEADER, PODS_REPLACED, SERVICE_WRITES, ClusterSpec
+from kubeproof.conformance.failover.steps import Action
 from kubeproof.conformance.failover.workloads import Loss, Profile
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_object_name
@@ -28,6 +29,8 @@ from kubeproof.impl.control_plane.names import CONTROLLER_MANAGER
 
 MOMENT_S = 0.01
 APART_S = 1e9
+DISRUPTIVE = (Action.ADD_VOTER, Action.MOVE_LEADER, Action.REMOVE_MEMBER, Action.START, Action.ADD_BACKEND, Action.REMOVE_BACKEND)
+"""The steps with which an outage can start. A stop has a fault of its own."""
 OVERTIME_S = 30.0
 """A simulation may run this much longer than its bounds, so that it would reveal a wrong one."""
 
@@ -74,7 +77,7 @@ def bound_schedule(spec: ClusterSpec, failure: Failure, schedule: Schedule) -> d
 
 def _choose_worst(spec: ClusterSpec, failure: Failure, variants: Iterable[Schedule]) -> dict[str, OutageBound]:
     worst: dict[str, OutageBound] = {}
-    for schedule in dict.fromkeys(outcome.schedule for variant in variants for outcome in list_outcomes(spec.plane, variant)):
+    for schedule in _list_distinct_outcomes(spec.plane, variants):
         for outage in _bound_variant(spec, failure, schedule):
             known = worst.get(outage.name, outage)
             longer = outage if outage.worst.length > known.worst.length else known
@@ -85,7 +88,18 @@ def _choose_worst(spec: ClusterSpec, failure: Failure, variants: Iterable[Schedu
                 delay=known.delay or outage.delay,
                 missing=max(known.missing, outage.missing),
             )
+        if not spec.profiles and all(outage.worst.end == inf for outage in worst.values()):
+            break
     return worst
+
+
+def _list_distinct_outcomes(plane: Plane, variants: Iterable[Schedule]) -> Iterator[Schedule]:
+    known = set()
+    for variant in variants:
+        for schedule, _ in list_outcomes(plane, variant):
+            if schedule not in known:
+                known.add(schedule)
+                yield schedule
 
 
 def _list_variants(spec: ClusterSpec, failure: Failure) -> Iterator[Schedule]:
@@ -104,9 +118,12 @@ def _list_variants(spec: ClusterSpec, failure: Failure) -> Iterator[Schedule]:
             ends.update(shortage.evicted for shortage in outage.shortages)
         # A delay after all of these ends stands for two separate outages.
         ends.add(max(end for end in ends if end < APART_S) + OVERTIME_S)
-        for delay in sorted({end - fault.start - MOMENT_S for end in ends for fault in second}):
-            if 0 < delay < APART_S / 2:
+        starts = {fault.start for fault in second if fault.step is None or fault.step.action in DISRUPTIVE}
+        for delay in sorted({end - start - MOMENT_S for end in ends if 0 <= end < APART_S / 2 for start in starts}):
+            if delay > 0:
                 yield (*first, *[fault.delay(delay) for fault in second])
+            elif failure.procedure and second is failure.parts[-1]:
+                yield (*second, *[fault.delay(-delay) for fault in first])
 
 
 def _bound_variant(spec: ClusterSpec, failure: Failure, schedule: Schedule) -> Iterator[OutageBound]:

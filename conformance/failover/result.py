@@ -176,6 +176,8 @@ class Checker:
         outages = self._bounds.pop(failure.name, None) or bound_failure(spec, failure)
         # Pairs are many, and their typical time depends on the gap between them anyway.
         seeds = self._seeds if len(failure.parts) == 1 else min(1, self._seeds)
+        if failure.beside and any(map(may_fail, failure.schedule)):
+            seeds = 0  # No step is the typical one.
         runs: list[Outages] = []
         schedule = failure.schedule
         if any(fault.is_ordered for fault in schedule):  # A simulated step never waits.

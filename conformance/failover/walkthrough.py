@@ -177,6 +177,7 @@ def _describe_risk(steps: Sequence[StepLayout]) -> str:
     when += f" until step {last + 1} ({steps[last + 1].step})" if last + 1 < len(steps) else " on"
     if len(risks) <= last - first:
         when = f"after the steps {', '.join(map(str, risks))}"
-    voters = format_count(min(len(steps[number].voters) for number in risks), "voter")
+    if len({len(steps[number].voters) for number in risks}) == 1:
+        when += f", with {format_count(len(steps[first].voters), 'voter')}"
     names = " or ".join(f"`{name}`" for name in dict.fromkeys(name for own in risks.values() for name in own))
-    return f"{when}, with {voters}, {names} stops API writes permanently"
+    return f"{when}, {names} can stop API writes permanently"
