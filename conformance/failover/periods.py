@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
 from math import inf
+from operator import attrgetter
 from typing import NamedTuple
 
 
@@ -21,22 +22,26 @@ class Period(NamedTuple):
 
     def extend(self, seconds: float) -> Period:
         """Return the period with a later end."""
-        return self._replace(end=self.end + seconds)
+        return Period(self.start, self.end + seconds, self.cause)
 
 
 NO_OUTAGE = Period(0.0, 0.0)
+_get_start = attrgetter("start")
 
 
 def unite(periods: Iterable[Period]) -> list[Period]:
     """Join the periods that overlap, each under the cause of its longest part."""
-    groups: list[list[Period]] = []
-    end = -inf
-    for period in sorted(periods, key=lambda period: period.start):
-        if period.start > end:
-            groups.append([])
-        groups[-1].append(period)
-        end = max(end, period.end)
-    return [Period(group[0].start, max(part.end for part in group), find_longest(group).cause) for group in groups]
+    united: list[Period] = []
+    longest = 0.0
+    for period in sorted(periods, key=_get_start):
+        start, end, cause = period
+        if not united or start > united[-1].end:
+            united.append(period)
+            longest = end - start
+        elif end > united[-1].end:
+            united[-1] = Period(united[-1].start, end, cause if end - start > longest else united[-1].cause)
+            longest = max(longest, end - start)
+    return united
 
 
 def find_overlaps(parts: Sequence[Iterable[Period]], count: int) -> list[Period]:

@@ -40,8 +40,16 @@ class ServerBounds:
         self.membership = Membership(plane, schedule)
         self._faults: dict[tuple[str, str], list[Fault]] = {}
         self.election_s = ELECTION_TIMEOUTS * max(member.timers.etcd_election for member in plane.list_processes(ETCD))
-        self.storage = {server.host: unite(self.bound_storage(server)) for server in plane.list_processes(API_SERVER)}
-        self.servers = {server.host: unite(self._bound_server(server)) for server in plane.list_processes(API_SERVER)}
+
+    @cached_property
+    def storage(self) -> dict[str, list[Period]]:
+        """The periods in which each API server may lack etcd."""
+        return {server.host: unite(self.bound_storage(server)) for server in self.plane.list_processes(API_SERVER)}
+
+    @cached_property
+    def servers(self) -> dict[str, list[Period]]:
+        """The periods in which each API server may not work."""
+        return {server.host: unite(self._bound_server(server)) for server in self.plane.list_processes(API_SERVER)}
 
     def list_faults(self, host: str, component: str) -> list[Fault]:
         """Return the faults of a process. One that is down already, or that the machine lacks, has a fault in the past."""
