@@ -90,12 +90,14 @@ def _lay_out_steps(plane: Plane, failure: Failure, limits: Limits) -> list[StepL
     plane = add_machines(plane, list_steps(own))
     outcome = next(list_outcomes(plane, own))
     losses = _list_losses(plane, failure)
-    creations = tuple(entry for entry in own if entry.creates)
-    layouts = [_describe_state(Bounds(plane, creations), "before the first step", 0.0)]
-    layouts[0].permanent = [name for name, loss in losses.items() if _is_permanent(plane, creations + loss)]
+    attempts = _list_attempts(outcome)
+    first = attempts[0][0].start if attempts else 0.0
+    before = tuple(entry for entry in outcome.schedule if entry.creates or entry.start < first)
+    layouts = [_describe_state(Bounds(plane, before), "before the first step", first)]
+    layouts[0].permanent = [name for name, loss in losses.items() if _is_permanent(plane, before + loss)]
     permanent: dict[float, list[str]] = {}
     is_lost_anyway = _is_permanent(plane, outcome.schedule)
-    for entry, past, refusal in _list_attempts(outcome):
+    for entry, past, refusal in attempts:
         limits.check()
         if entry.start not in permanent:
             later = {name: tuple(fault.delay(entry.start + MOMENT_S) for fault in loss) for name, loss in losses.items()}

@@ -56,6 +56,13 @@ def test_single_machines(terminal):
     assert "CrashLoopBackOff" in terminal.run("kubeproof failover cluster.yaml --describe")
 
 
+def test_procedures(terminal):
+    terminal.write("cluster.yaml", read_block("docs/maintenance.md", "add first:"))
+    output = terminal.run("kubeproof failover cluster.yaml --seeds 0", 1)
+    assert "fix: remove the dead member cp-3 first" in output
+    assert "etcd keeps 2 of 4 members" in output
+
+
 def test_an_invariant_on_the_command_line(terminal):
     terminal.write("web.yaml", b.workload("web", 1) | {"kind": "ReplicaSet"})
     results = terminal.collect_results(read_block("docs/invariants.md", "--always"))

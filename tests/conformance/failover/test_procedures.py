@@ -12,7 +12,10 @@ from kubeproof.conformance.failover.procedures import load_shipped
 from kubeproof.conformance.failover.result import check_failover
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
-from tests.conformance.failover.clusters import BALANCER, KEEPING, check, make_workload, make_zones, read
+from tests import commands
+from tests.conformance.failover.clusters import BALANCER, KEEPING, check, make_workload, make_zones, read, write
+
+pytestmark = pytest.mark.long
 
 CREATE = {"create": "new"}
 JOIN = [CREATE, {"run": "kubeadm-join on new"}]
@@ -101,7 +104,8 @@ def test_the_risk_is_named_with_a_safer_order(tmp_path):
 
 def test_two_of_four_voters_in_one_zone_are_a_risk(tmp_path):
     steps = replace(tmp_path, zones=make_zones(1, 1, 1), replacement="cluster-api").details.procedure.steps
-    assert {step.step: step.permanent for step in steps if step.permanent} == dict.fromkeys(["start new-1", "promote new-1", "move the leader of etcd off cp-1"], ["lose zone a"])
+    assert [step.step for step in steps if step.permanent] == ["start new-1", "promote new-1", "move the leader of etcd off cp-1"]
+    assert {name for step in steps for name in step.permanent} == {"lose zone a"}
 
 
 @pytest.mark.parametrize(
@@ -223,7 +227,19 @@ def test_a_retired_node_has_been_drained(tmp_path):
 
 
 def test_a_partition_counts_the_voters_of_its_time(tmp_path):
-    assert check(tmp_path, story=[CREATE, {"add-learner": "new"}, {"at": 20, "partition": ["cp-1", "cp-2"]}])[0].verdict == "holds"
+    assert (
+        check(tmp_path, story=[CREATE, {"add-learner": "new"}, {"at": 20, "partition": ["cp-1", "cp-2"]}])[0].verdict == "holds"
+    )
+
+
+def test_the_page_draws_the_voters_of_both_orders(tmp_path):
+    path = write(tmp_path, zones=make_zones(3), failures=[], procedures={"<b>own": {"run": "kubeadm"}})
+    assert commands.run(["failover", path, "--seeds", "0", "--report", "page.html"], tmp_path).returncode == 0
+    page = (tmp_path / "page.html").read_text()
+    drawings = [part.partition("</table>")[0] for part in page.split('<div class="procedure">')[1:]]
+    voters = [[row.count('class="voter"') for row in drawing.split("<tr>")[2:]] for drawing in drawings]
+    assert voters == [[3, 2, 2, 2, 2, 3], [3, 3, 3, 4, 3, 3]]
+    assert "<b>own" not in page
 
 
 @pytest.mark.parametrize(
