@@ -11,7 +11,7 @@ from kubeproof.conformance.failover.skew import VERSION_SKEW, check_skew
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput, Verdict
 from tests.commands import run
-from tests.conformance.failover.clusters import BALANCER, MANAGER, SCHEDULER, check, read, write
+from tests.conformance.failover.clusters import BALANCER, MANAGER, SCHEDULER, check, make_zones, read, write
 
 SERVER = "kube-apiserver"
 SHARED = BALANCER | {"used-by": [MANAGER, SCHEDULER]}
@@ -64,6 +64,34 @@ def test_a_manager_has_the_defaults_of_its_own_version(tmp_path):
 def test_a_wrong_entry_is_invalid(tmp_path, versions):
     with pytest.raises(InvalidInput, match=r"versions.*expected"):
         read(tmp_path, versions=versions)
+
+
+@pytest.mark.parametrize("procedure", ["kubeadm-upgrade", "kubeadm", "cluster-api", "cluster-api-surge-0"])
+@pytest.mark.parametrize(
+    ("endpoint", "target", "verdict"),
+    [(BALANCER, "1.35", Verdict.HOLDS), (SHARED, "1.35", Verdict.VIOLATED), (BALANCER, "1.36", Verdict.VIOLATED)],
+)
+def test_each_step_of_an_upgrade_is_checked(tmp_path, procedure, endpoint, target, verdict):
+    upgrade = [{"run": f"{procedure} on cp-1", "to": target}]
+    (result,) = check(tmp_path, endpoint=endpoint, failures=[], procedures={"upgrade": upgrade})
+    assert result.details.properties[VERSION_SKEW] is verdict
+
+
+def test_a_single_server_skips_no_version(tmp_path):
+    upgrade = [{"run": "kubeadm-upgrade on cp-1", "to": "1.36"}]
+    (result,) = check(tmp_path, zones=make_zones(1), failures=[], procedures={"upgrade": upgrade})
+    assert f"{SERVER} on cp-1 goes from 1.34 to 1.36" in result.message
+
+
+@pytest.mark.parametrize("verb", ["remove-backend", "stop", "lose"])
+def test_a_server_that_no_client_reaches_may_stay_old(tmp_path, verb):
+    upgrade = [
+        {verb: "cp-3"},
+        {"set-version": [f"{SERVER} on cp-1", f"{SERVER} on cp-2"], "to": "1.35"},
+        {"set-version": f"{MANAGER} on cp-1", "to": "1.35"},
+    ]
+    results = check(tmp_path, endpoint=SHARED, failures=[], procedures={"without": upgrade, "with": upgrade[1:]})
+    assert [result.details.properties[VERSION_SKEW] for result in results] == [Verdict.HOLDS, Verdict.VIOLATED]
 
 
 def write_dump(folder, kubelets, servers=()):
