@@ -115,6 +115,15 @@ def test_a_real_etcd_stays_within_the_bounds(tmp_path, run):
     assert effects.renews_leases is not False or run["median-write"] > 5
 
 
+@pytest.mark.parametrize(
+    ("seconds", "is_ready", "exits"), [(0.4, True, False), (1.2, False, False), (3, False, False), (8, False, True)]
+)
+def test_only_what_a_real_scheduler_and_api_server_do_is_called_certain(tmp_path, seconds, is_ready, exits):
+    [result] = check(tmp_path, zones=make_zones(1), failures=[f"slow-disk {seconds}s"])
+    renews = result.details.latency.renews_leases
+    assert (renews is True, renews is False) == (is_ready, exits)
+
+
 @pytest.mark.long
 @pytest.mark.parametrize("run", [run for run in RUNS if run["fault"] == "isolate"], ids="{0[seconds]}-{0[pre-vote]}".format)
 def test_a_returning_follower_deposes_the_leader_only_without_pre_vote(tmp_path, run):
