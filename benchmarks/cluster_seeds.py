@@ -28,7 +28,7 @@ class Seed(NamedTuple):
 def run(number: int) -> Seed:
     """Simulate a cluster."""
     begun = time.process_time()
-    outcome = run_into(make_cluster_plan(seed=number, faults=["all"]), Limits(), None)
+    outcome = run_into(make_cluster_plan(seed=number, faults=["all"], release="mixed"), Limits(), None)
     return Seed(number, outcome, time.process_time() - begun)
 
 

@@ -35,7 +35,7 @@ SMALL = ("", "replicas=2 fault=pause", "workload=job replicas=2 fault=pause", "w
 def measure(settings: str) -> str:
     """Return the verdict, the states, the processor time and the memory of one exploration."""
     options = [part for each in settings.split() for part in ("--set", each)]
-    command = [sys.executable, "-m", "kubeproof", "explore", "failover", "--json", *options]
+    command = [sys.executable, "-m", "kubeproof", "explore", "failover", "--json", "--release", "mixed", *options]
     with subprocess.Popen(command, stdout=subprocess.PIPE) as process:
         assert process.stdout is not None
         output = process.stdout.read()
@@ -52,7 +52,7 @@ class TableRun:
     def __init__(self, python: str, folder: Path) -> None:
         folder.mkdir()
         self._output = folder / "results"
-        command = [python, "-m", "kubeproof", "explore", "failover", "--all", "--json", "--threads", "2"]
+        command = [python, "-m", "kubeproof", "explore", "failover", "--all", "--json", "--threads", "2", "--release", "mixed"]
         environment = os.environ | {"XDG_CACHE_HOME": str(folder), "TMPDIR": str(folder)}
         with self._output.open("wb") as output:
             self._process = subprocess.Popen(command, stdout=output, cwd=folder, env=environment)
@@ -88,7 +88,7 @@ def measure_workers() -> None:
 
 def _search(processes: int) -> None:
     start = time.perf_counter()
-    exploration = WholeExploration(load("failover", ONE_LARGE.split()).model(), Limits(), processes=processes)
+    exploration = WholeExploration(load("failover", [*ONE_LARGE.split(), "release=mixed"]).model(), Limits(), processes=processes)
     exploration.run()
     used = resource.getrusage(resource.RUSAGE_CHILDREN)
     cost = f"{time.process_time():.1f} s of processor time in the search, {used.ru_utime + used.ru_stime:.1f} s in its workers"

@@ -30,7 +30,7 @@ class Release(StrEnum):
     V1_36 = "1.36"
     V1_37 = "1.37"
     MIXED = "mixed"
-    """The default, which is no real release. Pinned counts, seeds and stored Runs depend on it, so it never changes."""
+    """No real release. Pinned counts, documented bugs and stored Runs depend on it, so it never changes."""
 
     @classmethod
     def parse(cls, given: object) -> Release:
@@ -66,6 +66,8 @@ class Release(StrEnum):
 
 
 MIXED = Release.MIXED
+DEFAULT_RELEASE = Release.V1_36
+"""The release for which a command stands, unless its input or an option names another."""
 PATCHES = {
     Release.V1_31: 4,
     Release.V1_32: 3,

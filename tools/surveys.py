@@ -27,7 +27,7 @@ from kubeproof.conformance.systems.kubernetes.shrinking.survey import (
     list_models,
     search_briefly,
 )
-from kubeproof.impl.release import MIXED, SUPPORTED
+from kubeproof.impl.release import DEFAULT_RELEASE, MIXED, SUPPORTED
 
 JOB_STATES_MAX = 4_500
 """A Job repeats its work only after its last completion, which takes many steps."""
@@ -85,6 +85,7 @@ def choose_states_max(model: str) -> int:
 def main() -> None:
     """Write the file."""
     faults = {MIXED: OF_MANIFESTS, **dict.fromkeys(SUPPORTED, OF_FAILURES)}
+    faults[DEFAULT_RELEASE] = tuple(dict.fromkeys((*OF_FAILURES, *OF_MANIFESTS)))
     lines = []
     for model in list_usual_models():
         most = choose_states_max(model)

@@ -15,7 +15,7 @@ import click
 from kubeproof.conformance.cli.command import Command
 from kubeproof.conformance.cli.options import release_option
 from kubeproof.conformance.run.extras import format_install_command
-from kubeproof.impl.release import MIXED, Release
+from kubeproof.impl.release import DEFAULT_RELEASE, Release
 
 
 @click.command(cls=Command, manual="control-plane.md")
@@ -42,5 +42,5 @@ def envtest(folder: Path | None, release: Release | None) -> int:
 
     if not (find_spec("uvicorn") and find_spec("httptools")):
         raise click.ClickException(f"kubeproof envtest needs the extra `server`: {format_install_command('server')}")
-    click.echo(os.fsencode(write_assets(folder, release or MIXED)))
+    click.echo(os.fsencode(write_assets(folder, release or DEFAULT_RELEASE)))
     return 0

@@ -33,12 +33,11 @@ from kubeproof.conformance.report import require_extra, write_report
 from kubeproof.conformance.report.presenter import AnyPresenter
 from kubeproof.conformance.run.releases import read_release
 from kubeproof.conformance.run.verdict import InvalidInput
-from kubeproof.impl.release import MIXED, SUPPORTED, Release
+from kubeproof.impl.release import DEFAULT_RELEASE, SUPPORTED, Release
 
 if TYPE_CHECKING:
     from kubeproof.conformance.workers.cluster import Cluster
 
-MIX = f"a {MIXED.label.partition(':')[0]}"
 MEBIBYTES = {"K": 1 / 1024, "M": 1, "G": 1024, "T": 1024**2}
 OptionsT = TypeVar("OptionsT", bound=Struct)
 Decorator = Callable[[Callable[..., int]], Callable[..., int]]
@@ -203,7 +202,7 @@ def _parse_release(_context: click.Context, _parameter: click.Parameter, text: s
     return None if text is None else read_release(text, "--release")
 
 
-def make_release_option(default: str = MIX) -> Decorator:
+def make_release_option(default: str = DEFAULT_RELEASE) -> Decorator:
     """Return `--release`. Without it, the command receives None."""
     return click.option(
         "--release",

@@ -42,7 +42,7 @@ from kubeproof.conformance.run.verdict import Verdict, exit_code
 from kubeproof.conformance.serve import NODES_MAX
 from kubeproof.conformance.serve.feature_gates import has_coordinated_election
 from kubeproof.conformance.serve.process import GARBAGE_THRESHOLDS, raise_limit_of_open_files
-from kubeproof.impl.release import MIXED, Release
+from kubeproof.impl.release import DEFAULT_RELEASE, Release
 
 if TYPE_CHECKING:
     from kubeproof.conformance.serve.etcd.tls import Tls
@@ -287,9 +287,10 @@ def serve(
     def ready(url: str, config: Path) -> None:
         click.echo(f"{url} is ready: kubectl --kubeconfig {make_printable(str(config))} get namespaces")
 
+    release = release or DEFAULT_RELEASE
     with load_configuration(config, plugins, Limits()) as configuration:
         options = server.Options(
-            address, port, kubeconfig, data, concealed_out, complete_out, authorization=authorization, release=release or MIXED
+            address, port, kubeconfig, data, concealed_out, complete_out, authorization=authorization, release=release
         )
         options = options._replace(
             manifests=read_manifests(manifests),

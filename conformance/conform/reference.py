@@ -12,11 +12,11 @@ from collections.abc import Collection, Sequence
 
 from kubeproof.conformance.operators.harness.in_process import REFERENCE, RELEASE, STALE_LISTS
 from kubeproof.conformance.operators.harness.replacement import find_timer_flags
-from kubeproof.impl.release import MIXED, SUPPORTED, Release
+from kubeproof.impl.release import DEFAULT_RELEASE, SUPPORTED, Release
 
 
 def make_reference_command(
-    replaces: Sequence[str], stale_lists: Collection[str] = (), command: Sequence[str] = (), release: Release = MIXED
+    replaces: Sequence[str], stale_lists: Collection[str] = (), command: Sequence[str] = (), release: Release = DEFAULT_RELEASE
 ) -> tuple[str, ...]:
     """Return the command that runs what a plan `replaces`, with the timers that the real `command` gives its controllers.
 
@@ -29,11 +29,11 @@ def make_reference_command(
     return REFERENCE, *replaces, *flags, RELEASE + release
 
 
-def choose_release(selected: Release, version: str | None) -> Release:
+def choose_release(selected: Release | None, version: str | None) -> Release:
     """Return the release with which a component is compared: the selected one, or else the nearest to the version in its log."""
     found = re.match(r"v1\.(\d+)", version or "")
-    if selected is not MIXED or not found:
-        return selected
+    if selected in SUPPORTED or not found:
+        return selected or DEFAULT_RELEASE
     return min(SUPPORTED, key=lambda release: abs(int(release.partition(".")[2]) - int(found[1])))
 
 

@@ -52,7 +52,7 @@ def check_component(name: str, subject: ComponentUnderTest, options: Options, li
         table=_tabulate(campaign),
     )
     details |= result.details
-    details.release = choose_release(campaign.operator.release, details.version or None).label
+    details.release = choose_release(campaign.operator.named_release, details.version or None).label
     return replace(result, subject=name, details=details)
 
 

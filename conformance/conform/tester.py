@@ -52,7 +52,7 @@ class ComponentTester(Tester):
             record = outcome.record._replace(journal=(), unchecked_rules=unchecked)
             return self._add_findings(outcome, record)._replace(followers=self._find_followers(record))
         version = find_version(outcome.record)
-        release = choose_release(self.operator.release, version)
+        release = choose_release(self.operator.named_release, version)
         is_known = is_modelled(release, version, self.operator.command)
         record, differences = explain_record(outcome.record, release, self.custom, is_modelled=is_known)
         outcome = self._add_findings(outcome, record._replace(journal=()))

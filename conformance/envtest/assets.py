@@ -12,7 +12,7 @@ from shlex import quote
 from kubeproof.conformance.envtest.kube_apiserver import RELEASE
 from kubeproof.conformance.run.cache import locate_cache_folder
 from kubeproof.conformance.run.verdict import InvalidInput
-from kubeproof.impl.release import MIXED, Release
+from kubeproof.impl.release import DEFAULT_RELEASE, Release
 
 HEAD = "#!/bin/sh\n# Written by kubeproof envtest\n"
 # Before each start, envtest looks for flags in the output of --help. That should not cost a start of Python.
@@ -37,7 +37,7 @@ exit 127
 """
 
 
-def write_assets(folder: Path | None = None, release: Release = MIXED) -> Path:
+def write_assets(folder: Path | None = None, release: Release = DEFAULT_RELEASE) -> Path:
     """Write the scripts, by default into the user's cache, and return the absolute path of their folder. Raises InvalidInput.
 
     Any number of processes may do so concurrently, also while suites run.

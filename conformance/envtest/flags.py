@@ -23,7 +23,7 @@ from kubeproof.impl.apiserver.admission import DEFAULT_PLUGINS, OPTIONAL_PLUGINS
 from kubeproof.impl.apiserver.registry.kinds import KINDS
 from kubeproof.impl.apiserver.settings import DEFAULT_SETTINGS, Settings
 from kubeproof.impl.apiserver.users import AUTHENTICATED, User
-from kubeproof.impl.release import MIXED, Release
+from kubeproof.impl.release import DEFAULT_RELEASE, Release
 
 IRRELEVANT = (
     # Logs and profiles.
@@ -73,7 +73,7 @@ class Flags(NamedTuple):
     settings: Settings
 
 
-def read_flags(arguments: Arguments, release: Release = MIXED) -> Flags:
+def read_flags(arguments: Arguments, release: Release = DEFAULT_RELEASE) -> Flags:
     """Read all flags. Raises InvalidInput, also for what the reference does not support."""
     modes = arguments.take_list("authorization-mode") or ["AlwaysAllow"]
     enabled = frozenset(arguments.take_list("enable-admission-plugins"))

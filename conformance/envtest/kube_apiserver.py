@@ -9,7 +9,7 @@ from contextlib import suppress
 
 from kubeproof.conformance.run.internal_errors import report_internal_error
 from kubeproof.conformance.run.verdict import InvalidInput
-from kubeproof.impl.release import MIXED, Release
+from kubeproof.impl.release import DEFAULT_RELEASE, Release
 
 INVALID_USE = 3
 RELEASE = "--kubeproof-release="
@@ -21,7 +21,7 @@ def main(words: list[str]) -> int:
     """Serve, and return the exit code."""
     suite = os.getppid()
     gc.disable()  # Imports and the first objects make no garbage.
-    release = MIXED
+    release = DEFAULT_RELEASE
     if words and words[0].startswith(RELEASE):
         release = Release(words[0].removeprefix(RELEASE))
         words = words[1:]

@@ -312,7 +312,7 @@ def read_workloads(
     facts: Facts,
     files: Sequence[Loaded],
     invariants: Sequence[Invariant],
-    release: Release,
+    release: Release | None,
     limits: Limits,
     nodes: Nodes,
 ) -> Inputs:

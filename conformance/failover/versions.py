@@ -9,7 +9,7 @@ import re
 from typing import NamedTuple
 
 from kubeproof.conformance.failover.records import KUBELET, SERVING
-from kubeproof.impl.release import MIXED, SUPPORTED, Older, Release
+from kubeproof.impl.release import DEFAULT_RELEASE, SUPPORTED, Older, Release
 
 VERSIONED = (*SERVING, KUBELET)
 """The components that have a version of Kubernetes."""
@@ -19,7 +19,7 @@ UNKNOWN = "unknown"
 class Version(NamedTuple):
     """`minor` is None if the input names no version."""
 
-    release: Release = MIXED.api
+    release: Release = DEFAULT_RELEASE
     minor: int | None = None
     distribution: str = "kubeadm"
 

@@ -32,11 +32,11 @@ _PATHS = (
     ("two_leaders", "Two leaders at once", "workload=replicaset fault=pause", "13-678a"),
     ("more_pods", "A pod is created twice", "workload=replicaset fault=pause", "13.1.8-8fb3"),
     ("overcommitted_node", "Two schedulers fill one node", "workload=deployment fault=pause", "0.0.3.10.0.0.27.3.11-7286"),
-    ("miscounted_job", "A Job counts a success twice", "workload=job fault=pause", "0.8.15.8.8.8.3.3-c1bc"),
+    ("miscounted_job", "A Job counts a success twice", "workload=job fault=pause", "0.8.14.7.7.7.2.3-c1bc"),
     ("outage", "etcd loses its quorum", "workload=replicaset fault=machine faults=2", "31.31-d36d"),
     ("lost_write", "A restore loses a write", "workload=replicaset fault=restore", "1.50-4ebd"),
     ("duplicate_pod", "A pod runs twice after a restore", "workload=statefulset fault=restore", "2.0.0.3.0.22.0-f934"),
-    ("deleted_replacement", "A late deletion hits the next pod", "workload=statefulset fault=partition", "3.5.2.0.12.0.8-a161"),
+    ("deleted_replacement", "A late deletion hits the next pod", "workload=statefulset fault=partition", "3.4.2.0.12.0.8-a161"),
     ("deleted_claim", "A claim in use is deleted", "workload=statefulset-claims fault=pause", "7.9.0.4.0-5bf1"),
     ("missing_pod", "A StatefulSet stays a pod short", "workload=statefulset-claims fault=none", "3.0.0.0.4.1-c6cb"),
     ("unexpected_job", "A CronJob forgets its Job", "workload=cronjob fault=none", "0.0.0.0.0.0.1.1.0-90fb"),
@@ -44,7 +44,7 @@ _PATHS = (
     ("exceeded_budget", "Evictions exceed a budget", "workload=disruption-budget fault=pause", "2.14.5.10.16-c292"),
     ("deleted_orphan", "A pod to be orphaned is deleted", "workload=orphan-deletion fault=none", "1.12.8.0-f6f2"),
     ("remaining_dependent", "A pod outlives a foreground deletion", "workload=foreground-deletion fault=none", "1.12.8-c34b"),
-    ("repeated_work", "A stale cache reruns a finished Job", "workload=job fault=none", "0.0.4.0.0.5.5.1.4-6f25"),
+    ("repeated_work", "A late request reruns a finished Job", "workload=job fault=partition", "2.8.0.0.0.0.0.0-abf1"),
 )
 
 

@@ -33,7 +33,6 @@ from kubeproof.conformance.run.details.campaign import KnownHazard
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
-from kubeproof.impl.release import MIXED
 
 SAMPLES_MAX = 24
 
@@ -58,7 +57,7 @@ class OperatorCampaign(Campaign):
             words += ["--service-account", options.service_account]
         if options.patience_s != PATIENCE_S:
             words += ["--patience", f"{options.patience_s:g}"]
-        if self.operator.release is not MIXED:
+        if self.operator.named_release:
             words += ["--release", self.operator.release]
         if self.options.upgrade_from:
             words += ["--upgrade-from", shlex.join(self.options.upgrade_from)]

@@ -16,7 +16,7 @@ from typing import NamedTuple
 from kubeproof.conformance.operators.harness.surroundings import Surroundings
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.workers.executor import Executor
-from kubeproof.impl.release import MIXED, Release
+from kubeproof.impl.release import Release
 
 PATIENCE_S = 5.0
 
@@ -45,7 +45,7 @@ class Options(NamedTuple):
     surroundings: Surroundings = Surroundings()
     release: Release | None = None
     """It takes the place of the plan's."""
-    default_release: Release = MIXED
+    default_release: Release | None = None
     """The release of a plan that names none."""
     upgrade_from: tuple[str, ...] = ()
     """The command of an older version."""
@@ -55,8 +55,8 @@ class Options(NamedTuple):
         """Whether tests with two faults are wanted."""
         return self.faults > 1 or " + " in (self.replay or "")
 
-    def choose_release(self, of_plan: Release | None) -> Release:
-        """Return the release of the cluster in which a plan runs."""
+    def choose_release(self, of_plan: Release | None) -> Release | None:
+        """Return the release of the cluster in which a plan runs, if the user has named one."""
         return self.release or of_plan or self.default_release
 
     def require_valid(self) -> None:

@@ -57,6 +57,7 @@ from kubeproof.conformance.scenarios.refine import explain_hypotheses, find_refi
 from kubeproof.conformance.scenarios.scenario import Scenario, is_goal, load
 from kubeproof.conformance.workers.executor import WorkerLost
 from kubeproof.conformance.workers.interruptions import make_gap
+from kubeproof.impl.release import MIXED
 
 if TYPE_CHECKING:
     from kubeproof.conformance.workers.cluster import Cluster
@@ -373,7 +374,8 @@ def _conclude(account: SearchAccount, scenario: Scenario, exploration: Search, l
     pinned = scenario.get_pinned_count()
     distinct = exploration.statistics.distinct
     if pinned not in (None, distinct):
-        account.findings.append(Finding(NOT_AS_PINNED, f"expected {pinned} states at this size, got {distinct}"))
+        hint = " in the mix; a count of a real release needs `release`" if scenario.find_release() is MIXED else ""
+        account.findings.append(Finding(NOT_AS_PINNED, f"expected {pinned} states at this size, got {distinct}{hint}"))
     witnesses = [witness.id for witness in exploration.model.sometimes if witness.id in account.checked]
     missed = [id_ for id_ in witnesses if id_ not in exploration.witnessed]
     account.findings += [Finding(id_, f"never reached: {', '.join(missed)}", NOT_WITNESSED) for id_ in missed]

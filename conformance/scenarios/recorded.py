@@ -14,6 +14,7 @@ from typing import Annotated, Any
 
 import msgspec
 
+from kubeproof.conformance.catalogue import OF_KUBERNETES
 from kubeproof.conformance.explore.plain import GlobalState, generate_successors, make_initial_state
 from kubeproof.conformance.explore.system import Action, Message, Model, Narrated
 from kubeproof.conformance.nodes.catalogue import require_no_program
@@ -26,6 +27,7 @@ from kubeproof.conformance.scenarios.own_model import OwnModel, is_own
 from kubeproof.conformance.scenarios.own_system import CheckedSystem
 from kubeproof.conformance.scenarios.reading import locate_errors
 from kubeproof.conformance.scenarios.scenario import Scenario, forbid_hazards, validate_scenario
+from kubeproof.impl.release import MIXED
 
 WAY = "way"
 SENTENCE = "sentence"
@@ -53,6 +55,7 @@ class Options(msgspec.Struct, forbid_unknown_fields=True):
     refines: list[str] | msgspec.UnsetType = msgspec.UNSET
     """The specification with the goal that the path misses."""
     release: GivenRelease | msgspec.UnsetType = msgspec.UNSET
+    """A Run of Kubernetes without one is of the mix."""
     given: dict[str, Any] | msgspec.UnsetType = msgspec.UNSET
     """The user's workload, as the model of failover takes it."""
     invariants: dict[str, Any] | msgspec.UnsetType = msgspec.UNSET
@@ -73,7 +76,7 @@ def write(
     options.forbid = scenario.forbid or msgspec.UNSET
     options.node_options = scenario.node_options or msgspec.UNSET
     options.refines = [*refines] or msgspec.UNSET
-    options.release = scenario.release or msgspec.UNSET
+    options.release = scenario.find_release() or msgspec.UNSET
     options.given = scenario.given or msgspec.UNSET
     options.invariants = scenario.invariants or msgspec.UNSET
     header = Header(system=scenario.system, source=source, options=msgspec.to_builtins(options))
@@ -109,7 +112,7 @@ def read_header(header: Header, node: str | None = None, own: OwnModel | None = 
         refines=refines,
         forbid=options.forbid or [],
         node_options=options.node_options or {},
-        release=options.release or None,
+        release=options.release or (MIXED if header.system in OF_KUBERNETES else None),
         given=options.given or {},
         invariants=options.invariants or {},
     )

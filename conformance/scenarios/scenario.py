@@ -30,7 +30,7 @@ from kubeproof.conformance.run.releases import GivenRelease, read_release
 from kubeproof.conformance.run.verdict import InvalidInput, Verdict
 from kubeproof.conformance.scenarios.reading import locate_errors, parse
 from kubeproof.conformance.systems.kubernetes.rules.guarantees import find_ids, translate_id
-from kubeproof.impl.release import Release
+from kubeproof.impl.release import MIXED, Release
 
 FOLDER = Path(__file__).parent
 QUICK, FULL, BUGS = GROUPS = ("quick", "full", "bugs")
@@ -48,11 +48,12 @@ OF_NODE = "node."
 class Pinned(msgspec.Struct, forbid_unknown_fields=True):
     """The number of distinct states at this size. For a violated scenario, only levels up to the violation count.
 
-    Sizes that are not in `size` are those of the scenario.
+    Sizes that are not in `size` are those of the scenario, and so is the `release`. If neither names one, it is the mix.
     """
 
     size: dict[str, int]
     states: int
+    release: GivenRelease = None
 
 
 class Bug(msgspec.Struct, forbid_unknown_fields=True):
@@ -168,7 +169,8 @@ class Scenario(msgspec.Struct, forbid_unknown_fields=True):
         """Return everything that local steps depend on, except code in Python."""
         programs = () if self.node is None else digest_program(self.node)
         inputs = self.given, self.invariants
-        return self.system, self.size, self.options, self.bugs, self.node, self.node_options, programs, self.release, inputs
+        release = self.find_release()
+        return (self.system, self.size, self.options, self.bugs, self.node, self.node_options, programs, release, inputs)
 
     def control(self) -> Scenario:
         """Return the same scenario without the bug."""
@@ -290,6 +292,11 @@ def list_stated(name: str, settings: Iterable[str]) -> list[str]:
     return [*own.size, *own.options, *[setting.partition("=")[0] for setting in settings]]
 
 
+def names_release(name: str, settings: Iterable[str]) -> bool:
+    """Return whether the file of a scenario or a setting selects a release. Raises InvalidInput."""
+    return _read(_resolve_path(name), name)[0].release is not None or any(setting.startswith(RELEASE) for setting in settings)
+
+
 def _require_injectable(scenario: Scenario, bugs: Sequence[str]) -> None:
     """Require that the system has these bugs, which are named as in the file. Only its model knows which it has."""
     try:
@@ -340,18 +347,15 @@ def _validate(scenario: Scenario, settings: Iterable[str]) -> Scenario:
     ranges = (
         {key: _get_size_range(scenario, key, default) for key, default in sizes.items()} if type(scenario) is Scenario else {}
     )
-    if scenario.release is not None:
-        scenario.release = _check_release(scenario, scenario.release, "release")
+    _resolve_releases(scenario)
     for setting in settings:
         if setting.startswith(OF_NODE):
             _set_node_option(scenario, setting)
         elif setting.startswith(RELEASE) and "release" not in {**sizes, **options}:  # A custom model may have its own.
-            release = _check_release(scenario, setting.removeprefix(RELEASE), "--release")
-            if release != scenario.find_release():
-                scenario.distinct = []
-            scenario.release = release
+            scenario.release = _check_release(scenario, setting.removeprefix(RELEASE), "--release")
         else:
             _set(scenario, setting, options, ranges)
+    scenario.distinct = [pinned for pinned in scenario.distinct if pinned.release == scenario.find_release()]
     for key, (least, most) in ranges.items():
         if not least <= scenario.size[key] <= most:
             raise InvalidInput(f"size.{key}", None, f"expected {least} to {most}, got {scenario.size[key]}")
@@ -366,6 +370,20 @@ def _validate(scenario: Scenario, settings: Iterable[str]) -> Scenario:
     if "node" in known and scenario.node is None:
         raise InvalidInput("node", None, f"expected one of {', '.join(NAMES)}, or --node with a command")
     return scenario
+
+
+def _resolve_releases(scenario: Scenario) -> None:
+    """Check the releases of a scenario and of its counts. Documented bugs, and counts that name no release, are of the mix."""
+    needs_mix = scenario.bug or scenario.bugs or any(pinned.release is None for pinned in scenario.distinct)
+    if scenario.release is not None:
+        scenario.release = _check_release(scenario, scenario.release, "release")
+    elif needs_mix and scenario.system in OF_KUBERNETES and not scenario.files:
+        scenario.release = MIXED.value
+    for position, pinned in enumerate(scenario.distinct):
+        if pinned.release is None:
+            pinned.release = scenario.release
+        else:
+            pinned.release = _check_release(scenario, pinned.release, f"distinct[{position}].release")
 
 
 def _check_release(scenario: Scenario, given: GivenRelease, where: str) -> str:

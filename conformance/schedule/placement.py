@@ -37,7 +37,7 @@ from kubeproof.conformance.systems.kubernetes.inputs.admission import make_objec
 from kubeproof.conformance.systems.kubernetes.inputs.decoding import Decoder, Found, find_pod_template
 from kubeproof.conformance.systems.kubernetes.inputs.files import read_manifests
 from kubeproof.conformance.systems.kubernetes.objects.sentences import join_with_and
-from kubeproof.impl.release import MIXED, Release
+from kubeproof.impl.release import DEFAULT_RELEASE, Release
 from kubeproof.impl.scheduler.framework import (
     CycleState,
     Decision,
@@ -83,7 +83,7 @@ def place(
     plugins: str | None = None,
     *,
     without_bugs: bool = False,
-    release: Release = MIXED,
+    release: Release = DEFAULT_RELEASE,
 ) -> Result:
     """Decide where pods would go. `wanted` is the name of one in the cluster, or a file with manifests. Raises InvalidInput.
 

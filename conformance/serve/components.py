@@ -23,7 +23,7 @@ from kubeproof.impl.controllers.template_hash import Hashed, keep
 from kubeproof.impl.node import Kubelet
 from kubeproof.impl.node.machine import Machine
 from kubeproof.impl.node.stand_in import Rule, StandIn
-from kubeproof.impl.release import MIXED, Release
+from kubeproof.impl.release import DEFAULT_RELEASE, Release
 from kubeproof.impl.scheduler.configuration import DEFAULT, Configuration
 
 PERIOD_S = 1
@@ -40,7 +40,7 @@ def assemble_control_plane(
     hashed: Hashed = keep,
     is_reversed: bool = False,
     cloud: Cloud | None = None,
-    release: Release = MIXED,
+    release: Release = DEFAULT_RELEASE,
 ) -> tuple[Start, ...]:
     """Return the starters of the controllers, the scheduler and a kubelet for each node. The nodes are instances of `cloud`.
 

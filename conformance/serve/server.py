@@ -41,7 +41,7 @@ from kubeproof.impl.apiserver.settings import Settings
 from kubeproof.impl.client.coordination import make_coordinator
 from kubeproof.impl.client.process import Start
 from kubeproof.impl.node.stand_in import StandIn
-from kubeproof.impl.release import MIXED, Release
+from kubeproof.impl.release import DEFAULT_RELEASE, MIXED, Release
 from kubeproof.impl.store import Server
 
 SEED_BITS = 53
@@ -67,7 +67,7 @@ class Options(NamedTuple):
     stand_in: StandIn | None = None
     manifests: Sequence[Manifest] = ()
     webhooks: Destinations = Destinations()
-    release: Release = MIXED
+    release: Release = DEFAULT_RELEASE
     coordinates_elections: bool = False
 
 

@@ -19,7 +19,6 @@ from msgspec import structs
 from kubeproof.conformance.cli.command import Command
 from kubeproof.conformance.cli.durations import Seconds
 from kubeproof.conformance.cli.options import (
-    MIX,
     add_engine_options,
     add_pairs_option,
     cluster_option,
@@ -33,6 +32,7 @@ from kubeproof.conformance.commands.execution import Execution
 from kubeproof.conformance.commands.operator.job import make_jobs
 from kubeproof.conformance.commands.operator.options import OperatorOptions
 from kubeproof.conformance.operators.options import PATIENCE_S, split_command
+from kubeproof.impl.release import DEFAULT_RELEASE
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -62,7 +62,7 @@ def add_campaign_options(command: Callable[..., int]) -> Callable[..., int]:
     @click.option(
         "--upgrade-from", metavar="OLDER", help="Also test an upgrade from this command, after each of its steps and writes."
     )
-    @make_release_option(f"that of the plan, or {MIX}; `conform` compares a component with its own")
+    @make_release_option(f"that of the plan, or {DEFAULT_RELEASE}; `conform` compares a component with its own")
     @cluster_option
     @add_engine_options
     @wraps(command)

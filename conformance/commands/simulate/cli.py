@@ -16,7 +16,6 @@ from kubeproof.conformance.cli import manual
 from kubeproof.conformance.cli.command import Command, Option
 from kubeproof.conformance.cli.completion import make_id_completer, select_settings
 from kubeproof.conformance.cli.options import (
-    MIX,
     add_engine_options,
     cluster_option,
     fill_options,
@@ -27,6 +26,7 @@ from kubeproof.conformance.cli.options import (
 from kubeproof.conformance.cli.output import Report
 from kubeproof.conformance.commands.simulate.job import make_jobs
 from kubeproof.conformance.commands.simulate.options import DEFAULTS, SimulateOptions
+from kubeproof.impl.release import DEFAULT_RELEASE
 
 if TYPE_CHECKING:
     from kubeproof.conformance.workers.cluster import Cluster
@@ -91,7 +91,7 @@ def _complete_setting(_context: click.Context, _parameter: click.Parameter, inco
     metavar="FILE",
     help="Write the Run to FILE. --spec: as ITF if it ends in .itf.json; {seed} stands for the seed.",
 )
-@make_release_option(f"1.36, and with --bug {MIX}")
+@make_release_option(f"{DEFAULT_RELEASE}, and `mixed` with --bug")
 @jobs_option
 @cluster_option
 @add_engine_options

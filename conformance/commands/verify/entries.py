@@ -144,10 +144,10 @@ def _choose_release(name: str, settings: Sequence[str], selected: Release | None
     """Return the release of the command line for a scenario of Kubernetes, or the repository's unless it has its own."""
     if not (selected or default):
         return None
-    from kubeproof.conformance.scenarios.scenario import load
+    from kubeproof.conformance.scenarios.scenario import load, names_release
 
     with suppress(InvalidInput):  # Its exploration reports that.
         scenario = load(name, settings)
-        if scenario.find_release() and (selected or scenario.release is None):
+        if scenario.find_release() and (selected or not names_release(name, settings)):
             return selected or default
     return None

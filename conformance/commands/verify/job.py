@@ -54,7 +54,7 @@ def choose_project(options: VerifyOptions) -> Project | None:
     if options.base:
         return Project(manifests=["."])
     if options.release:
-        raise reject_option("--release", "--release needs a configuration: what ships has pinned outcomes for the default")
+        raise reject_option("--release", "--release needs a configuration: what ships has pinned outcomes for its own")
     return None
 
 

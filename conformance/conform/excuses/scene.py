@@ -102,7 +102,9 @@ def identify_release(operator: Operator, record: Record) -> Version | None:
         return logged
     if operator.minor and not operator.older:
         return 1, operator.minor
-    if operator.release is MIXED and operator.command[0] == REFERENCE:
+    if operator.command[0] != REFERENCE:
+        return parse_version(operator.named_release)
+    if operator.release is MIXED:
         return parse_version(Release.V1_36 if SCHEDULER in operator.replaces else Release.V1_34)
     return parse_version(operator.release)
 

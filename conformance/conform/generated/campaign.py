@@ -115,7 +115,7 @@ class GeneratedCampaign:
         if self.baseline:
             self.baseline.probe(simplest, self._limits)
             # The two are compared with the same reference, so that a write that both send is unexplained in both.
-            self.baseline.release = self.runner.release
+            self.baseline.named_release = self.runner.release
             self.baseline.is_modelled = self.runner.is_modelled
         self.unsupported = [family for family in families if not self.runner.supports(self._make_plan(0, family))]
         families = [family for family in families if family not in self.unsupported]

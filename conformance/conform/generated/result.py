@@ -162,7 +162,7 @@ def _explain(campaign: GeneratedCampaign, group: Group, group_id: str, file: Pat
     known = {name for hazard in HAZARDS for name in hazard.properties}
     subject = campaign.subject._replace(forbidden=campaign.subject.forbidden & known)
     replay = build_replay_command(
-        subject, campaign.options._replace(release=run.operator.release), [str(file.absolute()), "--replay", str(case)]
+        subject, campaign.options._replace(release=run.operator.named_release), [str(file.absolute()), "--replay", str(case)]
     )
     explained = explain_group([entry], shlex.join(replay))
     explained.id = group_id

@@ -40,7 +40,7 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.workers.processes import Processes
 from kubeproof.impl.apiserver.strategy import Object
-from kubeproof.impl.release import FEATURES_SINCE
+from kubeproof.impl.release import FEATURES_SINCE, Release
 
 STEPS = 10
 
@@ -64,12 +64,17 @@ class Runner:
         self.version: str | None = None
         self.own_release: Version | None = None
         """The release whose known flaws the program may have."""
-        self.release = options.choose_release(None)
-        """The release of the cluster, and of the reference that explains the writes."""
+        self.named_release = options.choose_release(None)
+        """The release that the user has selected, or that the program has logged."""
         self.is_modelled = subject.command == (REFERENCE,)
         self._older = options.upgrade_from
         self._clusters: dict[tuple[str | None, int], Prepared] = {}
         self._harness: Harness | None = None
+
+    @property
+    def release(self) -> Release:
+        """The release of the cluster, and of the reference that explains the writes."""
+        return choose_release(self.named_release, self.version)
 
     def probe(self, family: Family, limits: Limits) -> None:
         """Start the program once, to learn its version. Raises InvalidInput if that fails."""
@@ -79,7 +84,8 @@ class Runner:
             raise InvalidInput(self.subject.command[0], None, record.conceal(record.ending.message))
         self.version = find_version(record)
         self.own_release = identify_release(self._make_operator(plan), record)
-        self.release = choose_release(self.release, self.version)
+        if self.version:
+            self.named_release = self.release
         self.is_modelled |= is_modelled(self.release, self.version, self.subject.command)
 
     def describe_program(self) -> str:
@@ -137,7 +143,7 @@ class Runner:
         return self._load(self._make_operator(plan), plan).run(OperatorTest(), _StepMonitor())._replace(journal=())
 
     def _make_operator(self, plan: GeneratedPlan) -> Operator:
-        written = parse_plan(plan.write_document(), str(plan))._replace(release=self.release)
+        written = parse_plan(plan.write_document(), str(plan))._replace(release=self.named_release)
         if self.subject.command == (REFERENCE,):
             operator = written.make_operator(make_reference_command(written.replaces, release=self.release))
             operator = operator._replace(older=self._older)

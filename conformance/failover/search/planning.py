@@ -32,7 +32,6 @@ from kubeproof.conformance.systems.kubernetes.objects.references import Ref, mak
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_object_name, join_with_and
 from kubeproof.conformance.systems.kubernetes.shrinking.discovery import discover_owners
 from kubeproof.conformance.systems.kubernetes.shrinking.owners import UserWorkload, omit_names
-from kubeproof.impl.release import MIXED
 
 REPLICAS_MAX = 3
 """A search grows up to this size, unless the user sets one."""
@@ -104,7 +103,7 @@ def plan_searches(cluster: ClusterFiles, scenario: Scenario, stated: Collection[
     base = _apply_settings(elections.omit_election(scenario), modelled.settings, stated)
     if scenario.files:
         base = _apply_settings(base, {"fault": ",".join(_choose_faults(base))}, stated)
-    release = None if cluster.release is MIXED else cluster.release.value
+    release = cluster.release.value
     base = replace(base, files=[], invariants={}, distinct=[], release=release, bugs=[*base.bugs, *modelled.bugs])
     if cluster.objects:
         _Planner(cluster, plan, base, stated, limits).add_searches()

@@ -23,7 +23,7 @@ from kubeproof.conformance.failover.reading import (
 from kubeproof.conformance.failover.records import SERVING, Setting
 from kubeproof.conformance.run.configuration import convert
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.releases import GivenRelease, read_release
+from kubeproof.conformance.run.releases import GivenRelease, read_named_release, read_release
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.custom import LeftOut, StandIn
 from kubeproof.conformance.systems.kubernetes.inputs.nodes import Nodes
@@ -78,7 +78,7 @@ def read_cluster(
             source = files.facts.unrecognised[0]
             raise InvalidInput(source.file, source.line, "expected manifests, or the files of a control plane")
         cluster = ClusterFiles(read_release(release), invariants)
-        _add_workloads(cluster, Description(), files.facts, charts, accepted, limits)
+        _add_workloads(cluster, Description(), files.facts, charts, accepted, read_named_release(release), limits)
         return cluster
 
     def build(tree: Tree) -> ClusterFiles:
@@ -95,7 +95,7 @@ def read_cluster(
         # A file that is named twice would define each of its objects twice.
         known = {*map(os.path.realpath, paths)}
         named = [path for path in named if os.path.realpath(path) not in known]
-        _add_workloads(cluster, given, files.facts, [*named, *charts], accepted, limits)
+        _add_workloads(cluster, given, files.facts, [*named, *charts], accepted, plane.release, limits)
         return cluster
 
     return merge_files(files, None if release is None else str(release), build)
@@ -113,14 +113,20 @@ def _describes_plane(files: Files) -> bool:
 
 
 def _add_workloads(
-    cluster: ClusterFiles, given: Description, facts: Facts, paths: Sequence[str], accepted: Sequence[Acceptance], limits: Limits
+    cluster: ClusterFiles,
+    given: Description,
+    facts: Facts,
+    paths: Sequence[str],
+    accepted: Sequence[Acceptance],
+    release: Release | None,
+    limits: Limits,
 ) -> None:
     plane = cluster.plane
     # Without known workers, the nodes are those that `kubeproof manifests` would invent.
     uses_machines = plane is not None and not facts.nodes and "zones" not in facts.gaps
     nodes = Nodes(1, 1, given.node_size) if uses_machines else Nodes(size=given.node_size)
     try:
-        inputs = read_workloads(given, facts, load_workloads(paths, limits), cluster.invariants, cluster.release, limits, nodes)
+        inputs = read_workloads(given, facts, load_workloads(paths, limits), cluster.invariants, release, limits, nodes)
     except OnlyLeftOut as error:
         cluster.gaps = [*cluster.gaps, ("workloads", error.args[2])]
         return

@@ -31,7 +31,7 @@ from kubeproof.impl.cloud import USER_AGENT as CLOUD_MANAGER
 from kubeproof.impl.cloud import cloud_controllers
 from kubeproof.impl.control_plane.components import Master, cloud_of, master
 from kubeproof.impl.control_plane.names import ACCOUNTS, CONTROLLER_MANAGER, SCHEDULER, find_flag_names, get_flag_name
-from kubeproof.impl.release import MIXED, Release
+from kubeproof.impl.release import DEFAULT_RELEASE, Release
 from kubeproof.impl.scheduler.configuration import Configuration
 
 REFERENCE = "kubeproof-reference"
@@ -213,7 +213,7 @@ def _select_components(words: Sequence[str], root_ca: str) -> list[Master]:
     options = read_options(words)._replace(root_ca=root_ca, time_zones=ZoneInfo)
     configuration = Configuration(is_concurrent=True)
     others = ACCOUNTS.keys() - wanted
-    release = next((Release(word.removeprefix(RELEASE)) for word in words if word.startswith(RELEASE)), MIXED)
+    release = next((Release(word.removeprefix(RELEASE)) for word in words if word.startswith(RELEASE)), DEFAULT_RELEASE)
     cloud = cloud_of(())
     components = master(
         cloud, Random(0).choice, configuration, options=options, is_complete=True, without=others, release=release

@@ -17,7 +17,7 @@ from kubeproof.conformance.serve.manifests import Manifest
 from kubeproof.impl.apiserver.strategy import Object
 from kubeproof.impl.control_plane.names import SCHEDULER
 from kubeproof.impl.node.stand_in import Rule
-from kubeproof.impl.release import MIXED, Release
+from kubeproof.impl.release import DEFAULT_RELEASE, Release
 
 Verb = Literal["create", "patch", "apply", "delete", "evict", "lose-pod", "lose-node", "add-node", "revive-node", "wait"]
 Order = Literal["forward", "reverse"]
@@ -157,8 +157,8 @@ class Operator(NamedTuple):
     """A scheduler's configuration as JSON: the file that `{configuration}` names. It may contain `{kubeconfig}`."""
     surroundings: Surroundings | None = None
     """The network and stubs of its pod, if the system supports pods. A component of the control plane has none."""
-    release: Release = MIXED
-    """The release of the cluster around it."""
+    named_release: Release | None = None
+    """The release that the user has selected."""
     needs: tuple[str, ...] | None = None
     """If these built-in controllers suffice, the others stay off and Events are not stored, which saves time."""
     minor: int | None = None
@@ -168,6 +168,11 @@ class Operator(NamedTuple):
     script: str = ""
     """The name of the script whose actions are the steps, if any (scripts.py)."""
     container: OwnContainer | None = None
+
+    @property
+    def release(self) -> Release:
+        """The release of the cluster around it."""
+        return self.named_release or DEFAULT_RELEASE
 
     @property
     def namespace(self) -> str:

@@ -33,7 +33,7 @@ from kubeproof.impl.apiserver.registry.kinds import KINDS
 from kubeproof.impl.apiserver.strategy import Kind, Object
 from kubeproof.impl.control_plane.names import ALL_ACCOUNTS, CLOUD_NAMES, CONTROLLER_MANAGER, SCHEDULER, find_flag_names
 from kubeproof.impl.node.stand_in import Rule
-from kubeproof.impl.release import MIXED, Release
+from kubeproof.impl.release import Release
 
 __all__ = ["Plan", "format_step", "parse_plan", "read_plan"]
 
@@ -90,7 +90,7 @@ class Plan(NamedTuple):
             self.images,
             None,
             self.replaces,
-            release=self.release or MIXED,
+            named_release=self.release,
             script=self.script,
             container=self.container,
         )

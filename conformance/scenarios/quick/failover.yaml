@@ -4,4 +4,5 @@ size: {deletions: 1}
 options: {workload: replicaset}
 expected: holds
 distinct:
-  - {size: {}, states: 171}
+  - {size: {}, states: 171, release: 1.36}
+  - {size: {}, states: 171, release: mixed}

@@ -10,6 +10,7 @@ import kubeproof
 from kubeproof.conformance.cli.main import main
 from kubeproof.conformance.envtest.feature_gates import find_supported_values
 from kubeproof.conformance.operators.plan import read_plan
+from kubeproof.conformance.scenarios.scenario import load
 from kubeproof.impl.release import MIXED, Release
 
 DATABASE = """
@@ -96,7 +97,7 @@ def test_a_hazard_of_one_release_replays(run, results):
 
 @pytest.mark.long
 def test_manifests_have_the_verdict_of_their_release(results):
-    [old] = results(f"{ROLLOUT} --release 1.36")
+    [old] = results(ROLLOUT)
     assert (old["verdict"], old["release"]) == ("holds", "1.36")
     assert any("ignored maxUnavailable" in text for text in old["assumptions_made"])
     [new] = results(f"{ROLLOUT} --release 1.37 --out runs")
@@ -124,7 +125,47 @@ def test_the_nearest_release_counts(results):
 def test_a_placement_names_the_release_or_the_mix(results):
     Path("node.yaml").write_text(NODE)
     command = "schedule --cluster node.yaml --pod db.yaml"
-    assert [results(command + option)[0]["release"] for option in ("", " --release 1.35")] == [MIXED.label, "1.35"]
+    options = "", " --release 1.35", " --release mixed"
+    assert [results(command + option)[0]["release"] for option in options] == ["1.36", "1.35", MIXED.label]
+
+
+@pytest.mark.parametrize(
+    ("text", "settings", "release", "count"),
+    [
+        ("", [], "1.36", None),
+        ("bugs: [controller-stale-leader]", [], MIXED, None),
+        ("distinct: [{size: {}, states: 5}]", [], MIXED, 5),
+        ("distinct: [{size: {}, states: 5}]", ["fault=pause"], MIXED, None),
+        ("distinct: [{size: {}, states: 5}]", ["release=1.36"], "1.36", None),
+        ("distinct: [{size: {}, states: 5}]\nrelease: 1.34", [], "1.34", 5),
+        ("distinct: [{size: {}, states: 5, release: 1.34}]", [], "1.36", None),
+        ("distinct: [{size: {}, states: 5, release: 1.34}]", ["release=1.34"], "1.34", 5),
+    ],
+)
+def test_only_bugs_and_counts_without_a_release_keep_a_scenario_in_the_mix(text, settings, release, count):
+    Path("own.yaml").write_text(f"system: failover\n{text}")
+    scenario = load("own.yaml", settings)
+    assert (scenario.find_release(), scenario.get_pinned_count()) == (release, count)
+
+
+def test_a_run_stores_the_default_release_and_one_without_any_is_of_the_mix(results):
+    command = "explore failover --set fault=pause deletions=0 --forbid more_pods"
+    [result] = results(command)
+    assert [each["release"] for each in (result, *results(f"replay {result['counterexample']}"))] == ["1.36"] * 2
+    [result] = results("explore failover-repeated-work")
+    first, *events = Path(result["counterexample"]).read_text().splitlines()
+    header = json.loads(first)
+    del header["options"]["release"]
+    Path("old.ndjson").write_text("\n".join([json.dumps(header), *events, ""]))
+    [replayed] = results("replay old.ndjson")
+    assert (replayed["verdict"], replayed["release"]) == ("holds", MIXED.label)
+
+
+@pytest.mark.parametrize(("version", "release"), [("v1.34.3", "1.34"), ("v1.29.1", "1.36")])
+def test_recorded_responses_are_compared_with_their_own_release(results, version, release):
+    header = {"format": "kubernetes-answers", "version": 1, "of": "api", "kubernetes": version}
+    Path("api.ndjson").write_text(json.dumps(header) + "\n")
+    assert [results(f"check api.ndjson {option}")[0]["release"] for option in ("", "--release 1.35")] == [release, "1.35"]
 
 
 @pytest.mark.long
@@ -147,6 +188,8 @@ def test_a_served_run_is_checked_in_its_release(results):
 def test_a_plan_gives_its_release_to_the_cluster():
     Path("plan.yaml").write_text(f"{STEPS}release: 1.35")
     assert read_plan("plan.yaml").make_operator(["true"]).release is Release.V1_35
+    Path("plan.yaml").write_text(STEPS)
+    assert read_plan("plan.yaml").make_operator(["true"]).release is Release.V1_36
 
 
 def test_envtest_has_the_version_and_the_gates_of_its_release(run):

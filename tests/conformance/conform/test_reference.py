@@ -15,7 +15,7 @@ from kubeproof.conformance.systems.kubernetes.explain.budget import Budget
 from kubeproof.conformance.systems.kubernetes.explain.journal import POSTPONED, list_calls
 from kubeproof.impl.client.candidate import Candidate
 from kubeproof.impl.node import Kubelet
-from kubeproof.impl.release import SUPPORTED, Release
+from kubeproof.impl.release import DEFAULT_RELEASE, SUPPORTED, Release
 from tests.conformance.conform.reference_runs import patch, run, workload
 from tests.conformance.operators.violated_rules import find_violated_rules
 from tests.internal_errors import PLANTED
@@ -89,7 +89,7 @@ def test_the_reference_gets_the_timers_of_the_real_node_controller():
 
 
 def explain(record, custom=(), *, is_modelled=True):
-    return explain_record(record, Release.MIXED, custom, is_modelled=is_modelled)
+    return explain_record(record, DEFAULT_RELEASE, custom, is_modelled=is_modelled)
 
 
 def plant_another_image(record):
@@ -159,6 +159,8 @@ def test_only_a_known_release_with_its_default_features_is_modelled(version, fla
 @pytest.mark.parametrize(
     ("selected", "version", "release"),
     [
+        (None, None, "1.36"),
+        (None, "v1.34.3", "1.34"),
         ("mixed", None, "mixed"),
         ("mixed", "v1.29.4", "1.34"),
         ("mixed", "v1.36.0-eks-1", "1.36"),
@@ -167,7 +169,7 @@ def test_only_a_known_release_with_its_default_features_is_modelled(version, fla
     ],
 )
 def test_a_component_is_compared_with_its_own_release_unless_one_is_selected(selected, version, release):
-    assert choose_release(Release(selected), version) == release
+    assert choose_release(selected and Release(selected), version) == release
 
 
 @pytest.mark.long
@@ -190,7 +192,7 @@ def test_the_late_write_of_a_paused_leader_continues_its_sync():
     cron_job = {"apiVersion": "batch/v1", "kind": "CronJob", "metadata": {"name": "backup"}, "spec": spec}
     plan = json.dumps({"replaces": "cronjob-controller", "nodes": 1, "steps": [{"create": cron_job}, {"wait": 3}]})
     _, record, _ = run(plan, Fault("pause", 2, Point(2, "update", "cronjobs.batch/status", "*", 1)))
-    assert POSTPONED in [call.code for call in list_calls(record.journal, Release.MIXED)]
+    assert POSTPONED in [call.code for call in list_calls(record.journal, DEFAULT_RELEASE)]
     assert EXPLAINED not in find_violated_rules(explain(record)[0])
 
 

@@ -68,6 +68,8 @@ class Decoder:
     is_strict: bool = True
     """Whether an unknown field in a manifest is an error, as it is for `kubectl apply`. In a saved object it never is."""
     release: Release = MIXED
+    is_release_known: bool = False
+    """Whether the user's cluster is known to have that release."""
     ignored: Counter[str] = field(default_factory=Counter)
     """Custom resources, webhooks and admission policies, by kind."""
     given: list[tuple[Ref, Manifest]] = field(default_factory=list)

@@ -25,7 +25,7 @@ from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.names import explain_unknown_value
 from kubeproof.conformance.run.progress import show_position
-from kubeproof.conformance.run.releases import read_release
+from kubeproof.conformance.run.releases import read_named_release, read_release
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
 from kubeproof.conformance.systems.kubernetes.inputs.applications import Application
 from kubeproof.conformance.systems.kubernetes.inputs.charts import Incomplete, Unavailable
@@ -398,7 +398,7 @@ def read_application(
         unscaled=application.unscaled,
         needs_workload=needs_workload,
         formerly_unscaled=old.unscaled if old else (),
-        release=read_release(settings.release),
+        release=read_named_release(settings.release),
     )
     skipped = [f"files that are no manifests: {name_some(application.skipped)}"] if application.skipped else []
     if application.undeployed:

@@ -16,7 +16,7 @@ from dataclasses import dataclass, field, replace
 
 from kubeproof.conformance.run.gaps import Gap
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.releases import read_release
+from kubeproof.conformance.run.releases import is_real, read_release
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs import admission, dumps, environment
 from kubeproof.conformance.systems.kubernetes.inputs.applications import Application
@@ -67,7 +67,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.settings import Settings
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, make_ref
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count, join_with_and
 from kubeproof.impl.apiserver.label_selectors import selector_of
-from kubeproof.impl.release import MIXED, Release
+from kubeproof.impl.release import DEFAULT_RELEASE, Release
 
 NAMED_MAX = 5
 PLACEMENT_KINDS = ("Pod", "ReplicaSet", "ControllerRevision", "PersistentVolume", "CSINode", "VolumeAttachment")
@@ -167,7 +167,7 @@ def read_inputs(
     resources: Collection[str] = (),
     is_strict: bool = True,
     kinds: Sequence[Description] = (),
-    release: Release = MIXED,
+    release: Release | None = None,
     deployer: Deployer | None = None,
     unscaled: Collection[Ref] = (),
     formerly_unscaled: Collection[Ref] = (),
@@ -180,7 +180,9 @@ def read_inputs(
     """
     if [*paths, *deployed].count("-") > 1:
         raise InvalidInput("-", None, "expected standard input only once")
-    decoder = Decoder((*DECISIVE, *WEBHOOKS.values(), *resources), is_strict, release)
+    is_release_known = is_real(release)
+    release = release or DEFAULT_RELEASE
+    decoder = Decoder((*DECISIVE, *WEBHOOKS.values(), *resources), is_strict, release, is_release_known)
     old_decoder = Decoder(decoder.resources, is_strict=False, release=release)
     before = expand(old_decoder.decode_all(read_manifests(deployed, limits), namespace), old_decoder, kinds)
     expansion = expand(decoder.decode_all(read_manifests(paths, limits), namespace), decoder, kinds)
@@ -229,10 +231,10 @@ def read_inputs(
     if not has_workloads:
         policies = [found for found in new if found.kind.name in POLICY_KINDS]
         left_out += [LeftOut(found.ref, found.origin, "its workloads are not in this application") for found in policies]
-    if release is not MIXED:
+    if is_release_known:
         validate_unread(decoder, limits)
-        left_out += find_unmodelled(decoder)
-        left_out += find_unmodelled(old_decoder)
+    left_out += find_unmodelled(decoder)
+    left_out += find_unmodelled(old_decoder)
     limits.check()
     if has_workloads and not has_nodes:
         machines, sentences = generate_nodes(nodes, [*find_demanding(old, new)])

@@ -1,7 +1,7 @@
-"""What `kubeproof manifests` checks only for a selected release, since `holds` then speaks of a real cluster.
+"""What `kubeproof manifests` checks for a real release, since `holds` then speaks of a real cluster.
 
-`validate_unread` sends the objects that decide nothing about pods to the API server too. `find_unmodelled` finds the features
-that this release treats differently from the reference. They make the verdict `unknown` (`left_out`).
+`validate_unread` sends the objects that decide nothing about pods to the API server too, if the user has named the release.
+`find_unmodelled` finds the features that it treats differently from the reference. They make the verdict `unknown` (`left_out`).
 """
 
 from __future__ import annotations

@@ -22,7 +22,7 @@ from kubeproof.conformance.systems.kubernetes.model.failover import model
 from kubeproof.conformance.systems.kubernetes.model.failover.faults import PAUSE, read_faults
 from kubeproof.conformance.systems.kubernetes.model.failover.given import Activity
 from kubeproof.conformance.systems.kubernetes.shrinking.owners import UserWorkload, omit_names
-from kubeproof.impl.release import MIXED, Release
+from kubeproof.impl.release import DEFAULT_RELEASE, Release
 
 STATES_MAX = 1_200
 SHARED_STATES = 24_000
@@ -44,7 +44,7 @@ class ReachedHazard(NamedTuple):
         """Return the command that prints its steps."""
         ref = self.owner.ref
         workload = "/".join([ref.kind.lower(), ref.name, self.activity])
-        options = [] if release is MIXED else ["--release", release.value]
+        options = [] if release is DEFAULT_RELEASE else ["--release", release.value]
         settings = [f"workload={workload}", f"replicas={self.replicas}", f"fault={self.fault}"]
         return shlex.join(["kubeproof", "explore", "failover", *files, "-v", *options, "--set", *settings])
 

@@ -70,6 +70,9 @@ def make_cluster_plan(
         if unknown := sorted({*given} - {*known}):
             raise InvalidInput(where, None, f"unknown: {', '.join(unknown)} (known: {', '.join(known)})")
     chosen = tuple(name for name in FAULTS if name in names)
+    # Bugs are injected into the fenced mix, since many of them cause only what a former leader can cause anyway.
+    if release is None and bugs:
+        release = MIXED
     return Plan(masters, nodes, seed, chosen, topology, tuple(sorted(bugs)), tuple(sorted({*workload})), read_release(release))
 
 

@@ -46,7 +46,7 @@ from kubeproof.impl.control_plane.people import People
 from kubeproof.impl.control_plane.program import Component
 from kubeproof.impl.control_plane.users import Users
 from kubeproof.impl.control_plane.workloads import WORKLOADS
-from kubeproof.impl.release import MIXED, Behaviour
+from kubeproof.impl.release import Behaviour
 from kubeproof.impl.sim.world import World
 
 START_S = 5
@@ -82,9 +82,6 @@ def simulate(
     limits: Limits | None = None,
 ) -> Result:
     """Simulate a cluster and check it. The Run is written to `out`; a violation is always kept. Raises InvalidInput."""
-    # Bugs are injected into the fenced mix, since many of them cause only what a former leader can cause anyway.
-    if release is None and not bug:
-        release = MIXED.api
     plan = make_cluster_plan(masters, nodes, seed, faults, topology, bug, workload, release=release)
     parameters = SimulationDetails(**plan._asdict() | {"release": plan.release.label})
     return run_simulation("cluster", parameters, partial(run_into, plan), out, limits)

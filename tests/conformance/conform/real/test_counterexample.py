@@ -27,7 +27,7 @@ def test_the_model_supplies_the_data_that_an_earlier_run_lacks(tmp_path):
 
 
 def test_a_component_need_not_end_its_sync_with_a_status_that_conflicts(tmp_path):
-    last = read(tmp_path, find_lines("repeated_work", "workload=job", "fault=none")).steps[-1]
+    last = read(tmp_path, find_lines("repeated_work", "workload=job", "fault=none", "release=1.34")).steps[-1]
     assert [request.code for request in last.data.requests] == [201, 409]
     assert [request.code for request in last.writes] == [201]
 

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator
 from functools import partial
+from itertools import chain
 from typing import Any
 
 import msgspec
@@ -17,7 +18,7 @@ from kubeproof.conformance.run.format import Checker, Format, Reader
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.run import make_run_format
 from kubeproof.conformance.run.verdict import shortened
-from kubeproof.impl.release import MIXED, Release
+from kubeproof.impl.release import DEFAULT_RELEASE, Release
 
 NAME = "kubernetes-answers"
 BEGINS = '"format":"kubernetes-answers" (recorded answers of Kubernetes)'
@@ -41,23 +42,37 @@ def make_header_matcher(component: str) -> Callable[[bytes], bool]:
     return lambda line: (header := _parse_header(line)).format == NAME and header.of == component
 
 
-def describe_version_mismatch(line: bytes, release: Release = MIXED) -> str:
+def _find_release(line: bytes) -> Release:
+    """Return the release that a header names, or the default if that is not supported."""
+    try:
+        return Release.parse(_parse_header(line).kubernetes)
+    except ValueError:
+        return DEFAULT_RELEASE
+
+
+def describe_version_mismatch(line: bytes, release: Release | None = None) -> str:
     """Return a note if the recording is of another Kubernetes version, whose fields and defaults may differ legitimately."""
     recorded = str(_parse_header(line).kubernetes or "")
-    minor = f"v{release.api}"
+    minor = f"v{(release or _find_release(line)).api}"
     if not recorded or f"{recorded}.".startswith(f"{minor}."):
         return ""
     return f"the responses are those of Kubernetes {shortened(recorded)}, the reference gives those of {minor}"
 
 
 def make_answers_format(
-    part: str, open_: Callable[[str, Iterator[bytes], Limits, Release], tuple[Reader, Checker]], release: Release = MIXED
+    part: str, open_: Callable[[str, Iterator[bytes], Limits, Release], tuple[Reader, Checker]], release: Release | None = None
 ) -> Format:
-    """Return the format of a component's recorded responses, which are compared with the reference of a release."""
+    """Return the format of a component's recorded responses, which are compared with a release: by default, their own."""
+
+    def open_recording(path: str, blocks: Iterator[bytes], limits: Limits) -> tuple[Reader, Checker]:
+        first = next(blocks, b"")
+        header = first.lstrip().partition(b"\n")[0]
+        return open_(path, chain([first], blocks), limits, release or _find_release(header))
+
     return Format(
         NAME,
         make_header_matcher(part),
-        lambda path, blocks, limits: open_(path, blocks, limits, release),
+        open_recording,
         BEGINS,
         remark=partial(describe_version_mismatch, release=release),
         with_release=partial(make_answers_format, part, open_),

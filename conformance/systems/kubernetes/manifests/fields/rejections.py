@@ -24,7 +24,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.risks import OBJECTS_ACC
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref
 from kubeproof.impl.apiserver.alone import Alone
 from kubeproof.impl.apiserver.schema import repeated_keys
-from kubeproof.impl.release import MIXED, Release
+from kubeproof.impl.release import Release
 
 VALIDATED = BY_RESOURCE.keys() - {"customresourcedefinitions"}
 """Definitions are generated, and so large that only `--release` validates them."""
@@ -59,7 +59,7 @@ def find_rejections(old: AppVersion | None, new: AppVersion, deployer: Deployer,
 def _report_defects(server: Alone, decoder: Decoder, ref: Ref, manifest: Manifest) -> Iterator[Risk]:
     """Yield a risk for each rejected field. It never quotes a Secret."""
     certain = defects = _list_defects(server, decoder, ref, manifest)
-    if defects and decoder.release is MIXED:
+    if defects and not decoder.is_release_known:
         certain = _list_defects(admission.start_server(Release.V1_34), decoder, ref, manifest)
     for defect in defects:
         file, line, problem = defect.error.args

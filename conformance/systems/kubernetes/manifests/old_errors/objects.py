@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator, Sequence
 from dataclasses import replace
 
-from kubeproof.conformance.run.releases import read_release
+from kubeproof.conformance.run.releases import is_real, read_named_release, read_release
 from kubeproof.conformance.systems.kubernetes.inputs import admission
 from kubeproof.conformance.systems.kubernetes.inputs.applications import Application
 from kubeproof.conformance.systems.kubernetes.inputs.custom import LeftOut, expand
@@ -23,7 +23,6 @@ from kubeproof.conformance.systems.kubernetes.manifests.old_errors.proposal impo
 from kubeproof.conformance.systems.kubernetes.manifests.releases import VALIDATED
 from kubeproof.conformance.systems.kubernetes.manifests.risks import OBJECTS_ACCEPTED
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
-from kubeproof.impl.release import MIXED
 
 DECISIVE_KINDS = {BY_RESOURCE[resource].name for resource in DECISIVE} | WEBHOOKS.keys()
 
@@ -68,7 +67,8 @@ class _Mender:
         self._release = read_release(proposal.settings.release)
         self._server = admission.start_server(self._release)
         # Without a release, the errors of other kinds are facts of the review.
-        self._resources = (*DECISIVE, *WEBHOOKS.values()) if self._release is MIXED else VALIDATED
+        is_release_known = is_real(read_named_release(proposal.settings.release))
+        self._resources = VALIDATED if is_release_known else (*DECISIVE, *WEBHOOKS.values())
         self._kinds = {BY_RESOURCE[resource].name for resource in self._resources}
         self._old = _index(proposal.old)
         self._new = _index(proposal.new)

@@ -20,7 +20,9 @@ def run(row: BugReproduction, *, has_bug: bool = True) -> Outcome:
     """Simulate the cluster of a row, with its bug or without."""
     faults, workload = ([name for name in names.split(",") if name] for names in (row.faults, row.workload))
     bugs = [row.bug] if has_bug else []
-    return run_into(make_cluster_plan(row.masters, NODES, row.seed, faults, bugs=bugs, workload=workload), Limits(), None)
+    return run_into(
+        make_cluster_plan(row.masters, NODES, row.seed, faults, bugs=bugs, workload=workload, release="mixed"), Limits(), None
+    )
 
 
 def search(last: int, bug: str, faults: str, workload: str = "", masters: int = 3) -> BugReproduction | None:

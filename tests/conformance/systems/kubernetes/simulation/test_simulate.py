@@ -18,7 +18,7 @@ OWN_FAULTS = "late_events", "late_server", "quick_restart", "crash", "restart", 
 
 
 def run(seed: int, topology: str = "stacked", nodes: int = 10) -> Outcome:
-    return run_into(make_cluster_plan(3, nodes, seed, ["all"], topology), Limits(), None)
+    return run_into(make_cluster_plan(3, nodes, seed, ["all"], topology, release="mixed"), Limits(), None)
 
 
 @pytest.mark.long
@@ -52,7 +52,9 @@ def test_many_clusters_are_safe_and_come_to_rest(first: int) -> None:
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", range(1, 51))
 def test_clusters_come_to_rest_with_all_workloads(seed: int) -> None:
-    outcome = run_into(make_cluster_plan(nodes=8, seed=seed, faults=OWN_FAULTS, workload=WORKLOADS), Limits(), None)
+    outcome = run_into(
+        make_cluster_plan(nodes=8, seed=seed, faults=OWN_FAULTS, workload=WORKLOADS, release="mixed"), Limits(), None
+    )
     assert outcome.verdict is Verdict.HOLDS, outcome
 
 
