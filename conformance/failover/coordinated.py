@@ -7,13 +7,13 @@ the leader. And an election that is disturbed may never end: docs/coordinated-el
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
-from functools import cached_property
+from functools import cache, cached_property
 from math import floor, inf
 from typing import NamedTuple
 
 from kubeproof.conformance.failover.faults import PAST_S, Fault, Manner
 from kubeproof.conformance.failover.periods import Period, finish_work, format_seconds, unite
-from kubeproof.conformance.failover.records import ETCD, Process
+from kubeproof.conformance.failover.records import ENDPOINT, ETCD, Process
 from kubeproof.conformance.failover.servers import (
     LATENCY_S,
     STALL_NOTICED_S,
@@ -21,17 +21,91 @@ from kubeproof.conformance.failover.servers import (
     add_back_off,
     bound_retransmission,
 )
+from kubeproof.conformance.failover.steps import Action
+from kubeproof.conformance.failover.versions import parse_version
 from kubeproof.conformance.systems.election.coordinated_time import GATE, GRANT_S, VOTE_S, compute_election_time, compute_expiry
-from kubeproof.conformance.systems.election.failover_time import ZERO, compute_step_down_time, compute_takeover_time
+from kubeproof.conformance.systems.election.failover_time import ZERO, Timing, compute_step_down_time, compute_takeover_time
 from kubeproof.impl.control_plane.cluster import API_SERVER
 
+ON_THE_WAY = (ENDPOINT, API_SERVER, ETCD)
+"""The components through which a request passes."""
 STALL = f"with {GATE}, a new holder whose first update of the Lease is lost never retries, and no other is elected"
+
+
+class Seconds(NamedTuple):
+    """What follows from the timing of an elector."""
+
+    retry: float
+    """From the end of an outage to the next renewal."""
+    survived: float
+    """The longest outage after which a leader has time for another attempt, even if it has lost a request."""
+    exit: float
+    election: float
+    classic_takeover: float
+    earliest_expiry: float
+    expiry_after_crash: float
+    expiry_after_outage: float
+
+
+@cache
+def _compute_seconds(timing: Timing) -> Seconds:
+    exit_s = compute_step_down_time(timing).last
+    return Seconds(
+        retry=float(timing.request_timeout + timing.retry_period) + LATENCY_S,
+        survived=float(timing.renew_deadline - max(timing.request_timeout, timing.retry_period)) - LATENCY_S,
+        exit=float(exit_s),
+        election=float(compute_election_time(timing)) + LATENCY_S,
+        classic_takeover=float(compute_takeover_time(timing).last) + LATENCY_S,
+        earliest_expiry=float(floor(timing.lease_duration) - timing.retry_period),
+        expiry_after_crash=float(compute_expiry(timing, ZERO)),
+        expiry_after_outage=float(compute_expiry(timing, exit_s)),
+    )
+
+
+class Candidate:
+    """The replica on one machine, with the `outages` in which it may reach no API server."""
+
+    def __init__(self, bounds: ServerBounds, process: Process, outages: list[Period]) -> None:
+        self.process = process
+        self.outages = outages
+        self.seconds = _compute_seconds(process.timers.election)
+        self.faults = bounds.list_faults(process.host, process.component)
+        self.exits = [fault for fault in self.faults if fault.manner.ends_processes]
+        cause = f"no other {process.component} can take over"
+        own = [Period(fault.start, fault.end + bound_retransmission(fault) + LATENCY_S, cause) for fault in self.faults]
+        self.absences = unite([*outages, *own])
+        """The periods in which it may not run, or reach no API server."""
+        cut = [Period(fault.start, fault.end, cause) for fault in self.faults if fault not in self.exits]
+        cut += [outage for outage in outages if outage.length > bounds.election_s + STALL_NOTICED_S]
+        self.silences = unite([*self.absences, *map(add_back_off, cut)])
+        """The periods in which it may miss a ping. That comes through a watch, which outlasts an election of etcd."""
+        self._schedule = bounds.schedule
+
+    def find_minor(self, time: float) -> int | None:
+        """Return its minor version at a time, after the steps of maintenance until then."""
+        minor = self.process.minor
+        for step in [fault.step for fault in self._schedule if fault.step and fault.start <= time]:
+            if (
+                step.action is Action.SET_VERSION
+                and step.host == self.process.host
+                and step.component in (None, self.process.component)
+            ):
+                minor = parse_version(step.value).minor
+        return minor
+
+    def is_ended(self, time: float) -> bool:
+        """Whether no process runs at a time."""
+        return any(fault.start <= time < fault.end for fault in self.exits)
+
+    def stays(self, time: float) -> bool:
+        """Whether the process that runs at a time never exits, and reaches the API in the end."""
+        return all(fault.end <= time for fault in self.exits) and all(period.end < inf for period in self.absences)
 
 
 class Election(NamedTuple):
     """The `period` without a leader after one has failed, and the earliest time at which the controller names another."""
 
-    leader: Process
+    leader: Candidate
     period: Period
     earliest: float
     is_certain: bool
@@ -47,7 +121,7 @@ class CoordinatedBounds:
 
     def __init__(self, bounds: ServerBounds, component: str, bound_route: Callable[[Process], list[Period]]) -> None:
         self._bounds = bounds
-        self._routes = {process: bound_route(process) for process in bounds.plane.list_running(component)}
+        self._candidates = [Candidate(bounds, process, bound_route(process)) for process in bounds.plane.list_running(component)]
         self._servers = [server for server in bounds.plane.list_running(API_SERVER) if server.timers.is_coordinated]
 
     def bound_vacancies(self) -> Iterator[Period]:
@@ -55,8 +129,10 @@ class CoordinatedBounds:
         if not self._servers:
             yield Period(PAST_S, inf, f"its candidates wait to be elected, but no API server has the feature gate {GATE}")
             return
-        for process, outages in self._routes.items():
-            yield from (outage.extend(_bound_retry(process)) for outage in outages if _survives(process, outage))
+        for leader in self._candidates:
+            yield from (
+                outage.extend(leader.seconds.retry) for outage in leader.outages if outage.length <= leader.seconds.survived
+            )
         for election in self._elections:
             yield Period(election.period.start, inf, STALL) if self._stalls(election) else election.period
 
@@ -70,32 +146,30 @@ class CoordinatedBounds:
     @cached_property
     def _elections(self) -> list[Election]:
         elections = []
-        for leader, outages in self._routes.items():
-            for fault in self._list_faults(leader):
+        for leader in self._candidates:
+            for fault in leader.faults:
                 elections.append(self._elect(leader, Period(fault.start, fault.end), fault.manner))
-            for outage in outages:
-                if not _survives(leader, outage) and not self._is_ended(leader, outage.start):
+            for outage in leader.outages:
+                if outage.length > leader.seconds.survived and not leader.is_ended(outage.start):
                     elections.append(self._elect(leader, outage))
         elections = [election for election in elections if election.period.end >= 0]
-        return [*elections, *[deposition for process in self._routes for deposition in self._depose(process, elections)]]
+        return [*elections, *[deposition for better in self._candidates for deposition in self._depose(better, elections)]]
 
-    def _elect(self, leader: Process, outage: Period, manner: Manner | None = None) -> Election:
+    def _elect(self, leader: Candidate, outage: Period, manner: Manner | None = None) -> Election:
         """Return the election after an outage of the leader, with the `manner` of the fault if it hits the process itself."""
-        timing = leader.timers.election
+        timing = leader.process.timers.election
         has_ended = manner is not None and manner.ends_processes
-        exit_s = ZERO if has_ended else compute_step_down_time(timing).last
-        expiry = outage.start + float(compute_expiry(timing, exit_s))
-        seconds = max(float(compute_election_time(process.timers.election)) for process in self._routes) + LATENCY_S
+        expiry = outage.start + (leader.seconds.expiry_after_crash if has_ended else leader.seconds.expiry_after_outage)
+        seconds = max(candidate.seconds.election for candidate in self._candidates)
         works = []
-        for successor in self._routes:
-            obstacles = [*self._without_controller, *self._bound_silence(successor)]
+        for successor in self._candidates:
             # Whoever has been leader during an outage exits, and competes again only after its restart.
-            starts = [period.start for period in self._routes[successor] if period.start < outage.start]
+            starts = [period.start for period in successor.outages if period.start < outage.start]
             if successor is leader and not has_ended:
                 starts.append(outage.start)
-            restart_s = float(compute_step_down_time(successor.timers.election).last) + self._bounds.plane.durations.restart
-            obstacles += [Period(start, start + restart_s + LATENCY_S, outage.cause) for start in starts]
-            works.append(finish_work(expiry, seconds, obstacles))
+            restart_s = successor.seconds.exit + self._bounds.plane.durations.restart + LATENCY_S
+            restarts = [Period(start, start + restart_s, outage.cause) for start in starts]
+            works.append(finish_work(expiry, seconds, [*self._without_controller, *successor.silences, *restarts]))
         _, end, cause = min(works, key=lambda work: work.end)
         if end < inf:
             lease = format_seconds(float(timing.lease_duration))
@@ -103,67 +177,76 @@ class CoordinatedBounds:
             cause = "; then ".join(filter(None, (cause, wait)))
         earliest = outage.start
         if not (manner is Manner.GRACEFUL and timing.release_on_cancel):
-            earliest += floor(timing.lease_duration) - float(timing.retry_period)
-        is_certain = has_ended or outage.end == inf or (manner is not None and outage.length > exit_s)
+            earliest += leader.seconds.earliest_expiry
+        is_certain = has_ended or outage.end == inf or (manner is not None and outage.length > leader.seconds.exit)
         return Election(leader, Period(outage.start, end, cause), earliest, is_certain)
 
-    def _depose(self, better: Process, elections: list[Election]) -> Iterator[Election]:
-        """Yield the elections that a candidate can cause when it responds again, after it has missed one."""
-        for silence in self._bound_silence(better):
-            missed = [
-                election
-                for election in elections
-                if silence.start <= election.period.end and (election.earliest < silence.end or self._is_older(better))
-            ]
-            if silence.end == inf or not any(self._may_outrank(better, election, silence.end) for election in missed):
+    def _depose(self, better: Candidate, elections: list[Election]) -> Iterator[Election]:
+        """Yield the elections that a candidate can cause when it starts, or responds again after it has missed one."""
+        cause = f"with {GATE}, {better.process.component} on {better.process.host} can depose a healthy leader when it returns"
+        for start, end, _ in better.silences:
+            if not 0 <= end < inf:
+                continue
+            missed = [election for election in elections if start <= election.period.end and election.earliest < end]
+            starts_older = any(start <= fault.end <= end for fault in better.exits) and self._is_older(better, end)
+            if not starts_older and not any(self._may_outrank(better, election, end) for election in missed):
                 continue
             # It can respond as soon as a fault has ended, or at any time if none does.
-            start = min(
-                (fault.end for fault in self._bounds.schedule if silence.start < fault.end <= silence.end), default=silence.start
-            )
-            cause = f"with {GATE}, {better.component} on {better.host} can depose a healthy leader when it returns"
-            for leader in self._routes:
+            faults = [fault for fault in (*self._bounds.schedule, *better.faults) if fault.step is None]
+            first = min((fault.end for fault in faults if start < fault.end <= end), default=start)
+            for leader in self._candidates:
                 if leader is not better:
-                    latest = self._elect(leader, Period(silence.end + VOTE_S, silence.end + VOTE_S))
-                    yield latest._replace(period=Period(start, latest.period.end, cause), earliest=start)
+                    latest = self._elect(leader, Period(end + VOTE_S, end + VOTE_S))
+                    yield latest._replace(period=Period(first, latest.period.end, cause), earliest=first)
 
-    def _may_outrank(self, process: Process, missed: Election, time: float) -> bool:
+    def _may_outrank(self, candidate: Candidate, missed: Election, time: float) -> bool:
         """Whether it may be better than the winner of an election. Among equal versions, the oldest process is the best."""
-        if self._is_older(process):
-            return True
-        has_restarted = any(missed.period.start <= fault.end <= time for fault in self._list_exits(process))
-        return process is not missed.leader and not has_restarted
+        has_restarted = any(missed.period.start <= fault.end <= time for fault in candidate.exits)
+        return (candidate is not missed.leader and not has_restarted) or self._is_older(candidate, time)
 
-    def _is_older(self, process: Process) -> bool:
-        return any(process.minor and other.minor and process.minor < other.minor for other in self._routes)
+    def _is_older(self, candidate: Candidate, time: float) -> bool:
+        own = candidate.find_minor(time)
+        return own is not None and any(own < (other.find_minor(time) or 0) for other in self._candidates)
+
+    def _list_disturbances(self, candidate: Candidate, election: Election) -> list[Fault]:
+        """Return the further faults during an election that can fail a request of a candidate which keeps running."""
+        plane = self._bounds.plane
+        return [
+            fault
+            for fault in self._bounds.schedule
+            if election.covers(fault.start) and candidate.stays(fault.start)
+            if fault in candidate.faults or any(fault.hits(host, name) for name in ON_THE_WAY for host in plane.list_hosts(name))
+        ]
 
     def _stalls(self, election: Election) -> bool:
         """Whether a later fault can lose the first update of a holder that remains the best candidate."""
         if not election.is_certain or election.period.end == inf:
             return False
-        abrupt = {fault.start for fault in self._bounds.schedule if fault.manner not in (Manner.GRACEFUL, Manner.PLANNED)}
-        for holder in self._routes:
-            others = [self._bound_absences(other) for other in self._routes if other is not holder]
+        for holder in self._candidates:
+            others = [other for other in self._candidates if other is not holder]
             if holder is election.leader and others:
                 continue
-            for start, end, _ in self._bound_absences(holder):
-                if start in abrupt and election.covers(start) and self._stays(holder, start):
-                    # A holder that misses its ping is replaced, if there is another candidate.
-                    vote = start + GRANT_S + VOTE_S
-                    if end <= vote or all(any(own.start <= vote < own.end for own in absences) for absences in others):
-                        return True
+            abrupt = {fault.start for fault in self._list_disturbances(holder, election) if fault.manner is not Manner.GRACEFUL}
+            for start, end, _ in holder.absences:
+                # A holder that misses its ping is replaced, if there is another candidate.
+                vote = start + GRANT_S + VOTE_S
+                if start in abrupt and (end < vote or all(_includes(other.absences, vote) for other in others)):
+                    return True
         return False
 
     def _may_stall(self, election: Election) -> bool:
         """Whether a request of this election can fail, or a preferred holder can exit."""
         bounds = self._bounds
-        times = [fault.start for fault in bounds.schedule if election.covers(fault.start) and not fault.creates]
-        for process, outages in self._routes.items():
-            for time in times:
-                if self._stays(process, time) and any(outage.start <= time < outage.end for outage in outages):
-                    return True
-                has_returned = any(own.start < time and election.earliest < own.end for own in self._bound_silence(process))
-                if has_returned and self._is_ended(process, time) and self._may_outrank(process, election, time):
+        # The controller does not retry a write that fails in an outage which it survives.
+        brief = [own for server in self._servers for own in bounds.storage[server.host] if own.length <= VOTE_S]
+        for candidate in self._candidates:
+            if any(
+                _includes([*candidate.absences, *brief], fault.start) for fault in self._list_disturbances(candidate, election)
+            ):
+                return True
+            for time in [fault.start for fault in candidate.exits if election.covers(fault.start)]:
+                has_returned = any(own.start < time and election.earliest < own.end for own in candidate.silences)
+                if has_returned and self._may_outrank(candidate, election, time):
                     return True
         # An API server with several members loses only some requests, so a read can succeed and the next write fail.
         return any(
@@ -179,53 +262,18 @@ class CoordinatedBounds:
     @cached_property
     def _without_controller(self) -> list[Period]:
         """The periods in which no API server may run the election controller. Any of them may have its Lease."""
-        outages = {server: self._bounds.bound_server(server.host) for server in self._servers}
-        seconds = max((float(compute_takeover_time(server.timers.election).last) for server in outages), default=0.0) + LATENCY_S
+        servers = [Candidate(self._bounds, server, self._bounds.bound_server(server.host)) for server in self._servers]
         periods = []
-        for server, own in outages.items():
-            for outage in own:
-                is_hit = any(outage.start <= fault.start <= outage.end for fault in self._list_exits(server))
+        for server in servers:
+            seconds = max(other.seconds.classic_takeover for other in servers)
+            for outage in server.outages:
                 end = outage.end
-                if is_hit or not _survives(server, outage):
-                    end = min(finish_work(outage.start, seconds, obstacles).end for obstacles in outages.values())
+                if outage.length > server.seconds.survived or any(outage.start <= own.start <= end for own in server.exits):
+                    end = min(finish_work(outage.start, seconds, other.outages).end for other in servers)
                 cause = outage.cause if end == inf else "an API server may first have to take over the election controller"
                 periods.append(Period(outage.start, end, cause))
-        return periods
-
-    def _bound_absences(self, process: Process) -> list[Period]:
-        """Return the periods in which a candidate may not run, or reach no API server."""
-        cause = f"no other {process.component} can take over"
-        faults = self._list_faults(process)
-        own = [Period(fault.start, fault.end + bound_retransmission(fault) + LATENCY_S, cause) for fault in faults]
-        return unite([*self._routes[process], *own])
-
-    def _bound_silence(self, process: Process) -> list[Period]:
-        """Return the periods in which a candidate may not respond to a ping, which reaches it through a watch."""
-        cut = [Period(fault.start, fault.end) for fault in self._list_faults(process) if not fault.manner.ends_processes]
-        # A watch outlasts an election of etcd.
-        cut += [outage for outage in self._routes[process] if outage.length > self._bounds.election_s + STALL_NOTICED_S]
-        return unite([*self._bound_absences(process), *map(add_back_off, cut)])
-
-    def _list_faults(self, process: Process) -> list[Fault]:
-        return self._bounds.list_faults(process.host, process.component)
-
-    def _list_exits(self, process: Process) -> list[Fault]:
-        return [fault for fault in self._list_faults(process) if fault.manner.ends_processes]
-
-    def _is_ended(self, process: Process, time: float) -> bool:
-        return any(fault.start <= time < fault.end for fault in self._list_exits(process))
-
-    def _stays(self, process: Process, time: float) -> bool:
-        """Whether the process that runs at a time never exits, and reaches the API in the end."""
-        exits = any(time < fault.end for fault in self._list_exits(process))
-        return not exits and all(period.end < inf for period in self._bound_absences(process))
+        return unite(periods)
 
 
-def _bound_retry(process: Process) -> float:
-    return float(process.timers.election.request_timeout + process.timers.election.retry_period) + LATENCY_S
-
-
-def _survives(leader: Process, outage: Period) -> bool:
-    """Whether a leader has time for another attempt: after the outage, and after the timeout of a request that it has lost."""
-    timing = leader.timers.election
-    return outage.length + float(max(timing.request_timeout, timing.retry_period)) + LATENCY_S <= timing.renew_deadline
+def _includes(periods: list[Period], time: float) -> bool:
+    return any(period.start <= time < period.end for period in periods)

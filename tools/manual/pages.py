@@ -36,7 +36,7 @@ from tools.manual.markdown import code, table
 
 DOCS = Path(__file__).parents[2] / "docs"
 GENERATED = re.compile(r"(<!-- table: ([\w -]+) -->\n).*?(<!-- end -->)", re.DOTALL)
-EXPLORED = ("raft", "election", "store", "watch", "lease", "etcd", "backup", "monitored")
+EXPLORED = ("raft", "election", "coordinated-election", "store", "watch", "lease", "etcd", "backup", "monitored")
 
 
 _specifications = cache(specifications.pages)

@@ -8,3 +8,5 @@ options:
 expected: holds
 forbid: [leaderless_after_lost_write, leaderless_with_preferred_holder, election_stalled]
 refines: [coordinated_election]
+distinct:
+  - {size: {}, states: 5709}

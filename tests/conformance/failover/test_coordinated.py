@@ -85,6 +85,19 @@ def test_an_older_candidate_deposes_the_leader_when_it_returns(tmp_path):
     assert "can depose a healthy leader" in second.cause
 
 
+@pytest.mark.parametrize(("version", "outages"), [("1.33", 2), ("1.35", 1)])
+def test_a_rollback_deposes_the_leader_and_an_upgrade_does_not(tmp_path, version, outages):
+    story = [CRASH | {"for": 200}, {"at": 100, "set-version": f"{SCHEDULER} on cp-1", "to": version}]
+    assert len(bound(read(tmp_path, flags=FLAGS, story=story)).periods) == outages
+
+
+@pytest.mark.parametrize("unrelated", ["worker-1", f"{MANAGER} on cp-2"])
+def test_an_unrelated_fault_does_not_disturb_an_election(tmp_path, unrelated):
+    outage = bound(read(tmp_path, flags=FLAGS, story=[{"at": 0, "crash": "etcd on cp-1"}, {"at": 14, "lose": unrelated}]))
+    assert outage.worst.end < inf
+    assert not outage.doubt
+
+
 def test_a_preferred_holder_that_exits_leaves_the_bound_in_doubt(tmp_path):
     best = f"{SCHEDULER} on cp-2"
     story = [CRASH, {"at": 0, "isolate": best, "for": 22}, {"at": 26, "lose": best}]
