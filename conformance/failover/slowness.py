@@ -17,6 +17,7 @@ from kubeproof.conformance.failover.periods import format_seconds
 from kubeproof.conformance.failover.plane import Plane
 from kubeproof.conformance.failover.records import ELECTED, ENDPOINT, ETCD, Endpoint, Process
 from kubeproof.conformance.run.details.failover import LatencyEffects
+from kubeproof.conformance.systems.election.coordinated_time import GATE
 from kubeproof.conformance.systems.kubernetes.objects.sentences import join_with_and
 from kubeproof.conformance.systems.kubernetes.outages import has_majority
 from kubeproof.impl.control_plane.cluster import API_SERVER
@@ -124,7 +125,16 @@ class Slowness:
     @property
     def doubt(self) -> str:
         """Why there are no bounds, if so."""
-        return self.cause if self._obstacle and any(fault.end == inf for fault in self.faults) else ""
+        if self._is_recurring:
+            return self.cause
+        is_coordinated = any(process.timers.is_coordinated for name in ELECTED for process in self._plane.list_running(name))
+        if is_coordinated and not self.is_stall and any(self.list_implied_faults()):
+            return f"{self.cause}; with {GATE}, an election in which a request fails may never end"
+        return ""
+
+    @property
+    def _is_recurring(self) -> bool:
+        return bool(self._obstacle) and any(fault.end == inf for fault in self.faults)
 
     def _list_dropped(self) -> list[str]:
         endpoints = (self._plane.endpoint, *self._plane.node_endpoints)
@@ -137,7 +147,7 @@ class Slowness:
         if self.is_stall:
             yield from (Fault(Manner.STALLED, fault.hosts, ETCD, fault.start, fault.end + fault.latency) for fault in self.faults)
         elif self._obstacle:
-            end = start if self.doubt else max(fault.end + 2 * fault.latency for fault in self.faults)
+            end = start if self._is_recurring else max(fault.end + 2 * fault.latency for fault in self.faults)
             yield Fault(Manner.STALLED, tuple(self._plane.list_hosts(ETCD)), ETCD, start, end)
         else:
             if not self._keeps_leader:

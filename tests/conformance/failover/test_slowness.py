@@ -20,6 +20,7 @@ from tests.sampling import sample
 RECORDED = Path(__file__).parents[3] / "benchmarks/real_failover/slow-etcd.ndjson"
 RUNS = [json.loads(line) for line in RECORDED.read_text().splitlines()]
 PATIENT_ETCD = {"flags": {"etcd": {"election-timeout": 5000, "heartbeat-interval": 500}}}
+COORDINATED = {"flags": {name: {"feature-gates": "CoordinatedLeaderElection=true"} for name in ("kube-apiserver", MANAGER)}}
 NO_PRE_VOTE = {"flags": {"etcd": {"pre-vote": False}}}
 
 
@@ -42,6 +43,8 @@ def list_contradictions(spec, seed):
         ("slow-disk 100ms", {}, ("holds", True, True), ("holds", True, True)),
         ("slow-link 200ms", {}, ("holds", True, True), ("holds", True, True)),
         ("slow-disk 500ms", {}, ("holds", True, None), ("unknown", True, None)),
+        ("slow-disk 100ms", COORDINATED, ("holds", True, True), ("holds", True, True)),
+        ("slow-disk 500ms", COORDINATED, ("unknown", True, None), ("unknown", True, None)),
         ("slow-disk 3s", {}, ("unknown", False, None), ("unknown", None, None)),
         ("slow-disk 3s", PATIENT_ETCD, ("unknown", True, None), ("unknown", True, None)),
         ("slow-disk 8s", {}, ("holds", False, False), ("violated", None, False)),
