@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Callable, Collection, Mapping, Sequence
+from functools import partial
 from math import inf
 from typing import Any
 
@@ -29,6 +30,8 @@ HEALTH_INTERVAL_S = 5.0
 READ_TIMEOUT_S = 5.0
 """A peer that has gone silent stays active for so long (rafthttp/peer.go, ConnReadTimeout)."""
 RETRY_S = 0.1
+EARLIER_ENTRIES = 100_000
+"""The log of a real cluster is long. So a learner that has died keeps nine tenths of it, which suffice for a promotion."""
 
 
 class ChangingMember(QuiescentMember):
@@ -76,6 +79,7 @@ class ChangingMember(QuiescentMember):
         super().begin()
         member, _ = self._running()
         member.is_active = self._active_since.__contains__
+        member.match = partial(_lengthen_logs, member.match)  # type: ignore[method-assign]
         self.server = member.server
         if not self._members:
             self._publish()
@@ -136,6 +140,10 @@ class ChangingMember(QuiescentMember):
         if any(member.server.cluster.voters != voters or member.node.raft.lead_transferee for member in members):
             return False
         return has_majority(sum(voter.id in ids for voter in voters), len(voters))
+
+
+def _lengthen_logs(match: Callable[[], Mapping[int, int]]) -> dict[int, int]:
+    return {id_: index and index + EARLIER_ENTRIES for id_, index in match().items()}
 
 
 class Administrator(Process):

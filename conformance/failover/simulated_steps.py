@@ -30,7 +30,7 @@ class MaintainedPlane(SimulatedPlane):
         first = {step.host: step.action for step in reversed(self._steps) if step.action.changes_backends}
         self._awaited = self._created.intersection(self._servers)
         """The new machines whose API servers have not worked yet."""
-        self._unlisted = {host for host in self._awaited if first.get(host) is Action.ADD_BACKEND}
+        self._unlisted = {host for host in self._servers if first.get(host) is Action.ADD_BACKEND}
         self._update_backends()
 
     def _plan(self, fault: Fault) -> None:

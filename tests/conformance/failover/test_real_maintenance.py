@@ -29,6 +29,7 @@ RUNS = {
     ),
     "a learner never starts": (1, [NEW, {"add-learner": "new"}], 0.0, []),
     "a voter never starts": (1, [NEW, {"add-voter": "new"}], inf, []),
+    "a dead learner is promoted": (1, [*LEARNER, {"at": 15, "lose": "new"}, {"at": 23, "promote": "new"}], inf, []),
     "the API server stays": (3, [{"remove-member": "cp-1"}], inf, []),
     "a silent peer is not noticed": (3, [{"silence": "cp-2"}, {"at": 1, "remove-member": "cp-3"}], inf, []),
     "a silent peer is noticed": (3, [{"silence": "cp-2"}, {"at": 8, "remove-member": "cp-3"}], 0.0, ["remove the member cp-3"]),

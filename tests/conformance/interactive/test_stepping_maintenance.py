@@ -63,6 +63,10 @@ def test_a_real_replay_does_not_refute_what_it_cannot_do(start, tmp_path):
         read_counterexample(str(tmp_path / "path.ndjson"), Limits())
 
 
+def test_a_learner_that_has_died_is_still_promoted(start):
+    assert "etcd has 3 of 4 voters" in maintain(start, *JOIN, "cp-3 is lost", "promotes etcd-3").steps[-1].sentence
+
+
 def test_external_members_stop_without_an_api_server():
     position = maintain(kubeproof.step("failover", etcd="external"), "stops etcd-0", "stops etcd-1")
     assert list_reached(position) == ["outage"]

@@ -1,7 +1,7 @@
 """The machines of etcd during maintenance by hand, and what each step makes of them. Searches have only a count of lost ones.
 
 The checks of a reconfiguration are those of the reference (impl/etcd/configure.py). There is no time, so etcd has noticed each
-failure, and a learner that runs has caught up.
+failure, and a learner that has started has caught up.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ NEW_MACHINES_MAX = 3
 
 
 class Action(StrEnum):
-    """The name of a move."""
+    """The name of a move. conformance/failover has the same steps with times, but is a layer above, and their oracle."""
 
     BEGIN = "begin maintenance"
     CREATE = "create a machine"
@@ -159,7 +159,8 @@ class _Peers:
     is_active = is_connected
 
     def match(self) -> dict[int, int]:
-        return {id_: int(machine.runs_member) for id_, machine in self._machines.items()}
+        # The leader keeps the progress of a learner that has died, and so still promotes it.
+        return {id_: int(machine.has_joined) for id_, machine in self._machines.items()}
 
 
 def _list_reconfigurations(machine: Machine) -> Iterator[Action]:
