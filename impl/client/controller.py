@@ -70,10 +70,8 @@ class Failed(Exception):
 Work = Generator[Request, Response, None]
 """A part of a step, or a whole one after which there is nothing to remember and nothing to wait for."""
 Step = Generator[Request, Response, Next | None]
-Reporting = Generator[Request | Report, Any, Next | None]
-"""A step that also yields reports, which become Events."""
-Sharing = Generator[Request | Remember | Enqueue, Any, Next | None]
-"""A step of a controller with several workers, each of which is declared as a `Controller`."""
+Reporting = Generator[Request | Report | Remember | Enqueue, Any, Next | None]
+"""A step that also yields reports, which become Events, or informs another worker. Each worker is declared as a `Controller`."""
 Keys = Callable[[View, Change], Iterable[Hashable]]
 """The keys on whose steps a change may have an effect. The view has the change already."""
 
@@ -117,7 +115,7 @@ class Controller(NamedTuple):
     name: str
     """The name of its service account."""
     watches: tuple[Watched, ...]
-    reconcile: Callable[[View, Any, Any, float], Step | Work | Reporting | Sharing]
+    reconcile: Callable[[View, Any, Any, float], Step | Work | Reporting]
     """It is given the view, the memory of the key (None at first), the key and the time."""
     starts: tuple[Hashable, ...] = ()
     """The keys that are reconciled at the start, such as that of a periodic pass, which continues by `after_s`."""

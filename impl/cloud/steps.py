@@ -6,7 +6,7 @@ from collections.abc import Callable, Generator
 from typing import Any
 
 from kubeproof.impl.apiserver.messages import Request
-from kubeproof.impl.client.controller import Enqueue, Failed, Next, Remember, Sharing
+from kubeproof.impl.client.controller import Enqueue, Failed, Next, Remember, Reporting
 from kubeproof.impl.client.view import View
 from kubeproof.impl.cloud.calls import Change, Read
 from kubeproof.impl.cloud.cloud import Cloud, Refusal
@@ -32,10 +32,10 @@ def called(call: Read | Change) -> Generator[Read | Change, Any, Any]:
     return answer
 
 
-def in_cloud(cloud: Cloud, reconcile: Callable[..., CloudStep | CloudWork]) -> Callable[[View, Any, Any, float], Sharing]:
+def in_cloud(cloud: Cloud, reconcile: Callable[..., CloudStep | CloudWork]) -> Callable[[View, Any, Any, float], Reporting]:
     """A step whose calls the cloud answers."""
 
-    def step(view: View, memory: Any, key: Any, now: float) -> Sharing:
+    def step(view: View, memory: Any, key: Any, now: float) -> Reporting:
         work, answer = reconcile(view, memory, key, now), None
         while True:
             try:
