@@ -2,6 +2,7 @@
 
 import gzip
 import json
+from datetime import datetime, timedelta
 
 import pytest
 
@@ -190,6 +191,18 @@ def test_only_the_added_write_of_a_real_log_is_unexplained(name):
     assert (result.verdict is Verdict.HOLDS) == is_real
     assert [write.status for write in result.details.unexplained_writes] == ([] if is_real else ["unexplained"])
     assert all(result.details.writes[controller].explained for controller in CONTROLLERS)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", list_recorded(sorted(path.name for path in REAL.glob("*-account*-*.gz"))))
+def test_the_added_write_is_a_violation_if_the_log_goes_on(check, name):
+    events = read_real(name)
+    time = (datetime.fromisoformat(events[-1]["stageTimestamp"]) + timedelta(seconds=8)).isoformat()
+    later = next(event for event in events if event["verb"] == "get" and event["responseStatus"]["code"] == 404)
+    reference = {"resource": "nodes", "name": "absent", "apiVersion": "v1"}
+    later = later | {"objectRef": reference, "requestReceivedTimestamp": time, "stageTimestamp": time}
+    result = check([*events, later])
+    assert (result.verdict, result.property) == (Verdict.VIOLATED, "writes_are_explained")
 
 
 @pytest.mark.slow
