@@ -99,7 +99,7 @@ class Bounds(ServerBounds):
                 continue  # It cannot renew its Lease without that server, and then removes the address.
             absences = self.list_absences(holder.host, ENDPOINT)
             for member in holder.members:
-                absences += self.list_absences(member, ETCD)
+                absences += [*self.list_absences(member, ETCD), *self.membership.list_idle(member)]
             for period in subtract(self.bound_server(holder.host), absences):
                 periods.append(period._replace(cause=f"{period.cause}, and the address can stay on {holder.host}"))
         return Route(unite(periods), unite(periods), self.doubt_leader(ENDPOINT))

@@ -176,6 +176,8 @@ def _bound_failed_server(bounds: ServerBounds, endpoint: Endpoint, server: Proce
     else:
         yield _bound_dead_connections(host, fault).extend(DIAL_S if endpoint.kind == "dns" else 0.0)
         yield Period(fault.start, fault.start + timed_out_s + HANDSHAKE_S, removal)
+    if bounds.is_hidden(host, fault):
+        return
     if fault.end < inf and (not balancing.checks_readiness or fault.end < fault.start + timed_out_s):
         # It gets connections while it starts, or it returns before the endpoint has taken it out.
         start = Period(fault.end, bounds.find_recovery(host, fault.end), f"the API server on {host} starts")
@@ -202,11 +204,22 @@ def _find_exit(bounds: ServerBounds, server: Process, time: float) -> float:
     return min([time + server.timers.liveness + PROBE_LAG_S, *exits])
 
 
+def _find_next_exit(bounds: ServerBounds, server: Process, time: float) -> float:
+    """Return the same, or the start of an earlier fault that ends it. From then on, the bound of that fault applies."""
+    faults = bounds.list_faults(server.host, API_SERVER)
+    starts = [fault.start for fault in faults if fault.manner.ends_processes and fault.start > time]
+    return min([_find_exit(bounds, server, time), *starts])
+
+
 def _bound_unnoticed(bounds: ServerBounds, endpoint: Endpoint, host: str, period: Period) -> Iterator[Period]:
     """Yield the part of an outage of a server for which an endpoint that checks only the machine stays with it."""
-    end = min(period.end, bounds.find_loss(host) + bound_removal(endpoint, times_out=True, is_machine=True))
+    removal_s = bound_removal(endpoint, times_out=True, is_machine=True)
+    end = min(period.end, bounds.find_loss(host) + removal_s)
+    stops = [fault for fault in bounds.list_faults(host, API_SERVER) if fault.component is None]
+    away = [Period(fault.start + removal_s, fault.end) for fault in stops if fault.start + removal_s < fault.end < inf]
     if end >= period.start:
-        yield Period(period.start, end, f"{period.cause}, and the endpoint stays with {host} while that machine is up")
+        cause = f"{period.cause}, and the endpoint stays with {host} while that machine is up"
+        yield from subtract([Period(period.start, end, cause)], away)
 
 
 def _list_lacks_of_etcd(bounds: ServerBounds, server: Process) -> list[Period]:
@@ -229,12 +242,8 @@ def _bound_server_without_etcd(bounds: ServerBounds, endpoint: Endpoint, server:
             left = period.start + bound_removal(endpoint, times_out=True)
             cause = _describe_removal(endpoint, host)
         else:
-            left = _find_exit(bounds, server, period.start) + bound_removal(endpoint, times_out=False)
+            left = _find_next_exit(bounds, server, period.start) + bound_removal(endpoint, times_out=False)
             cause = "clients keep their connections"
-            for fault in bounds.list_faults(host, API_SERVER):
-                # From its next exit on, the bound of that fault applies.
-                if fault.manner.ends_processes and fault.start > period.start:
-                    left = min(left, fault.start + bound_removal(endpoint, times_out=False))
         yield Period(period.start, min(period.end, left), f"{period.cause}, and {cause}")
 
 
@@ -247,7 +256,7 @@ def _bound_kept_connections(bounds: ServerBounds, server: Process) -> Iterator[P
             yield Period(fault.start, fault.start + LATENCY_S, f"the connections to {server.host} are reset")
     for period in _list_lacks_of_etcd(bounds, server):
         if period.start >= 0:
-            end = min(period.end, _find_exit(bounds, server, period.start))
+            end = min(period.end, _find_next_exit(bounds, server, period.start))
             yield Period(period.start, end, f"{period.cause}, and clients keep their connections")
 
 

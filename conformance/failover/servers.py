@@ -66,6 +66,11 @@ class ServerBounds:
             return [Fault(Manner.SILENT, (host,), None, PAST_S)]
         return [*self.membership.list_faults(host, component), *[fault for fault in self.schedule if fault.hits(host, component)]]
 
+    def is_hidden(self, server: str, fault: Fault) -> bool:
+        """Whether an API server does not run before a fault, nor after it."""
+        others = [other for other in self.list_faults(server, API_SERVER) if other.manner.ends_processes]
+        return any(other.start <= fault.start and fault.end < other.end for other in others)
+
     def list_absences(self, host: str, component: str) -> list[Period]:
         """Return the periods in which a process certainly does not work."""
         return [Period(fault.start, fault.end) for fault in self.list_faults(host, component)]
@@ -181,7 +186,9 @@ class ServerBounds:
     def _bound_absence(self, client: Process, fault: Fault) -> Period:
         """Return the period in which an API server cannot use a member."""
         lag = self.election_s
-        if fault.manner is not Manner.STALLED and not fault.hits(client.host, client.component):
+        own = self.list_faults(client.host, client.component)
+        starts_later = any(other.manner.ends_processes and other.start <= fault.end <= other.end for other in own)
+        if fault.manner is not Manner.STALLED and not fault.hits(client.host, client.component) and not starts_later:
             # gRPC waits 1 s before it connects again, then 1.6 times as long, up to 120 s, with a jitter of 20 %.
             lag = max(lag, 1.2 * min(120.0, 1 + 0.75 * (fault.end - fault.start)))
         return Period(fault.start, fault.end + lag + LATENCY_S, f"the API server on {client.host} has no working member of etcd")
@@ -207,7 +214,7 @@ class ServerBounds:
             starts = [fault.end for fault in faults if fault.manner.ends_processes and fault.start <= period.start <= fault.end]
             first_exit = min(starts) + STORAGE_WAIT_S if starts else period.start + process.timers.liveness
             for fault in faults:
-                if fault.manner.ends_processes and period.start < fault.start:
+                if fault.manner.ends_processes and period.start < fault.start and not self.is_hidden(server, fault):
                     first_exit = min(first_exit, fault.end + STORAGE_WAIT_S)
             if first_exit < period.end:
                 # The kubelet doubles its back-off, so the last one is at most as long as all before it, plus the first.
