@@ -36,13 +36,8 @@ def find_fix(spec: ClusterSpec, failure: Failure, outages: Sequence[OutageBound]
     if limit != PODS_REPLACED:
         spec = replace(spec, workloads=None, profiles=())
 
-    if failure.procedure and not failure.is_story:
-        for sentence, procedure in list_revisions(spec.plane, failure.procedure):
-            revised = revise(spec.plane, failure, procedure)
-            if not find_blockade(spec.plane, revised) and not exceeds(
-                _bound_longest(spec, [revised], names, limits), spec.limits[limit]
-            ):
-                return sentence
+    if order := _find_order(spec, failure, names, spec.limits[limit], limits):
+        return order
 
     original = max(outage.worst.length for outage in outages)
     known: dict[tuple[str, ...], float] = {(): original}
@@ -93,6 +88,21 @@ def find_lower_latency(spec: ClusterSpec, failure: Failure, limit: str) -> str |
         outages = [outage for outage in bound_failure(spec, failure._replace(parts=parts)).values() if outage.limit == limit]
         if not any(outage.doubt or exceeds(outage.worst.length, spec.limits[limit]) for outage in outages):
             return f"bring the latency down to {1000 * latency:g} ms"
+    return None
+
+
+def _find_order(spec: ClusterSpec, failure: Failure, names: Collection[str], limit: float, limits: Limits) -> str | None:
+    """Return another order of a procedure with which some outages keep their limit, in all pairs of the same kind."""
+    if failure.procedure is None or failure.is_story:
+        return None
+    alike = [failure]
+    for other in spec.list_failures(len(failure.parts)):
+        if other.procedure == failure.procedure and sorted(other.kinds) == sorted(failure.kinds) and other != failure:
+            alike.append(other)
+    for sentence, procedure in list_revisions(spec.plane, failure.procedure):
+        revised = [revise(spec.plane, other, procedure) for other in alike]
+        if not find_blockade(spec.plane, revised[0]) and not exceeds(_bound_longest(spec, revised, names, limits), limit):
+            return sentence
     return None
 
 

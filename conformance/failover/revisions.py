@@ -17,6 +17,7 @@ from kubeproof.impl.control_plane.cluster import API_SERVER
 
 READY_S = 60.0
 """The wait for a new API server before the old one leaves."""
+LEAVING = (Action.REMOVE_BACKEND, Action.MOVE_LEADER, Action.STOP)
 JOINING = (Action.SET_VERSION, Action.ADD_LEARNER, Action.ADD_VOTER, Action.START, Action.PROMOTE, Action.ADD_BACKEND)
 
 
@@ -82,7 +83,7 @@ def _insert(lines: Sequence[_Line], position: int, added: Sequence[_Line], pause
 def _remove_dead_first(plane: Plane, lines: list[_Line]) -> _Revised:
     dead = [member.host for member in plane.list_processes(ETCD) if member.health is not Health.UP]
     for position, line in enumerate(lines):
-        if line.entry.end == inf:
+        if line.entry.end == inf and not line.entry.manner.is_slow:
             dead += [host for host in plane.list_hosts(ETCD) if line.entry.hits(host, ETCD)]
         elif line.entry.step and line.action is Action.STOP and line.entry.step.component in (None, ETCD):
             dead.append(line.host)
@@ -120,9 +121,11 @@ def _add_first(plane: Plane, lines: list[_Line]) -> _Revised:
     done: list[_Line] = []
     rest = lines
     while found := _find_late_join(rest):
-        old, addition = found
+        start, addition = found
+        old = rest[start].host
         new = rest[addition].host
-        start = next(number for number, line in enumerate(rest) if line.host == old)
+        while start and rest[start - 1].host == old and rest[start - 1].action in LEAVING:
+            start -= 1
         end = addition
         while end < len(rest) and rest[end].host == new and rest[end].action in JOINING:
             end += 1
@@ -139,17 +142,17 @@ def _add_first(plane: Plane, lines: list[_Line]) -> _Revised:
     return ("let a new machine join as a voter before the old member is removed", [*done, *rest]) if done else None
 
 
-def _find_late_join(lines: Sequence[_Line]) -> tuple[str, int] | None:
-    """Return the first member that is removed before it has a successor, and the position at which that is added."""
+def _find_late_join(lines: Sequence[_Line]) -> tuple[int, int] | None:
+    """Return the positions of the first removal of a member that has no successor yet, and of the addition of that."""
     surplus = 0
-    old = ""
+    removal = 0
     for position, line in enumerate(lines):
         if line.action is Action.REMOVE_MEMBER:
             surplus -= 1
-            old = line.host
+            removal = position
         elif line.action and line.action.adds_member:
             if surplus < 0:
-                return old, position
+                return removal, position
             surplus += 1
     return None
 

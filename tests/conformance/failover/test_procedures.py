@@ -203,6 +203,24 @@ def test_an_api_server_outlives_its_member_unless_it_leaves_the_balancer(tmp_pat
     assert result.details.excesses[0].fix == "stop kube-apiserver on a machine before its member is removed"
 
 
+@pytest.mark.parametrize("endpoint", ["balancer", "vip", "etcd-session"])
+def test_the_wait_for_a_new_machine_is_no_outage(tmp_path, endpoint):
+    steps = [{"run": "kubeadm-reset"}, {"run": "kubeadm-join", "after": "1h"}]
+    times = run(tmp_path, steps, endpoint=endpoint, service_clients=True).details.times
+    assert max(own.worst for own in times.values()) < 600
+
+
+def test_adding_first_is_no_fix_for_the_loss_of_a_zone(tmp_path):
+    results = check(tmp_path, faults=2, failures=["member-replacement", "zone"], accept=["lose zone a + lose zone b"])
+    [row] = [result.details for result in results if result.verdict == "violated"]
+    assert row.failure == "replace the member cp-1 + lose zone b"
+    assert row.excesses[0].fix != ADD_FIRST
+
+
+def test_a_machine_can_be_like_one_that_is_created_later(tmp_path):
+    assert check(tmp_path, story=[CREATE | {"at": 9}, {"create": "other", "like": "new"}])[0].verdict == "holds"
+
+
 def test_a_balancer_needs_a_backend(tmp_path):
     steps = [{"remove-backend": "control-plane"}, {"add-backend": "cp-1", "after": 20}]
     assert 20 < get_writes(run(tmp_path, steps)).worst < 30
