@@ -159,6 +159,8 @@ class Administrator(Process):
         """`complete` does the part of a step that is no request to etcd, and learns whether that was accepted."""
         super().__init__("administrator", machine, connections)
         self.refused: list[Fault] = []
+        self.unanswered: set[Fault] = set()
+        """The steps whose last request has no response."""
         self._members = members
         self._complete = complete
         self._queue: deque[tuple[Fault, Step, float]] = deque()
@@ -179,9 +181,12 @@ class Administrator(Process):
 
     def receive(self, message: StoreAnswer) -> None:
         """Take the response of a member."""
+        if message.number != self._number:
+            return
+        self.unanswered.discard(self._queue[0][0])
         if isinstance(message.answer, StoreError):
             self.after(RETRY_S, self._request, message.number)
-        elif message.number == self._number:
+        else:
             self._end_step()
 
     def _begin_step(self) -> None:
@@ -206,7 +211,7 @@ class Administrator(Process):
     def _request(self, number: int) -> None:
         if number != self._number:
             return
-        step = self._queue[0][1]
+        planned, step, _ = self._queue[0]
         target = self._members[step.host]
         serving = [member for member in self._members.values() if is_serving(member, self.name)]
         others = [member for member in serving if member is not target]
@@ -218,6 +223,7 @@ class Administrator(Process):
         elif serving:
             # A member that removes itself may exit before it responds.
             member = max(others or serving, key=lambda member: member.is_leader)
+            self.unanswered.add(planned)
             self.send(member.name, StoreCall(self.name, number, _make_request(step.action, target)))
         else:
             self.after(RETRY_S, self._request, number)

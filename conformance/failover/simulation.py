@@ -58,6 +58,8 @@ class Observation(NamedTuple):
     """How often etcd got a leader in a new term."""
     refused: list[Fault]
     """The steps that etcd has rejected, or not confirmed in time."""
+    unanswered: set[Fault]
+    """Those of them that it may still have applied later."""
 
 
 def compute_read_chance(candidates: int) -> float:
@@ -106,7 +108,7 @@ class _Simulation(MaintainedPlane):
         self._read_leases: set[str] = set()
         """Those that a candidate without a fault has read since their last renewal."""
         self._tainted: set[str] = set()
-        self._seen = Observation({}, {fault: [] for fault in goal.faults}, {fault: [] for fault in goal.faults}, [], 0, [])
+        self._seen = Observation({}, {fault: [] for fault in goal.faults}, {fault: [] for fault in goal.faults}, [], 0, [], set())
         self._doomed = {self._processes[key].name for fault in schedule for key in self._list_hit(fault)}
 
     def run(self, limits: Limits) -> Observation:
@@ -142,7 +144,12 @@ class _Simulation(MaintainedPlane):
             self._pass(STEP_S)
             terms |= self._list_terms()
         outages = {name: self._list_outages(name) for name in self._goal.names}
-        return self._seen._replace(outages=outages, elections=max(0, len(terms) - 1), refused=self._administrator.refused)
+        return self._seen._replace(
+            outages=outages,
+            elections=max(0, len(terms) - 1),
+            refused=self._administrator.refused,
+            unanswered=self._administrator.unanswered,
+        )
 
     def _warm_up(self) -> None:
         """Start the first member and the first candidates ahead of the others, so that they are the leaders."""

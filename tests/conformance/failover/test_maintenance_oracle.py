@@ -14,6 +14,7 @@ from kubeproof.conformance.failover.simulation import simulate
 from kubeproof.conformance.run.limits import Limits
 from tests.conformance.failover.clusters import MANAGER, read
 from tests.conformance.failover.test_bounds import generate_cluster
+from tests.conformance.failover.test_uneven_planes import draw_endpoint
 from tests.sampling import sample
 
 pytestmark = pytest.mark.long
@@ -48,7 +49,10 @@ def generate_story(random, plane):
 
 
 def list_periods(bounds):
-    return {"api-writes": bounds.bound_writes(bounds.plane.endpoint), MANAGER: bounds.without_leader[MANAGER]}
+    """Return the periods of each outage that has a bound."""
+    endpoints = {"api-writes": bounds.plane.endpoint, "service-writes": bounds.plane.service}
+    periods = {name: bounds.bound_writes(own) for name, own in endpoints.items() if own and not bounds.bound_route(own).doubt}
+    return periods if bounds.doubt_leader(MANAGER) else periods | {MANAGER: bounds.without_leader[MANAGER]}
 
 
 def list_uncovered(bounds, seen):
@@ -72,10 +76,15 @@ def list_contradictions(spec, schedule, seed):
     periods = [period for bounds in outcomes.values() for own in list_periods(bounds).values() for period in own]
     last = max(time for period in (*schedule, *periods) for time in (period.start, period.end) if time < inf)
     order = tuple(Random(seed).sample(spec.plane.list_hosts("etcd"), 1))
-    goal = Goal(("api-writes", MANAGER), (), last + OVERTIME_S, is_unlucky=seed % 2 == 0, order=order)
+    names = ("api-writes", MANAGER, "service-writes") if plane.service else ("api-writes", MANAGER)
+    goal = Goal(names, (), last + OVERTIME_S, is_unlucky=seed % 2 == 0, order=order)
     seen = simulate(plane, schedule, goal, seed, Limits())
     refused = {entry for entry in seen.refused if entry.step.action.changes_members}
-    matching = [bounds for outcome, bounds in outcomes.items() if {refusal.entry for refusal in outcome.refusals} == refused]
+    matching = [
+        bounds
+        for outcome, bounds in outcomes.items()
+        if refused - seen.unanswered <= {refusal.entry for refusal in outcome.refusals} <= refused
+    ]
     unexpected = [("refused", sorted(str(entry.step) for entry in refused))]
     return min((list_uncovered(bounds, seen) for bounds in matching), key=len, default=unexpected)
 
@@ -84,6 +93,15 @@ def list_contradictions(spec, schedule, seed):
 def test_no_simulation_of_random_steps_contradicts_the_bounds(tmp_path, seed):
     random = Random(seed)
     keys = generate_cluster(random)
+    story = generate_story(random, read(tmp_path, **keys).plane)
+    spec = read(tmp_path, story=story, **keys)
+    assert list_contradictions(spec, spec.scripted[0].schedule, seed) == [], (keys, story)
+
+
+@pytest.mark.parametrize("seed", sample(range(100), [0]))
+def test_no_simulation_behind_any_endpoint_contradicts_the_bounds(tmp_path, seed):
+    random = Random(seed)
+    keys = {"endpoint": draw_endpoint(random), "service-clients": random.random() < 0.3, "durations": {"liveness": 20}}
     story = generate_story(random, read(tmp_path, **keys).plane)
     spec = read(tmp_path, story=story, **keys)
     assert list_contradictions(spec, spec.scripted[0].schedule, seed) == [], (keys, story)
