@@ -64,7 +64,7 @@ class Cache(View):
         self._digests = digests
         self._rereads = rereads
         self._recent: dict[tuple[Resource, Key], list[Version]] = {}
-        self._selected: dict[Hashable, list[Key]] = {}
+        self._selected: dict[tuple[Resource, Index, Hashable], list[Key]] = {}
         self.reset(frozenset(), [])
 
     def reset(self, omitted: frozenset[Omission], pending: list[Call], horizon: float = inf) -> None:
@@ -136,6 +136,10 @@ class Cache(View):
         elif is_unmentioned and (resource, key.namespace) in store.unnamed:
             self._note_unknown(f"the logs lack the names of new {resource.plural}")
         return recent
+
+    def collect_plurals(self) -> set[str]:
+        """Return the resources that any sync has read."""
+        return {resource.plural for resource, *_ in (*self._recent, *self._selected)}
 
     def list_omissions(self) -> Iterator[tuple[Omission, bool]]:
         """Yield each version that was read and may have arrived last, and whether that is the likeliest order."""

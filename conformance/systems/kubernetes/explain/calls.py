@@ -12,6 +12,7 @@ from math import inf
 from typing import Any, NamedTuple
 
 from kubeproof.conformance.systems.kubernetes.objects.edges import Edges
+from kubeproof.conformance.systems.kubernetes.objects.filters import Filter
 from kubeproof.impl.client.requests import Object, Resource
 from kubeproof.impl.client.view import Key
 from kubeproof.impl.release import Release
@@ -91,6 +92,8 @@ class Settings(NamedTuple):
     """The period that the logs of all API servers cover."""
     edges: Edges = Edges()
     """Where the recording was cut."""
+    filter: Filter = Filter()
+    """What it may omit."""
     active_until: float = -inf
     """When the last write of any kind was accepted. In an idle cluster that is one of a Lease, which is no call."""
     running: Collection[str] = ()

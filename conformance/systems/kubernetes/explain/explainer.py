@@ -350,6 +350,9 @@ class Explainer:
             return Gap(GapKind.UNSETTLED, "a slow call to the provider may have delayed it; if so, say so with --cache-lag")
         if any(search.cache.presumes for search in searches):
             return Gap(GapKind.UNSETTLED, PRESUMED)
+        read = {plural for search in searches for plural in search.cache.collect_plurals()}
+        if reason := self._store.settings.filter.find_hidden_edits(read):
+            return Gap(GapKind.UNSETTLED, reason)
         return None
 
     def _report(self, status: Status, call: Call, nearest: Miss, gap: Gap | None) -> Deviation:

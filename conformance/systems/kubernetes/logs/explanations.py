@@ -183,6 +183,7 @@ def _build_settings(checker: LogChecker, lag_s: float | None, custom: Collection
     running = [SCHEDULER] if f"kube-system/{SCHEDULER}" in checker.context.processes.holders else []
     active_until = min(clocks.now, clocks.find_common_time()[1])
     settings = settings._replace(active_until=active_until, running=running, takeovers=takeovers, edges=checker.controllers.edges)
+    settings = settings._replace(filter=checker.controllers.filter)
     if sum(bool(clock.earliest) for clock in clocks.all) > 1:
         settings = settings._replace(common_time=clocks.find_common_time())
     return settings if lag_s is None else settings._replace(lag_s=lag_s, longest_lag_s=lag_s)

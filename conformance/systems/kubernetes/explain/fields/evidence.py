@@ -67,6 +67,7 @@ class Evidence:
         if store.has_unbounded_lag(call.began):
             self.since = min(self.since, store.start)
         self._until = call.began + store.settings.skew_s
+        self._filter = store.settings.filter
         self._has_holes = bool(store.find_lack(call.began, call.key.namespace))
         self._may_lack_writes = self._has_holes or store.may_lack_cause(call)
 
@@ -74,7 +75,7 @@ class Evidence:
         """Return each state that the sync may have read, with None for an absence. Only `fields` are reliable in them."""
         store = self.store
         versions = store.list_versions(resource, key)
-        if self._has_holes or (self._may_lack_writes and not self._is_confirmed(versions)):
+        if self._has_holes or (self._may_lack_edits(resource) and not self._is_confirmed(versions)):
             raise Undetermined
         if not versions:
             cache = self._make_cache()
@@ -112,7 +113,7 @@ class Evidence:
         """Whether a selection has had no other objects than the known ones."""
         cache = self._make_cache()
         cache.check_selection(resource, index, value)
-        return not (self._may_lack_writes or cache.lack or cache.presumes)
+        return not (self._may_lack_edits(resource) or cache.lack or cache.presumes)
 
     def has_all_changes(self, since: float, until: float) -> bool:
         """Whether no unknown pod or ReplicaSet of the namespace has changed between two times."""
@@ -134,6 +135,9 @@ class Evidence:
         near = self._writes[max(0, self._position - NEIGHBOURS) : self._position + 1]
         alike = [other for other in near if other.path == self.call.path and other.is_accepted and other.release]
         return [Evidence(self.store, other, self._writes) for other in alike]
+
+    def _may_lack_edits(self, resource: Resource) -> bool:
+        return self._may_lack_writes or bool(self._filter.find_hidden_edits([resource.plural]))
 
     def _make_cache(self) -> Cache:
         return Cache(self.store, self.release, self.call.key.namespace, self.since, self._until, {})

@@ -31,6 +31,8 @@ COMPONENTS_OF_USERS = {
     f"system:{CONTROLLER_MANAGER}": CONTROLLER_MANAGER,
     **{CONTROLLER_ACCOUNTS + account: CONTROLLER_MANAGER for account in ALL_ACCOUNTS.values()},
 }
+SYSTEM_USERS = ("system:node:", "system:kube-", "system:apiserver", CONTROLLER_ACCOUNTS)
+"""The prefixes of the users that are part of a cluster."""
 
 
 def identify_product(user: str, agent: str) -> str:
@@ -59,6 +61,15 @@ class Actor(NamedTuple):
 
     def __str__(self) -> str:
         return f"{self.user} at {self.address}" if self.address else self.user
+
+    @property
+    def is_client(self) -> bool:
+        """Whether it uses the cluster, and is not part of it."""
+        return self.product not in COMPONENTS and not self.user.startswith(SYSTEM_USERS)
+
+    @property
+    def is_administrator(self) -> bool:
+        return self.is_client and not self.user.startswith("system:serviceaccount:")
 
     @property
     def process(self) -> str:
@@ -109,6 +120,10 @@ class Processes:
             self._numbers[actor] = len(self.actors)
             self.actors.append(actor)
         return self._numbers[actor]
+
+    def list_senders(self) -> list[Actor]:
+        """Return the actors that the logs name."""
+        return [*self._numbers]
 
     def note_token(self, token: str, requester: int) -> None:
         """Record that a service account token was issued to an actor."""

@@ -48,6 +48,10 @@ class Audited:
     without_bodies: set[str] = field(default_factory=set)
     requested: set[str] = field(default_factory=set)
     """The resources with any request, which the policy therefore does not omit."""
+    reported: set[str] = field(default_factory=set)
+    """The resources whose status is written by others than the built-in controllers, such as kubelets."""
+    has_client_lists: bool = False
+    """Whether they have a list by a client, as when that takes a snapshot."""
     is_simulated: bool = False
     provider: str = ""
     """The provider of the managed cluster whose export the logs are."""

@@ -14,8 +14,10 @@ from dataclasses import dataclass, field
 from math import inf
 
 from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import Clocks
+from kubeproof.conformance.systems.kubernetes.logs.facts.processes import Processes
 from kubeproof.conformance.systems.kubernetes.logs.facts.reading import Audited
 from kubeproof.conformance.systems.kubernetes.objects.edges import Edges
+from kubeproof.conformance.systems.kubernetes.objects.filters import Filter
 from kubeproof.conformance.systems.kubernetes.objects.states import Key
 
 FEW_OBJECTS = 2
@@ -38,6 +40,17 @@ def find_edges(audited: Audited, clocks: Clocks) -> Edges:
     if audited.has_routine:
         return Edges(start, end)
     return Edges(start, excerpt_end=end)
+
+
+def find_filter(audited: Audited, processes: Processes) -> Filter:
+    """Return what audit logs may omit, once all are read. The author of an excerpt has kept all that belongs to its writes."""
+    if audited.is_test or audited.is_simulated or not audited.has_routine:
+        return Filter()
+    return Filter(
+        status_only=sorted(audited.reported - audited.requested),
+        lacks_clients=not any(actor.is_client for actor in processes.list_senders()),
+        lacks_kubelets="pods" not in audited.reported,
+    )
 
 
 @dataclass(slots=True)

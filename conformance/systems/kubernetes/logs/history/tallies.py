@@ -34,7 +34,7 @@ from kubeproof.conformance.systems.kubernetes.logs.history.screening import desc
 from kubeproof.conformance.systems.kubernetes.logs.history.timing import SKEW_S, Timing
 from kubeproof.conformance.systems.kubernetes.logs.history.webhooks import list_webhooks, undo_webhooks
 from kubeproof.conformance.systems.kubernetes.logs.history.writes import Invalid, WriteReconstructor
-from kubeproof.conformance.systems.kubernetes.objects.fields import READ_ERRORS, Object, name, namespace, owners
+from kubeproof.conformance.systems.kubernetes.objects.fields import READ_ERRORS, Object, name, namespace, node_of, owners
 from kubeproof.conformance.systems.kubernetes.objects.history import Flags, History
 from kubeproof.conformance.systems.kubernetes.objects.states import Unrecorded, Version, iter_version_chain, make_object_key
 from kubeproof.conformance.systems.kubernetes.objects.writes import BINDS, WORKLOADS, Write
@@ -62,6 +62,10 @@ def _find_possible_actors(rule: Rule, write: Write) -> list[str]:
         return [*rule.actors]
     kinds = {guess_resource(owner.get("kind", ""), "") for owner in owners(write.new)}
     return [actor for actor in rule.actors if actor not in WORKLOADS or WORKLOADS[actor] in kinds]
+
+
+def _is_bound_pod(write: Write) -> bool:
+    return write.kind == "pods" and write.new is not None and bool(node_of(write.new))
 
 
 def _choose_postponed(in_flight: list[Version]) -> list[Sequence[Version]]:
@@ -111,6 +115,10 @@ class Suspect(NamedTuple):
     """That of the rule's Mismatch."""
     webhooks: Sequence[str] = ()
     """The webhooks without whose changes the write would keep the rule."""
+    queried: Sequence[str] = ()
+    """The kinds that the rule has read besides the write itself."""
+    has_bound_pods: bool = False
+    """Whether it has read a pod that a kubelet may have changed, other than the written one."""
 
 
 @dataclass(slots=True)
@@ -348,6 +356,8 @@ class Tallies:
             doubt=doubt,
             code=violation.code,
             webhooks=webhooks,
+            queried=sorted({kind for kind, _ in reading.queries}),
+            has_bound_pods=any(_is_bound_pod(version.write) and version.write.value is not write.value for version in read),
         )
         suspects.append(suspect)
 

@@ -204,6 +204,7 @@ class AuditReader:
         if verb == "get":
             return _read_get(event, reference, request, resource, response, content)
         if verb == "list":
+            self._audited.has_client_lists |= self._processes.actors[actor].is_client
             return _read_list(event, reference, request, resource, response)
 
         # The request is an accepted write. The body of a plain create is an object, like that of an update.
@@ -245,6 +246,8 @@ class AuditReader:
             self._audited.has_controllers = True
         elif 300 <= code < 500:
             return
+        elif reference.subresource == "status":
+            self._audited.reported.add(reference.resource)
         sent = bytes(event.request_object)
         has_options = request.verb.startswith("delete") or reference.subresource == "eviction"
         if is_dry_run(event.uri) or (has_options and b'"dryRun"' in sent):

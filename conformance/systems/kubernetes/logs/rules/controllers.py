@@ -21,7 +21,7 @@ from kubeproof.conformance.systems.kubernetes.logs.facts.objects import EVENTS, 
 from kubeproof.conformance.systems.kubernetes.logs.facts.properties import MAX_SUSPECTED, ONE_LEADER, PROPERTIES
 from kubeproof.conformance.systems.kubernetes.logs.facts.providers import GKE
 from kubeproof.conformance.systems.kubernetes.logs.facts.reading import Audited
-from kubeproof.conformance.systems.kubernetes.logs.history.completeness import Completeness, find_edges
+from kubeproof.conformance.systems.kubernetes.logs.history.completeness import Completeness, find_edges, find_filter
 from kubeproof.conformance.systems.kubernetes.logs.history.history import TOO_FEW_VERSIONS, Life, Version
 from kubeproof.conformance.systems.kubernetes.logs.history.notices import (
     Listed,
@@ -52,6 +52,7 @@ from kubeproof.conformance.systems.kubernetes.logs.rules.hazards import (
     match_hazards,
 )
 from kubeproof.conformance.systems.kubernetes.objects.edges import AT_END, Edges
+from kubeproof.conformance.systems.kubernetes.objects.filters import NO_KUBELETS, Filter
 from kubeproof.conformance.systems.kubernetes.objects.writes import MANAGERS, SCHEDULER
 from kubeproof.conformance.systems.kubernetes.rules.checker import select_rules_with
 from kubeproof.conformance.systems.kubernetes.rules.guarantees import find_ids
@@ -184,6 +185,11 @@ class Controllers(of_logs.Rule):
         terminating = {last.life.name[1:] for last in namespaces if last.object and last.object.metadata.deletion_timestamp}
         return find_edges(self._audited, self.clocks)._replace(terminating=terminating)
 
+    @cached_property
+    def filter(self) -> Filter:
+        """What the audit logs may omit. It may be used only after the last fact."""
+        return find_filter(self._audited, self.processes)
+
     def has_skipped(self, rule: Rule) -> bool:
         """Whether the logs have a write that a rule is about, but lack what it needs."""
         return bool(self._summary.tallies[rule.id].skipped)
@@ -230,6 +236,8 @@ class Controllers(of_logs.Rule):
             self.unconfirmed.setdefault(rule.id, []).append(suspect._replace(doubt=NEAR_HANDOVER))
         elif self._may_lack_cause(suspect):
             self.unconfirmed.setdefault(rule.id, []).append(suspect._replace(doubt=AT_END))
+        elif doubt := self._find_filtered(suspect):
+            self.unconfirmed.setdefault(rule.id, []).append(suspect._replace(doubt=doubt))
         else:
             justifies = f"no state of the {suspect.lag_s:.0f} s before justifies this write; --cache-lag sets that time"
             if rule is only_own_pods_are_bound:
@@ -242,6 +250,14 @@ class Controllers(of_logs.Rule):
         if all(self.history.coverage.covers(kind, "", suspect.first - 1, suspect.last) for kind in suspect.kinds):
             return False
         return any(self.edges.may_lack_cause(suspect.time, scope) for scope in suspect.scopes)
+
+    def _find_filtered(self, suspect: Suspect) -> str:
+        """Return why a filter may have removed the write that justifies a suspect, or "". A watch would have that write."""
+        coverage = self.history.coverage
+        unwatched = [kind for kind in suspect.queried if not coverage.covers(kind, "", suspect.first - 1, suspect.last)]
+        if self.filter.lacks_kubelets and suspect.has_bound_pods and "pods" in unwatched:
+            return NO_KUBELETS
+        return self.filter.find_hidden_edits(unwatched)
 
     def _is_other_scheduler(self, sender: int) -> bool:
         """Whether a process of kube-scheduler is not the cluster's own: it has another Lease, or else another user."""

@@ -80,7 +80,7 @@ class Baseline:
         self._live_nodes = {Key("", name) for name in recorded.audited.live_nodes}
         if self._live_nodes:
             self._namespaces.add("")
-        self._requested = recorded.audited.requested
+        self._requested = recorded.audited.requested if recorded.may_show_author() else set()
         self.listed: dict[tuple[Resource, str], float] = {}
         """As in `Settings`."""
         self.complete: set[tuple[Resource, str]] = set()
@@ -177,7 +177,7 @@ class Baseline:
         return listed.revision + 1 >= self._first.at or listed.time >= self._span.since
 
     def _is_logged(self, resource: Resource, namespace: str) -> bool:
-        """Whether the logs would have a write in a collection. A policy may omit a kind, and a filter a namespace.
+        """Whether the logs would have a write in a collection. A policy may omit a kind, and a filter a namespace or a user.
 
         A read suffices, such as that of the snapshot itself: policies omit reads before they omit writes.
         """

@@ -37,6 +37,7 @@ class Recorded:
         self.dumps = dumps
         self._clocks = context.clocks
         self.audited = context.audited
+        self._processes = context.processes
         self._streams = context.streams
         self.span = Span(0, 0)
         self._lists: dict[tuple[str, str | None], RecordedList] = {}
@@ -61,6 +62,10 @@ class Recorded:
             if all(name in self._items for name in names):
                 recorded.items = [self._items[name] for name in names]
                 yield recorded
+
+    def may_show_author(self) -> bool:
+        """Whether the logs have a client that may have taken a snapshot. If not, they may omit its edits as well."""
+        return self.audited.has_client_lists or any(actor.is_administrator for actor in self._processes.list_senders())
 
     def _take_audited(self, request: Request) -> None:
         span = self.span
