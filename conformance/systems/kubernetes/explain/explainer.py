@@ -23,7 +23,12 @@ from kubeproof.conformance.systems.kubernetes.explain.caches import Cache
 from kubeproof.conformance.systems.kubernetes.explain.calls import Call
 from kubeproof.conformance.systems.kubernetes.explain.comparison import changes_nothing, compare_stored, is_volatile, matters
 from kubeproof.conformance.systems.kubernetes.explain.dependence import Dependence, UnfitValue, may_share_sync
-from kubeproof.conformance.systems.kubernetes.explain.fields.proofs import SUSPICIONS, find_wrong_fields
+from kubeproof.conformance.systems.kubernetes.explain.fields.evidence import Evidence
+from kubeproof.conformance.systems.kubernetes.explain.fields.proofs import (
+    collect_evidence,
+    find_suspect_fields,
+    find_wrong_fields,
+)
 from kubeproof.conformance.systems.kubernetes.explain.search import Miss, Search
 from kubeproof.conformance.systems.kubernetes.explain.store import Store
 from kubeproof.conformance.systems.kubernetes.explain.subject import Subject
@@ -104,12 +109,21 @@ class Explainer:
     def _prove_fields(self, call: Call, deviation: Deviation) -> Deviation | None:
         """Return a write as a violation, if one of its fields is wrong whatever its gap hides, or as probably wrong."""
         writes = next((self._queues[key] for key in self._positions[call]), [])
-        if wrong := find_wrong_fields(self._store, call, writes):
+        evidence = collect_evidence(self._store, call, writes)
+        if evidence is None:
+            return None
+        if wrong := find_wrong_fields(evidence):
             return deviation._replace(status=Status.UNEXPLAINED, reference=deviation.request, differences=wrong, gap=None)
-        if deviation.status is Status.UNDECIDED and (changed := find_wrong_fields(self._store, call, writes, SUSPICIONS)):
-            gap = Gap(GapKind.UNSETTLED, f"it differs from the last write without a logged cause{self._advise(call)}")
-            return deviation._replace(status=Status.UNEXPLAINED, reference=deviation.request, differences=changed, gap=gap)
+        if deviation.status is Status.UNDECIDED and (suspect := find_suspect_fields(evidence)):
+            gap = Gap(GapKind.UNSETTLED, self._describe_suspicion(evidence))
+            return deviation._replace(status=Status.UNEXPLAINED, reference=deviation.request, differences=suspect, gap=gap)
         return None
+
+    def _describe_suspicion(self, evidence: Evidence) -> str:
+        call = evidence.call
+        if self._store.may_lack_cause(call):
+            return AT_END
+        return evidence.hidden_edit or f"only an unusual change that the logs lack could make it right{self._advise(call)}"
 
     def _examine_lack(self, call: Call, deviation: Deviation) -> Deviation | None:
         """Return an undecided write as unexplained, if it has a difference that the lacks of the recording cannot excuse."""

@@ -106,6 +106,8 @@ class Store:
         self.has_conflicts = any(call.code == 409 for call in calls)
         self.unnamed = {(call.resource, call.key.namespace) for call in calls if call.code == 201 and not call.key.name}
         """The collections and namespaces in which an object was created under an unknown name."""
+        self.purged = {call.key.namespace for call in calls if call.method == "DELETE" and not call.key.name}
+        """The namespaces in which objects may have been deleted without being named."""
         self._unlogged: list[tuple[float, str]] = []
         """The times and namespaces of the versions that prove that requests are missing."""
         self._objects: dict[Resource, dict[str, dict[Key, list[Version]]]] = {}

@@ -8,4 +8,5 @@ a new pod, the pod of an endpoint, the node of a binding. Only a gap in these pa
 - templates.py, endpoints.py, counts.py and targets.py say what determines each kind of field. proofs.py is their table.
 
 Unlike the samples of dependence.py, the states are exhaustive. Each object may lag by itself, so no search is needed.
+The same checks find a probable mistake if they run on presumed evidence, which omits the unusual states.
 """

@@ -6,13 +6,16 @@ that no request mentions was in these, too.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
+from functools import cache
+from itertools import chain, islice
 from math import inf
 from typing import NamedTuple
 
 from kubeproof.conformance.systems.kubernetes.explain.accounts import Bound, Difference
 from kubeproof.conformance.systems.kubernetes.explain.comparison import compare_stored
+from kubeproof.conformance.systems.kubernetes.explain.dependence import WITNESSES
 from kubeproof.conformance.systems.kubernetes.explain.fields.evidence import (
     CONDITIONS,
     DELETION,
@@ -26,15 +29,17 @@ from kubeproof.conformance.systems.kubernetes.explain.fields.evidence import (
     Undetermined,
 )
 from kubeproof.conformance.systems.kubernetes.explain.unknown_versions import GENERATION, STATUS, Field
+from kubeproof.conformance.systems.kubernetes.explain.worlds import START_S
 from kubeproof.conformance.systems.kubernetes.objects.fields import at
 from kubeproof.impl.client.owners import controller_of
 from kubeproof.impl.client.requests import DAEMON_SETS, DEPLOYMENTS, JOBS, PODS, REPLICA_SETS, STATEFUL_SETS, Object, Resource
 from kubeproof.impl.client.times import seconds
-from kubeproof.impl.client.view import by_controller
+from kubeproof.impl.client.view import Key, by_controller
 from kubeproof.impl.controllers.adoption import labels_of, selects
+from kubeproof.impl.controllers.deployment_revisions import revision_of
 from kubeproof.impl.controllers.limits import pods_of_limit
 from kubeproof.impl.controllers.pods import condition, is_active, is_ready, phase
-from kubeproof.impl.controllers.rollout import rollout_of
+from kubeproof.impl.controllers.rollout import rollout_of, template_of
 
 
 class _Count(NamedTuple):
@@ -106,13 +111,11 @@ def check_generation(evidence: Evidence) -> Iterator[Difference]:
 def check_dependents(evidence: Evidence) -> Iterator[Difference]:
     """Check the counts of a workload against its known pods or ReplicaSets."""
     call = evidence.call
-    if call.resource == DEPLOYMENTS and not _has_recounted(evidence):
-        return
-    if not {(_find_counted(evidence), subresource) for subresource in ("", "status")} <= evidence.store.written:
-        raise Undetermined
+    _require_counted(evidence)
+    unseen = cache(lambda: _bound_unseen(evidence, chain([evidence], evidence.iter_earlier_witnesses())))
     counts = COUNTS[call.resource]
     for name, count in counts.items():
-        yield from _expect(evidence, name, *_bound(evidence, count, _read(evidence, name)))
+        yield from _expect(evidence, name, *_bound(evidence, count, _read(evidence, name), unseen))
     if call.resource == REPLICA_SETS:
         with suppress(Undetermined):
             counts = counts | {"fullyLabeledReplicas": _count_labeled(evidence)}
@@ -120,8 +123,41 @@ def check_dependents(evidence: Evidence) -> Iterator[Difference]:
     for part, whole in SUBSETS.get(call.resource, {}).items():
         if all(name in counts and counts[name].is_exact for name in (part, whole)):
             total = _read(evidence, whole)
-            low, high = _bound(evidence, _subtract(counts[whole], counts[part]), total - _read(evidence, part))
+            low, high = _bound(evidence, _subtract(counts[whole], counts[part]), total - _read(evidence, part), unseen)
             yield from _expect(evidence, part, total - high, total - low)
+
+
+def check_updated(evidence: Evidence) -> Iterator[Difference]:
+    """Check the updated pods of a Deployment. Only the ReplicaSet with its template and revision has any, and no unseen one."""
+    _require_counted(evidence)
+    owner = _get_synced(evidence)
+    revisions = set()
+    high: float = 0
+    for key in evidence.select_keys(REPLICA_SETS, by_controller, owner["metadata"]["uid"]):
+        shown = evidence.list_shown(REPLICA_SETS, key)
+        alike = [state for state in shown if template_of(state) == template_of(owner)]
+        if shown and not alike:
+            continue
+        revisions.update(map(revision_of, alike))
+        try:
+            high = max(high, *[at(state, "status", "replicas") or 0 for state in evidence.list_states(REPLICA_SETS, key, STATUS)])
+        except Undetermined:
+            high = max(high, _bound_unrecorded(evidence, key))
+    if revision_of(owner) in revisions:
+        yield from _expect(evidence, "updatedReplicas", 0, high)
+
+
+def list_vanished(evidence: Evidence) -> Iterator[Difference]:
+    """Yield a total with pods that the next statuses lack, although no request has removed them."""
+    later = [
+        witness
+        for witness in islice(evidence.iter_later_witnesses(), WITNESSES)
+        if _read(witness, "replicas") < _read(evidence, "replicas") and evidence.has_all_removals(witness.call.began)
+    ]
+    if later:
+        _require_counted(evidence)
+        _, high = _count_known(evidence, COUNTS[evidence.call.resource]["replicas"])
+        yield from _expect(evidence, "replicas", 0, high + _bound_unseen(evidence, later))
 
 
 def check_availability(evidence: Evidence) -> Iterator[Difference]:
@@ -164,9 +200,22 @@ def _expect(evidence: Evidence, name: str, low: float, high: float) -> Iterator[
         yield Difference(("status", name), logged, low if low == high else Bound(f"at least {low}"))
 
 
+def _require_counted(evidence: Evidence) -> None:
+    """Raise Undetermined unless a status has counted its dependents, and the policy logs their writes."""
+    subresources = ("status",) if evidence.is_presumed and evidence.call.resource == DEPLOYMENTS else ("", "status")
+    if not {(_find_counted(evidence), name) for name in subresources} <= evidence.store.written or not _has_recounted(evidence):
+        raise Undetermined
+
+
 def _has_recounted(evidence: Evidence) -> bool:
-    """Whether a Deployment's status has new counts. One that records a revision or a pause repeats the stored ones."""
-    changes = compare_stored(evidence.call, evidence.store) or ()
+    """Whether a status has new counts. A Deployment's that records a revision or a pause repeats the stored ones."""
+    call = evidence.call
+    if call.resource != DEPLOYMENTS:
+        return True
+    changes = compare_stored(call, evidence.store)
+    if changes is None:
+        # A revision and a pause follow from a change of the spec, which the stored status has not observed.
+        return evidence.is_presumed and _read(evidence, "observedGeneration") == at(call.body, *GENERATION)
     return any(change.path[-1].endswith(("eplicas", "observedGeneration")) and change.path[:-1] == STATUS for change in changes)
 
 
@@ -204,10 +253,10 @@ def _subtract(whole: _Count, part: _Count) -> _Count:
     return _Count(lambda value: whole.weigh(value) - part.weigh(value), whole.fields + part.fields)
 
 
-def _bound(evidence: Evidence, count: _Count, logged: int) -> tuple[float, float]:
+def _bound(evidence: Evidence, count: _Count, logged: int, unseen: Callable[[], float]) -> tuple[float, float]:
     """Return the bounds of a count. The costly upper one is only computed if a logged value may exceed it."""
     low, high = _count_known(evidence, count)
-    return low, high + _bound_unseen(evidence) if logged > high else inf
+    return low, high + unseen() if logged > high else inf
 
 
 def _count_known(evidence: Evidence, count: _Count) -> tuple[float, float]:
@@ -220,7 +269,7 @@ def _count_known(evidence: Evidence, count: _Count) -> tuple[float, float]:
         try:
             states = evidence.list_states(resource, key, OWNERS, LABELS, *count.fields)
         except Undetermined:
-            high += 1 if resource == PODS else inf
+            high += 1 if resource == PODS else _bound_unrecorded(evidence, key)
             continue
         weights = [count.weigh(state) if state else 0 for state in states]
         high += max(weights)
@@ -236,21 +285,35 @@ def _is_member(owner: Object, value: Object) -> bool:
     return controller_of(value) == owner["metadata"]["uid"] and selects(owner, value)
 
 
-def _bound_unseen(evidence: Evidence) -> float:
-    """Return how many pods a status may count besides the known ones."""
+def _bound_unseen(evidence: Evidence, witnesses: Iterable[Evidence]) -> float:
+    """Return how many pods a status may count besides the known ones, by the totals of some statuses."""
     call = evidence.call
     uid = _get_synced(evidence)["metadata"]["uid"]
     if evidence.has_all(_find_counted(evidence), by_controller, uid):
         return 0
     total = COUNTS[call.resource].get("replicas")
-    if total is None:
+    if total is None or not evidence.has_all_changes(evidence.since, call.began):
         return inf
     bounds = [inf]
-    for witness in evidence.list_witnesses():
+    for witness in witnesses:
         with suppress(Undetermined):
             period = min(witness.since, evidence.since), max(witness.call.began, call.began)
-            is_comparable = witness.has_all_changes(*period) and evidence.has_all_changes(*period)
-            is_fresh = call.resource != DEPLOYMENTS or _has_recounted(witness)
-            if is_comparable and is_fresh and _get_synced(witness)["metadata"]["uid"] == uid:
+            if witness.has_all_changes(*period) and _has_recounted(witness) and _get_synced(witness)["metadata"]["uid"] == uid:
                 bounds.append(max(0, _read(witness, "replicas") - _count_known(witness, total)[0]))
     return min(bounds)
+
+
+def _bound_unrecorded(evidence: Evidence, key: Key) -> float:
+    """Return how many pods a ReplicaSet has presumably reported before its first logged status: these, and all known ones."""
+    store = evidence.store
+    if not evidence.is_presumed or store.is_disturbed(evidence.call.began):
+        return inf
+    known = [version for version in store.list_versions(REPLICA_SETS, key) if version.value and not version.lack]
+    if not known or known[0].began < store.start + START_S:
+        return inf
+    until = max(known[0].ended, evidence.call.began)
+    if not evidence.has_all_removals(until):
+        return inf
+    pods = store.select_keys(PODS, by_controller, at(known[0].value, "metadata", "uid"), store.start, until)
+    reported: int = at(known[0].value, "status", "replicas") or 0
+    return reported + len(pods)

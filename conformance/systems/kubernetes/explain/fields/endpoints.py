@@ -94,7 +94,7 @@ def check_omitted(evidence: Evidence) -> Iterator[Difference]:
 def list_uncaused(evidence: Evidence) -> Iterator[Difference]:
     """Yield the ports and addresses that differ from those in the last write, although their Service or pod was not written."""
     call = evidence.call
-    for earlier in [witness for witness in evidence.list_witnesses() if witness.call is not call][-1:]:
+    if earlier := next(evidence.iter_earlier_witnesses(), None):
         old = _index_ports(earlier)
         for (name, uid), (endpoint, ports) in _index_ports(evidence).items():
             if (name, uid) not in old:

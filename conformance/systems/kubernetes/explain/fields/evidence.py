@@ -7,9 +7,9 @@ leaves the spec as it was. So a field of an unknown version is known from any wh
 from __future__ import annotations
 
 from bisect import bisect_left
-from collections.abc import Hashable, Iterable, Sequence
+from collections.abc import Hashable, Iterable, Iterator, Sequence
 from itertools import pairwise, product
-from math import inf
+from math import inf, nextafter
 from operator import attrgetter
 
 from kubeproof.conformance.systems.kubernetes.explain.caches import Cache
@@ -19,8 +19,10 @@ from kubeproof.conformance.systems.kubernetes.explain.effects import is_deletion
 from kubeproof.conformance.systems.kubernetes.explain.store import SELF_WRITTEN, Store
 from kubeproof.conformance.systems.kubernetes.explain.unknown_versions import ANYTHING, GENERATION, SCALE, STATUS, Field
 from kubeproof.conformance.systems.kubernetes.explain.versions import NO_BODY, NO_START, NO_WRITE, Version
+from kubeproof.conformance.systems.kubernetes.explain.worlds import START_S
 from kubeproof.conformance.systems.kubernetes.objects.edges import UNLOGGED_S
 from kubeproof.conformance.systems.kubernetes.objects.fields import at
+from kubeproof.conformance.systems.kubernetes.objects.filters import Filter
 from kubeproof.impl.client.requests import PODS, REPLICA_SETS, Object, Resource
 from kubeproof.impl.client.view import Index, Key
 from kubeproof.impl.controllers.deployment import DEPLOYMENT
@@ -48,9 +50,14 @@ class Evidence:
     """The states on which a write may rest. `writes` are those for the key of its sync, in the order of their starts.
 
     Its sync has started with the first of them that it may continue, or else at the time `decided`.
+
+    Evidence that `is_presumed` proves nothing. It takes the usual case where a log was cut or may be filtered: caches lag by
+    less than START_S at its start, a cause is logged soon after its effect, and no edit is omitted.
     """
 
-    def __init__(self, store: Store, call: Call, writes: Sequence[Call] = (), decided: float = inf) -> None:
+    def __init__(
+        self, store: Store, call: Call, writes: Sequence[Call] = (), decided: float = inf, *, is_presumed: bool = False
+    ) -> None:
         assert call.release
         self.store = store
         self.call = call
@@ -62,14 +69,33 @@ class Evidence:
             if not may_share_sync(writes[index], first, store):
                 break
             first = writes[index]
-        self.since = min(decided, first.began) - store.find_longest_lag(call.began)
+        decided = min(decided, first.began)
+        self.is_presumed = is_presumed
+        self.since = decided - store.find_longest_lag(call.began)
+        if is_presumed and decided >= store.start + START_S and not store.is_disturbed(call.began):
+            self.since = max(self.since, nextafter(store.start, inf))
         self._predates_logs = self.since < store.start
         if store.has_unbounded_lag(call.began):
             self.since = min(self.since, store.start)
         self._until = call.began + store.settings.skew_s
-        self._filter = store.settings.filter
+        self._filter = Filter() if is_presumed else store.settings.filter
+        self.hidden_edit = ""
+        """Why a filter may have removed the edit of an object that a check has read."""
         self._has_holes = bool(store.find_lack(call.began, call.key.namespace))
-        self._may_lack_writes = self._has_holes or store.may_lack_cause(call)
+        may_lack_cause = store.is_cut_from_cause if is_presumed else store.may_lack_cause
+        self._may_lack_writes = self._has_holes or may_lack_cause(call)
+
+    def presume(self) -> Evidence:
+        """Return the presumed evidence for the same write."""
+        return Evidence(self.store, self.call, self._writes, is_presumed=True)
+
+    def backdate(self, decided: float) -> Evidence:
+        """Return the evidence for a write that may have waited since an earlier time."""
+        return Evidence(self.store, self.call, decided=decided, is_presumed=self.is_presumed)
+
+    def is_narrower(self, other: Evidence) -> bool:
+        """Whether it rules out states that other evidence for the same write allows."""
+        return self.since > other.since or self._may_lack_writes < other._may_lack_writes or self._filter != other._filter
 
     def list_states(self, resource: Resource, key: Key, *fields: Field) -> list[Object | None]:
         """Return each state that the sync may have read, with None for an absence. Only `fields` are reliable in them."""
@@ -120,6 +146,16 @@ class Evidence:
         is_covered = not self._may_lack_writes and not self._predates_logs
         return is_covered and not self.store.has_unknown_change(self.call.key.namespace, since, until)
 
+    def has_all_removals(self, until: float) -> bool:
+        """Whether each pod or ReplicaSet of the namespace that has stopped counting up to a time seems to be known."""
+        store = self.store
+        is_purged = self.call.key.namespace in store.purged
+        return store.has_kubelets and not is_purged and self.has_all_changes(store.start, until)
+
+    def list_earlier(self) -> Sequence[Call]:
+        """Return the last writes for the same key."""
+        return self._writes[max(0, self._position - NEIGHBOURS) : self._position]
+
     def find_next_write(self) -> Call | None:
         """Return the write for the same key that follows, unless it is too late for the same sync."""
         following = self._writes[self._position + 1 : self._position + 2]
@@ -130,14 +166,24 @@ class Evidence:
         recent = self.store.list_recent(resource, key, self.since, until)
         return not (self._has_holes or self._predates_logs) and all(version.ended < self.since for version in recent)
 
-    def list_witnesses(self) -> list[Evidence]:
-        """Return the evidence for this write and the last accepted ones to its path."""
-        near = self._writes[max(0, self._position - NEIGHBOURS) : self._position + 1]
-        alike = [other for other in near if other.path == self.call.path and other.is_accepted and other.release]
-        return [Evidence(self.store, other, self._writes) for other in alike]
+    def iter_earlier_witnesses(self) -> Iterator[Evidence]:
+        """Yield the evidence for the last accepted writes to the same path, the nearest first."""
+        return self._iter_witnesses(reversed(self.list_earlier()))
+
+    def iter_later_witnesses(self) -> Iterator[Evidence]:
+        """Yield the evidence for the next accepted writes to the same path."""
+        return self._iter_witnesses(self._writes[self._position + 1 : self._position + NEIGHBOURS])
+
+    def _iter_witnesses(self, calls: Iterable[Call]) -> Iterator[Evidence]:
+        path = self.call.path
+        for other in calls:
+            if other.is_accepted and other.release and other.path == path:
+                yield Evidence(self.store, other, self._writes, is_presumed=self.is_presumed)
 
     def _may_lack_edits(self, resource: Resource) -> bool:
-        return self._may_lack_writes or bool(self._filter.find_hidden_edits([resource.plural]))
+        hidden = self._filter.find_hidden_edits([resource.plural])
+        self.hidden_edit = self.hidden_edit or hidden
+        return self._may_lack_writes or bool(hidden)
 
     def _make_cache(self) -> Cache:
         return Cache(self.store, self.release, self.call.key.namespace, self.since, self._until, {})

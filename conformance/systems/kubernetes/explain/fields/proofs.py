@@ -16,7 +16,7 @@ from kubeproof.conformance.systems.kubernetes.objects.writes import SCHEDULER
 from kubeproof.impl.client.requests import DAEMON_SETS, DEPLOYMENTS, JOBS, REPLICA_SETS, REPLICATION_CONTROLLERS, STATEFUL_SETS
 
 Check = Callable[[Evidence], Iterable[Difference]]
-"""Yields the fields that are certainly wrong. It raises Undetermined when it cannot go on."""
+"""Yields the fields that are wrong by some evidence. It raises Undetermined when it cannot go on."""
 
 _STATUS = (counts.check_subsets, counts.check_generation, counts.check_dependents)
 _ENDPOINTS = (endpoints.check_endpoints, endpoints.check_omitted, endpoints.check_labels)
@@ -35,7 +35,7 @@ CHECKS: Table = {
         "POST replicasets": (templates.check_owned, templates.check_replica_set, templates.check_size),
         "PUT replicasets": (templates.check_kept, templates.check_size),
         "DELETE replicasets": (partial(targets.check_own, DEPLOYMENTS),),
-        "PUT deployments/status": (*_STATUS, counts.check_availability),
+        "PUT deployments/status": (*_STATUS, counts.check_availability, counts.check_updated),
     },
     "statefulset-controller": {
         "POST pods": (templates.check_owned, templates.check_member),
@@ -60,24 +60,51 @@ CHECKS: Table = {
     "endpoint-controller": {"POST endpoints": _ENDPOINTS, "PUT endpoints": _ENDPOINTS},
     "endpointslice-controller": {"POST endpointslices": _ENDPOINTS, "PUT endpointslices": _ENDPOINTS},
     "generic-garbage-collector": {"DELETE": (targets.check_garbage,)},
+    "node-controller": {"DELETE pods": (targets.check_taint, targets.check_marked)},
     SCHEDULER: {"POST pods/binding": (targets.check_node,)},
 }
 """By controller and request. A method alone stands for all resources."""
 SUSPICIONS: Table = {
     "endpoint-controller": {"PUT endpoints": (endpoints.list_uncaused,)},
     "endpointslice-controller": {"PUT endpointslices": (endpoints.list_uncaused,)},
+    "replicaset-controller": {"PUT replicasets/status": (counts.list_vanished,)},
+    "statefulset-controller": {"PUT statefulsets/status": (counts.list_vanished,)},
+    "deployment-controller": {
+        "PUT replicasets": (templates.list_oversized,),
+        "PUT deployments/status": (counts.list_vanished, counts.check_updated),
+    },
+    "generic-garbage-collector": {"DELETE": (targets.check_garbage,)},
+    "node-controller": {"DELETE pods": (targets.check_marked,)},
 }
-"""These find fields that have changed without a logged cause. That proves nothing: the earlier write may be the wrong one."""
+"""These presume something anywhere in a log: that a neighbouring write is right, or that there was no rare race."""
 
 
-def find_wrong_fields(store: Store, call: Call, writes: Sequence[Call], table: Table = CHECKS) -> tuple[Difference, ...]:
-    """Return the fields of a write that the checks of a table find. `writes` are all for the key of its sync."""
-    own = table.get(call.sender, {})
-    checks = own.get(f"{call.method} {call.resource.plural}/{call.subresource}".removesuffix("/")) or own.get(call.method)
+def collect_evidence(store: Store, call: Call, writes: Sequence[Call]) -> Evidence | None:
+    """Return the evidence for a write, if its fields can be checked. `writes` are all for the key of its sync."""
     # A journal has no gaps, and its faults hold caches back for any time.
-    if not checks or not call.is_accepted or call.release is None or store.settings.is_complete:
-        return ()
-    evidence = Evidence(store, call, writes)
+    if not _get_checks(CHECKS, call) or not call.is_accepted or call.release is None or store.settings.is_complete:
+        return None
+    return Evidence(store, call, writes)
+
+
+def find_wrong_fields(evidence: Evidence) -> tuple[Difference, ...]:
+    """Return the fields of a write that are wrong in every cluster that agrees with the recording."""
+    return _run_checks(_get_checks(CHECKS, evidence.call), evidence)
+
+
+def find_suspect_fields(evidence: Evidence) -> tuple[Difference, ...]:
+    """Return the fields of a write that only an unusual event outside the recording could make right."""
+    presumed = evidence.presume()
+    repeated = _get_checks(CHECKS, evidence.call) if presumed.is_narrower(evidence) else ()
+    return _run_checks(dict.fromkeys([*repeated, *_get_checks(SUSPICIONS, evidence.call)]), presumed)
+
+
+def _get_checks(table: Table, call: Call) -> Sequence[Check]:
+    own = table.get(call.sender, {})
+    return own.get(f"{call.method} {call.resource.plural}/{call.subresource}".removesuffix("/")) or own.get(call.method, ())
+
+
+def _run_checks(checks: Iterable[Check], evidence: Evidence) -> tuple[Difference, ...]:
     found: dict[tuple[str, ...], Difference] = {}
     for check in checks:
         with suppress(Undetermined):

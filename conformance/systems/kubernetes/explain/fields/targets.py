@@ -6,8 +6,10 @@ from collections.abc import Iterator
 
 from kubeproof.conformance.systems.kubernetes.explain.accounts import Bound, Difference
 from kubeproof.conformance.systems.kubernetes.explain.fields.evidence import (
+    CONDITIONS,
     DELETION,
     LABELS,
+    NODE_NAME,
     OWNERS,
     SPEC,
     Evidence,
@@ -19,13 +21,15 @@ from kubeproof.impl.client.requests import NODES, PODS, Object, Resource
 from kubeproof.impl.client.times import seconds
 from kubeproof.impl.client.view import Key
 from kubeproof.impl.controllers.kinds import BY_NAME
-from kubeproof.impl.controllers.pods import is_deleted
+from kubeproof.impl.controllers.node_taints import taints_of
+from kubeproof.impl.controllers.pods import condition, is_deleted
 from kubeproof.impl.scheduler.framework import ObjectInfo, PodInfo
 from kubeproof.impl.scheduler.plugins import DEFAULT_PROFILE
 from kubeproof.impl.scheduler.plugins.node_selectors import required_nodes
 
 NO_REQUESTS: Object = {"containers": [], "initContainers": [], "overhead": {}, "resources": {}}
 TARGET = ("target", "name")
+DISRUPTION = "DisruptionTarget"
 
 
 def check_node(evidence: Evidence) -> Iterator[Difference]:
@@ -39,7 +43,7 @@ def check_node(evidence: Evidence) -> Iterator[Difference]:
         yield unselected
         return
     # Volumes and rate limits delay a binding for any time, so only the creation of the pod bounds that of the decision.
-    evidence = Evidence(evidence.store, call, decided=seconds(pod.object["metadata"]["creationTimestamp"]))
+    evidence = evidence.backdate(seconds(pod.object["metadata"]["creationTimestamp"]))
     nodes = [*filter(None, evidence.list_states(NODES, Key("", name), LABELS))]
     if not nodes:
         yield Difference(TARGET, name, Bound("a node that exists"))
@@ -67,10 +71,60 @@ def _find_bound_pod(evidence: Evidence) -> PodInfo:
 
 def check_garbage(evidence: Evidence) -> Iterator[Difference]:
     """Check that a collected object has had owners, and that none of them was left."""
-    values = _list_deleted(evidence)
+    call = evidence.call
+    # The collector reads the object itself just before, and no cache (attemptToDeleteItem). A precondition rules out a race.
+    is_as_read = (call.base or evidence.is_presumed) and at(call.response, *OWNERS)
+    values = [call.response] if call.response and is_as_read else _list_deleted(evidence)
     references = [items(value, *OWNERS) for value in values]
     if all(not owners or any(_has_stayed(evidence, owner) for owner in owners) for owners in references):
         yield Difference(OWNERS, _name_owners(values[0]), Bound("only owners that are deleted"))
+
+
+def check_taint(evidence: Evidence) -> Iterator[Difference]:
+    """Check that the node of an evicted pod has had a taint that evicts. The node of a pod never changes."""
+    pod = _get_evicted(evidence)
+    if condition(pod, DISRUPTION) and not evidence.list_earlier():
+        raise Undetermined  # The eviction may have started at any time before the logs.
+    evidence = _backdate_eviction(evidence)
+    if seconds(pod["metadata"]["creationTimestamp"]) + 1 >= evidence.since:
+        raise Undetermined  # It goes by the name, which a pod on another node may have had.
+    name = at(pod, *NODE_NAME)
+    if not any(taints_of(node, "NoExecute") for node in evidence.list_values(NODES, Key("", name), SPEC)):
+        yield Difference(NODE_NAME, name, Bound("a node with a taint NoExecute"))
+
+
+def check_marked(evidence: Evidence) -> Iterator[Difference]:
+    """Check that an evicted pod has got the condition that precedes its deletion (addConditionAndDeletePod).
+
+    Another write of the status may have removed it in between, or a successor may have taken the name.
+    """
+    call = evidence.call
+    pod = _get_evicted(evidence)
+    if condition(pod, DISRUPTION) or evidence.list_earlier():
+        return
+    is_old = seconds(pod["metadata"]["creationTimestamp"]) < call.began - evidence.store.settings.longest_lag_s
+    # A client that replaces all conditions also removes that of the binding.
+    if evidence.is_presumed and is_old and condition(pod, "PodScheduled"):
+        states = evidence.list_shown(PODS, call.key)
+    else:
+        states = _backdate_eviction(evidence).list_values(PODS, call.key, CONDITIONS)
+    if not any(condition(state, DISRUPTION) for state in states):
+        yield Difference((*CONDITIONS, f"[{DISRUPTION}]"), None, Bound("this condition first"))
+
+
+def _backdate_eviction(evidence: Evidence) -> Evidence:
+    """Return the evidence since the earliest start of an eviction. Each of its requests waits for a rate limit that all share."""
+    store = evidence.store
+    first = min(map(store.get_decision_time, [*evidence.list_earlier(), evidence.call]))
+    return evidence.backdate(first - store.settings.longest_lag_s)
+
+
+def _get_evicted(evidence: Evidence) -> Object:
+    """Return the pod in the response to its deletion, which may be its first appearance in the logs."""
+    pod = evidence.call.response
+    if not pod or not at(pod, *NODE_NAME) or not at(pod, *CONDITIONS):
+        raise Undetermined
+    return pod
 
 
 def check_own(resource: Resource, evidence: Evidence) -> Iterator[Difference]:

@@ -152,6 +152,19 @@ def check_size(evidence: Evidence) -> Iterator[Difference]:
         yield Difference(("spec", "replicas"), size(call.body), Bound(f"at most {limit}"))
 
 
+def list_oversized(evidence: Evidence) -> Iterator[Difference]:
+    """Yield the new size of a ReplicaSet that exceeds its limit, if the unknown old one presumably was that of its status."""
+    call = evidence.call
+    generation = at(call.body, "metadata", "generation")
+    is_settled = at(call.body, "status", "observedGeneration") == generation and not at(call.body, "status", "conditions")
+    if not is_settled or at(call.response, "metadata", "generation") in (None, generation):
+        return
+    limit = max_size(call.body)
+    is_grown = limit and (at(call.body, "status", "replicas") or 0) <= limit < size(call.body)
+    if is_grown and compare_stored(call, evidence.store) is None:
+        yield Difference(("spec", "replicas"), size(call.body), Bound(f"at most {limit}"))
+
+
 def check_kept(evidence: Evidence) -> list[Difference]:
     """Check that the update of a ReplicaSet keeps the template and the selector of the version that it names."""
     changes = compare_stored(evidence.call, evidence.store) or ()
