@@ -205,5 +205,7 @@ def list_settings(scenario: Scenario) -> list[Setting]:
             settings.append(Setting(name, str(value).lower(), {"true": "", "false": ""}))
         elif name in choices and not (scenario.given and name in OF_SHIPPED_WORKLOADS):
             described = {choice: sentences.get(name, {}).get(choice, "") for choice in choices[name] if choice}
-            settings.append(Setting(name, value, described, name in getattr(maker, "may_be_mixed", ())))
+            # The page changes these in the middle of a path, whose steps do not depend on them only in a failover.
+            is_mixed = scenario.system == FAILOVER and name in getattr(maker, "may_be_mixed", ())
+            settings.append(Setting(name, value, described, is_mixed))
     return settings

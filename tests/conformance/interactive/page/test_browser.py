@@ -302,3 +302,13 @@ def test_a_member_is_replaced_by_hand_between_faults(page, failover, tmp_path):
     assert "etcd has 1 of 2 voters, which is no majority" in open_run(str(tmp_path / "path.ndjson")).steps[-1].sentence
     take(page, "is restored")
     assert page.locator(".machine").count() == 3
+
+
+def test_an_older_candidate_deposes_the_leader_of_a_coordinated_election(page):
+    with serve(load_input("failover", ["feature_gates=CoordinatedLeaderElection=true"], UserInputs())) as server:
+        page.goto(server.url)
+        page.click("text=Start stepping")
+        expect_step(page, 0)
+        for words in ("starts with version 1.33", "pings controller-manager-1", "as preferredHolder"):
+            take(page, words)
+        assert list_reached(page) == ["deposed_leader"]
