@@ -34,12 +34,6 @@ def list_notes(spec: ClusterSpec, failure: Failure, outages: Mapping[str, Outage
         yield "pods on healthy nodes keep running and serving, but none is scaled or replaced"
     if exiting := [name for name in (*ELECTED, *plane.operators) if Bounds(plane, outages[name].schedule).may_exit(name)]:
         yield f"a healthy leader of {' or '.join(exiting)} may miss its renew deadline, exit and restart"
-    if any(0 < outages[name].worst.length < inf for name in plane.coordinated):
-        yield (
-            f"with {GATE}, a further fault in the election, such as a lost write, can leave no leader until you restart "
-            "the holder of the Lease; `kubeproof explore failover` prints the steps"
-        )
-    yield from dict.fromkeys(f"{period.cause} (--pre-vote=true prevents that)" for period in bounds.list_disruptions())
     if plane.endpoint.is_elected and bounds.may_exit(ENDPOINT):
         yield "the machine with the address may fail to renew its claim, and remove the address although it is healthy"
     if bounds.loses_majority and DATASTORE not in plane.by_name:

@@ -26,6 +26,7 @@ from kubeproof.conformance.failover.caveats import (
     name_some,
 )
 from kubeproof.conformance.failover.describing import summarize_plane
+from kubeproof.conformance.failover.election_hazards import list_election_hazards
 from kubeproof.conformance.failover.failures import Failure
 from kubeproof.conformance.failover.faults import Manner, Schedule
 from kubeproof.conformance.failover.fixes import exceeds, find_fix, find_lower_latency
@@ -136,8 +137,11 @@ def _add_hazards(
     from kubeproof.conformance.failover.hazards import find_hazards  # The model of failover takes a while to import.
 
     show_progress("hazards of the workloads")
-    rows = zip(results, find_hazards(spec, failures, paths, limits), strict=True)
-    return [replace(result, details=structs.replace(result.get_details(FailoverDetails), hazards=own)) for result, own in rows]
+    extended = []
+    for result, own in zip(results, find_hazards(spec, failures, paths, limits), strict=True):
+        details = result.get_details(FailoverDetails)
+        extended.append(replace(result, details=structs.replace(details, hazards=[*details.hazards, *own])))
+    return extended
 
 
 class Checker:
@@ -218,7 +222,7 @@ class Checker:
             times={name: _summarize(spec, outage, runs, read_chance) for name, outage in outages.items()},
             excesses=[objection.describe() for objection in objections],
             notes=notes,
-            hazards=[],
+            hazards=[*list_election_hazards(name for name in spec.plane.coordinated if outages[name].periods)],
             assumptions_made=[*list_assumptions(spec)],
             not_modelled=[*unread, *spec.omitted],
             layout=summarize_plane(spec) if with_layout else None,

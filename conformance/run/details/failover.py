@@ -67,7 +67,7 @@ class FailoverHazard(Struct):
     id: str
     """Its id."""
     workload: str
-    """The kind."""
+    """The kind, or the component whose election has the hazard."""
     sentence: str
     """What can happen."""
     prevention: str

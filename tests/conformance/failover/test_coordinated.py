@@ -11,6 +11,7 @@ from kubeproof.conformance.failover.outages import bound_failure
 from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.systems.election.coordinated_time import analyze_coordinated
 from kubeproof.conformance.systems.election.failover_time import Timing
+from tests.commands import run
 from tests.conformance.failover.clusters import MANAGER, SCHEDULER, change, check, read
 from tests.conformance.failover.test_bounds import generate_cluster, generate_story, list_excesses
 from tests.sampling import sample
@@ -75,6 +76,14 @@ def test_the_advice_for_a_permanent_outage_is_to_turn_the_gate_off(tmp_path):
     [result] = check(tmp_path, flags=FLAGS, story=[CRASH, {"at": 22, "stall": "cp-2", "for": 5}])
     assert result.verdict is Verdict.VIOLATED
     assert result.details.excesses[0].fix == f"turn off the feature gate CoordinatedLeaderElection of {SCHEDULER}"
+
+
+@pytest.mark.long
+def test_the_command_of_each_hazard_reproduces_it(tmp_path):
+    [result] = check(tmp_path, flags=FLAGS, story=[CRASH])
+    assert {hazard.workload for hazard in result.details.hazards} == {SCHEDULER}
+    for hazard in result.details.hazards:
+        assert f"{hazard.id}: {hazard.sentence} Violated" in run(hazard.command.split()[1:]).stdout
 
 
 def test_an_older_candidate_deposes_the_leader_when_it_returns(tmp_path):

@@ -7,6 +7,7 @@ from typing import Any, cast
 
 from kubeproof.conformance.run.names import explain_unknown_value
 from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.systems.election.coordinated_time import GATE as COORDINATED
 from kubeproof.impl.release import Behaviour, Release
 
 (WATCH_LIST,) = Behaviour.SCHEDULER_STARTS_CONSISTENTLY.value.gates
@@ -48,10 +49,13 @@ def apply_gates(release: Release, text: str, collection: str) -> Release:
     toggled = set()
     for entry in filter(None, text.split(",")):
         name, _, value = entry.partition("=")
-        if name not in GATES:
-            raise InvalidInput("options.feature_gates", None, explain_unknown_value(name, GATES))
+        if name not in (*GATES, COORDINATED):
+            raise InvalidInput("options.feature_gates", None, explain_unknown_value(name, (*GATES, COORDINATED)))
         if value not in ("true", "false"):
             raise InvalidInput("options.feature_gates", None, f"expected {name}=true or {name}=false, got {entry!r}")
+        if name == COORDINATED:
+            problem = f"expected {name} only in a plain `kubeproof explore failover`, as its election is a search of its own"
+            raise InvalidInput("options.feature_gates", None, problem)
         if name in behaviours and release.has(behaviours[name]) != (value == "true"):
             toggled.add(behaviours[name])
     return cast(Release, _Gated(release, frozenset(toggled))) if toggled else release
