@@ -10,6 +10,7 @@ from benchmarks.explain_speed import NAMESPACE, AuditedCluster, write_log
 from kubeproof.conformance.check import check_file
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.systems.kubernetes.explain import engine
 from kubeproof.conformance.systems.kubernetes.logs.readers.cloud_senders import identify_cloud_controller
 from kubeproof.conformance.systems.kubernetes.objects.writes import CONTROLLER_ACCOUNTS
 from kubeproof.impl.client.manager import ControllerManager
@@ -181,6 +182,19 @@ def test_a_load_balancer_may_take_minutes(check):
     cluster.write(SERVICE, patch_service("web", status=INGRESS))
     result = check(cluster.events)
     assert (result.verdict, result.details.unexplained_writes) == (Verdict.HOLDS, [])
+
+
+@pytest.mark.long
+def test_a_wait_that_starts_in_an_earlier_segment_is_no_violation(check, monkeypatch):
+    monkeypatch.setattr(engine, "SEGMENT_CALLS", 25)
+    cluster = CloudCluster()
+    cluster.audit(delete_by_name(SERVICES.path(NAMESPACE, "web")))
+    for number in range(30):
+        cluster.write("", patch_node("a", metadata={"labels": {"rack": str(number)}}))
+    cluster.write(SERVICE, patch_service("web", status=INGRESS))
+    result = check(cluster.events)
+    assert result.verdict is Verdict.UNKNOWN
+    assert "from before a call to the provider" in result.details.unexplained_writes[0].doubt
 
 
 @pytest.mark.long
