@@ -9,7 +9,6 @@ from __future__ import annotations
 
 import json
 import signal
-import ssl
 import time
 from collections.abc import Collection
 from functools import partial
@@ -50,9 +49,7 @@ class Component:
         self._predecessor = self._find_leader()
         if self._predecessor:
             plane.client.require("PATCH", self._lease, {"spec": {"leaseDurationSeconds": 1}}, MERGE_PATCH)
-        tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-        tls.load_cert_chain(plane.certificate_file, plane.key_file)
-        self.gate = Gate(plane.client.pool, tls)
+        self.gate = Gate(plane.client.pool, plane.make_tls_context())
         self._process = Process(plane.guard, executable, self._configure(controllers))
 
     def _configure(self, controllers: Collection[str]) -> dict[str, object]:

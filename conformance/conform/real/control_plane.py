@@ -10,6 +10,7 @@ from __future__ import annotations
 import secrets
 import shutil
 import signal
+import ssl
 import subprocess
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import ExitStack, closing, contextmanager, suppress
@@ -114,9 +115,10 @@ class Process:
 
 
 class ControlPlane:
-    """An API server on the `members` of etcd, and a `client` of it."""
+    """An API server on the `members` of etcd, and a `client` of it. The server has further `flags`."""
 
-    def __init__(self, guard: Guard, store: etcd.Cluster) -> None:
+    def __init__(self, guard: Guard, store: etcd.Cluster, flags: Mapping[str, str]) -> None:
+        self.flags = flags
         self.guard = guard
         self.members = store.members
         self.identity = generate_certificate(LOOPBACK, datetime.now(UTC))
@@ -129,6 +131,12 @@ class ControlPlane:
         self._server: Process | None = None
         self._backup = guard.folder / "backup"
 
+    def make_tls_context(self) -> ssl.SSLContext:
+        """Return the context of a proxy that has the API server's certificate."""
+        tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        tls.load_cert_chain(self.certificate_file, self.key_file)
+        return tls
+
     def start_server(self, limits: Limits) -> None:
         """Start the API server, and wait until pods can be created."""
         store_ports = [member.client_port for member in self.members]
@@ -138,6 +146,7 @@ class ControlPlane:
             "default-unreachable-toleration-seconds": 1,
             # The node lifecycle controller, which would remove the taint of a new node, rarely runs.
             "disable-admission-plugins": "TaintNodesByCondition",
+            **self.flags,
         }
         with defer_signals():
             self._server = Process(self.guard, API_SERVER, flags)
@@ -191,11 +200,11 @@ class ControlPlane:
 
 
 @contextmanager
-def start_control_plane(members: int, limits: Limits) -> Iterator[ControlPlane]:
+def start_control_plane(members: int, limits: Limits, flags: Mapping[str, str] | None = None) -> Iterator[ControlPlane]:
     """Run a control plane whose etcd has so many members. All its processes end with the block."""
     with ExitStack() as stack:
         guard = stack.enter_context(closing(Guard()))
-        plane = ControlPlane(guard, stack.enter_context(etcd.run_etcd_cluster(ETCD, members, ETCD_FLAGS)))
+        plane = ControlPlane(guard, stack.enter_context(etcd.run_etcd_cluster(ETCD, members, ETCD_FLAGS)), flags or {})
         stack.callback(plane.client.pool.close)
         stack.callback(plane.stop_server)
         plane.start_server(limits)

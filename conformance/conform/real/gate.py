@@ -15,27 +15,22 @@ from collections import deque
 from collections.abc import Callable, Iterator
 from contextlib import suppress
 from dataclasses import dataclass, field
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from queue import SimpleQueue
-from threading import Lock, Thread
-from typing import Any
+from threading import Lock
 from urllib.parse import parse_qsl, urlencode
 
-from urllib3 import BaseHTTPResponse, HTTPConnectionPool, Timeout
-from urllib3.exceptions import HTTPError
+from urllib3 import HTTPConnectionPool
 
 from kubeproof.conformance.conform.real.client import JSON
-from kubeproof.conformance.conform.real.control_plane import LOOPBACK
+from kubeproof.conformance.conform.real.proxy import Handler, Proxy
 from kubeproof.conformance.conform.real.requests import RESOURCES, Target, find_target
 from kubeproof.conformance.record.kubernetes.client import stream_lines
 from kubeproof.conformance.systems.kubernetes.objects import fields
 from kubeproof.impl.apiserver.messages import Response
 from kubeproof.impl.client.requests import Object
 
-FORWARDED_HEADERS = ("Authorization", "Accept", "Content-Type", "User-Agent")
 INFORMED = {resource.everywhere: resource.plural for resource in RESOURCES.values()}
 INITIAL_EVENTS_END = "k8s.io/initial-events-end"
-SHUTDOWN_POLL_S = 0.05
 
 
 def make_failure(code: int, reason: str) -> Response:
@@ -95,26 +90,17 @@ def _apply(event: Object, objects: dict[str, Object]) -> None:
         objects.pop(fields.name(event["object"]), None)
 
 
-class Gate(ThreadingHTTPServer):
+class Gate(Proxy):
     """The `waiting` writes of a component, and its `informers` by collection. `events` counts those that it has got."""
 
-    daemon_threads = True
-    request_queue_size = 200
-
     def __init__(self, upstream: HTTPConnectionPool, tls: ssl.SSLContext) -> None:
-        super().__init__((LOOPBACK, 0), _Handler)
-        self.socket = tls.wrap_socket(self.socket, server_side=True, do_handshake_on_connect=False)
-        self.url = f"https://{LOOPBACK}:{self.server_port}"
-        self.upstream = upstream
+        super().__init__(upstream, tls, _Handler)
         self.waiting: list[HeldWrite] = []
         self.informers: dict[str, Informer] = {}
         self.events = 0
         self.writes: list[HeldWrite] = []
         """All writes so far, each of which has a thread that may wait for a response."""
-        self.streams: set[BaseHTTPResponse] = set()
         self.lock = Lock()
-        self._is_closed = False
-        Thread(target=self.serve_forever, args=(SHUTDOWN_POLL_S,), daemon=True).start()
 
     def release_event(self, frozen: dict[str, int]) -> bool:
         """Release the oldest event, if there is one. A `frozen` collection gets none after its revision."""
@@ -138,67 +124,30 @@ class Gate(ThreadingHTTPServer):
                 informer.write(json.dumps(event, separators=(",", ":")).encode() + b"\n")
         return True
 
-    def handle_error(self, request: Any, client_address: Any) -> None:
-        """Print the error of a request, unless the gate is closed.
-
-        Threads that outlive the gate race with the closing of `upstream`, for which urllib3 raises AttributeError.
-        """
-        if not self._is_closed:
-            super().handle_error(request, client_address)
-
     def close(self) -> None:
         """Stop listening, and end the threads of all requests."""
-        self._is_closed = True
-        self.shutdown()
-        self.server_close()
+        super().close()
         for write in self.writes:
             write.responses.put(REJECTED)
-        for stream in self.streams.copy():
-            with suppress(OSError, ValueError, RuntimeError):  # It has just ended.
-                stream.shutdown()
 
 
-class _Handler(BaseHTTPRequestHandler):
-    protocol_version = "HTTP/1.1"
-    disable_nagle_algorithm = True
+class _Handler(Handler):
     server: Gate
 
-    def handle(self) -> None:
-        with suppress(OSError, HTTPError):  # Both sides of the gate may be killed at any time.
-            super().handle()
-
-    def log_message(self, *_: Any) -> None:
-        pass
-
-    def _serve(self) -> None:
-        body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
+    def _serve(self, body: bytes) -> None:
         if target := find_target(self.command, self.path):
             self._hold(target, body)
             return
         path, _, query_text = self.path.partition("?")
         query = dict(parse_qsl(query_text))
         is_watch = query.get("watch") == "true"
-        headers = {name: self.headers[name] for name in FORWARDED_HEADERS if name in self.headers}
-        response = self.server.upstream.urlopen(
-            self.command, self.path, body or None, headers, redirect=False, preload_content=False, timeout=Timeout(read=None)
-        )
-        self.server.streams.add(response)
-        try:
-            self._start_response(response.status, response.headers.get("Content-Type", JSON))
+        with self._forward(body) as response:
             if response.status != 200 or path not in INFORMED:
-                while chunk := response.read1(1 << 16):
-                    self._write(chunk)
+                self._copy(response)
             elif is_watch:
                 self._watch(path, query, stream_lines(response))
             else:
                 self._list(path, query, response.read())
-            self._write(b"")
-        finally:
-            self.server.streams.discard(response)
-            response.close()
-            response.release_conn()
-
-    do_GET = do_POST = do_PUT = do_PATCH = do_DELETE = _serve  # noqa: N815 - http.server looks for these names
 
     def _hold(self, target: Target, body: bytes) -> None:
         gate = self.server
@@ -210,9 +159,7 @@ class _Handler(BaseHTTPRequestHandler):
         gate.writes.append(write)
         gate.waiting.append(write)
         response = write.responses.get()
-        self._start_response(response.code, JSON)
-        self._write(json.dumps(response.body).encode())
-        self._write(b"")
+        self._respond(response.code, response.body)
 
     def _add_informer(self, path: str, query: dict[str, str]) -> Informer:
         selectors = {name: value for name, value in query.items() if name.endswith("Selector")}
@@ -243,13 +190,3 @@ class _Handler(BaseHTTPRequestHandler):
             with self.server.lock:
                 informer.pending.clear()
                 informer.write = None
-
-    def _start_response(self, code: int, content_type: str) -> None:
-        self.send_response(code)
-        self.send_header("Content-Type", content_type)
-        self.send_header("Transfer-Encoding", "chunked")
-        self.end_headers()
-
-    def _write(self, chunk: bytes) -> None:
-        """Send a chunk of the body. An empty one ends it."""
-        self.wfile.write(b"%x\r\n%s\r\n" % (len(chunk), chunk))
