@@ -104,10 +104,6 @@ _ADVICE = {
     "one_vote_per_term": _DISK,
     "durable_state": _DISK,
 }
-OF_COORDINATED_ELECTION = (
-    "Coordinated leader election allows this, and two leaders with it: the API server compares the holder's renewTime with its "
-    "own clock. Check the holder's clock, and whether it was slow or paused, or turn off the gate CoordinatedLeaderElection."
-)
 _FOR_ANY_USER = frozenset({"bind_within_capacity", "bind_to_existing_node", "write_takes_effect", "unique_cluster_ip"})
 """The advice on these needs no access to the control plane."""
 _OF_ANY_ELECTOR = frozenset({"one_active_leader", "release_only_own", "lease_takeover_after_expiry", "lease_transitions_counted"})

@@ -11,7 +11,7 @@ from collections.abc import Mapping, Sequence
 
 from kubeproof.conformance.run.format import CheckedTrace
 from kubeproof.conformance.run.gaps import Gap, GapKind
-from kubeproof.conformance.systems.kubernetes.logs.advice import OF_COORDINATED_ELECTION, get_advice
+from kubeproof.conformance.systems.kubernetes.logs.advice import get_advice
 from kubeproof.conformance.systems.kubernetes.logs.facts.properties import ONE_LEADER
 from kubeproof.conformance.systems.kubernetes.logs.facts.tenures import Tenure
 from kubeproof.conformance.systems.kubernetes.logs.incident import campaigns, coordinated, errors, faults, leases, starts, terms
@@ -37,6 +37,7 @@ from kubeproof.conformance.systems.kubernetes.logs.readers.components.unplaced i
     doubt_unplaced,
     list_concerned,
 )
+from kubeproof.conformance.systems.kubernetes.logs.rules.elections import COORDINATED_ADVICE
 
 NEEDS = {
     ELECTION_SAFETY: "no elections in the logs of two members",
@@ -109,7 +110,7 @@ def add_ordinary_logs(
     # Either kind of log suffices to check a property, unless the other one has an obstacle.
     of_elections = {belief.last for lease in elections for belief in by_lease.get(lease, ())}
     account.findings[:0] = [
-        finding._replace(advice=OF_COORDINATED_ELECTION if entry in of_elections else get_advice(finding.property, provider))
+        finding._replace(advice=COORDINATED_ADVICE if entry in of_elections else get_advice(finding.property, provider))
         for entry, finding in outcomes.violations
     ]
     account.gaps += [Gap(GapKind.UNSETTLED, why, (id_,)) for id_, why in outcomes.doubts.items()]
