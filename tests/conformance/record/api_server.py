@@ -35,7 +35,7 @@ class Exchange(BaseHTTPRequestHandler):
         self.server.requests.append(self)
         if self.resource in self.server.codes:
             self.reject(self.server.codes[self.resource])
-        elif self.resource == "pods":
+        elif self.resource == self.server.scripted:
             (self.server.script.pop(0) if self.server.script else self.server.then)(self)
         elif "watch" in self.query:
             self.respond(200, b"")
@@ -74,6 +74,7 @@ class ApiServer(ThreadingHTTPServer):
     def __init__(self, script: Iterable[Step]) -> None:
         super().__init__(("127.0.0.1", 0), Exchange)
         self.url, self.uid = f"http://127.0.0.1:{self.server_port}", "cluster-1"
+        self.scripted = "pods"
         self.script: list[Step] = [*script]
         self.then: Step = lambda _: None
         self.codes: dict[str, int] = {}

@@ -15,7 +15,7 @@ from kubeproof.conformance.record.kubernetes import stream as streams
 from kubeproof.conformance.record.kubernetes.client import Client
 from kubeproof.conformance.record.kubernetes.kubeconfig import read_kubeconfig
 from kubeproof.conformance.record.kubernetes.stream import Stream
-from kubeproof.conformance.record.kubernetes.watches import record
+from kubeproof.conformance.record.kubernetes.watches import PATHS, record
 from kubeproof.conformance.run.verdict import InvalidInput
 from tests import commands
 from tests.conformance.record.api_server import Exchange, Step, api_server, event, kubeconfig, pod
@@ -40,7 +40,7 @@ def sending(*lines: bytes) -> Step:
     return lambda it: it.respond(200, b"".join(lines))
 
 
-def followed(folder: Path, *script: Step, all_fields: bool = False) -> list[str]:
+def followed(folder: Path, *script: Step, all_fields: bool = False, path: str = "/api/v1/pods") -> list[str]:
     """Record pods to the end of a script, into `out`. Returns what each request has asked for."""
     lines = []
 
@@ -50,7 +50,8 @@ def followed(folder: Path, *script: Step, all_fields: bool = False) -> list[str]
 
     with api_server(*script) as server:
         access = read_kubeconfig(kubeconfig(folder, a={"server": server.url}))
-        stream = Stream(Client(access), "/api/v1/pods", write, all_fields=all_fields)
+        stream = Stream(Client(access), path, write, all_fields=all_fields)
+        server.scripted = path.rpartition("/")[2]
         server.then = lambda _: stream.stop()
         stream.run(None)
     (folder / "out").mkdir()
@@ -83,6 +84,13 @@ def checked(folder: Path, *options: str) -> dict[str, Any]:
 def test_a_watch_goes_on_after_a_failure(tmp_path: Path, failure: Step, then: str) -> None:
     assert followed(tmp_path, lambda it: it.page([WEB, pod("db", 6)], 10), failure) == ["list ", "watch 10", then]
     assert checked(tmp_path)["verdict"] == "holds"
+
+
+@pytest.mark.parametrize("resource", ["leases", "pods"])
+def test_only_a_lease_keeps_its_strategy(tmp_path: Path, resource: str) -> None:
+    value = WEB | {"spec": {"strategy": "OldestEmulationVersion"}}
+    followed(tmp_path, lambda it: it.page([value], 10), path=PATHS[resource])
+    assert ("OldestEmulationVersion" in (tmp_path / "out/watch").read_text()) == (resource == "leases")
 
 
 def test_a_server_that_has_restarted_may_deny_a_request(tmp_path: Path) -> None:
