@@ -118,6 +118,7 @@ def _describe_maintenance(spec: ClusterSpec) -> Iterator[str]:
         yield f"the procedure {maintenance.replacement} replaces nodes (`replacement`), from {where} the cluster (`self-hosted`)"
     if is_replaced or maintenance.own:
         yield "balancers get a new machine as a backend; a node that a procedure stops permanently has been drained"
+        yield "only etcd and the API hold a procedure back: its installer's own health checks, timeouts and bugs are not modelled"
 
 
 def list_defects(plane: Plane) -> Iterator[str]:

@@ -9,10 +9,12 @@ from math import ceil, inf
 
 from kubeproof.conformance.failover.changes import Change, list_changes
 from kubeproof.conformance.failover.failures import Failure, read_scripted, revise
+from kubeproof.conformance.failover.faults import list_steps
 from kubeproof.conformance.failover.outages import OutageBound, bound_failure
 from kubeproof.conformance.failover.plane import Plane
 from kubeproof.conformance.failover.revisions import list_revisions
 from kubeproof.conformance.failover.spec import API_WRITES, PODS_REPLACED, ClusterSpec
+from kubeproof.conformance.failover.steps import Action
 from kubeproof.conformance.failover.walkthrough import find_blockade
 from kubeproof.conformance.run.configuration import InvalidKey
 from kubeproof.conformance.run.limits import Limits
@@ -93,7 +95,7 @@ def find_lower_latency(spec: ClusterSpec, failure: Failure, limit: str) -> str |
 
 def _find_order(spec: ClusterSpec, failure: Failure, names: Collection[str], limit: float, limits: Limits) -> str | None:
     """Return another order of a procedure with which some outages keep their limit, in all pairs of the same kind."""
-    if failure.procedure is None or failure.is_story:
+    if failure.procedure is None:
         return None
     alike = [failure]
     for other in spec.list_failures(len(failure.parts)):
@@ -101,7 +103,10 @@ def _find_order(spec: ClusterSpec, failure: Failure, names: Collection[str], lim
             alike.append(other)
     for sentence, procedure in list_revisions(spec.plane, failure.procedure):
         revised = [revise(spec.plane, other, procedure) for other in alike]
-        if not find_blockade(spec.plane, revised[0]) and not exceeds(_bound_longest(spec, revised, names, limits), limit):
+        refusal = find_blockade(spec.plane, revised[0])
+        # To wait for a learner that never catches up is the point of having one.
+        is_stuck = refusal and not (refusal.step.action is Action.PROMOTE and refusal.step not in list_steps(failure.schedule))
+        if not is_stuck and not exceeds(_bound_longest(spec, revised, names, limits), limit):
             return sentence
     return None
 

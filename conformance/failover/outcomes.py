@@ -15,7 +15,7 @@ from kubeproof.conformance.failover.faults import VARIANTS_MAX, Fault, Schedule,
 from kubeproof.conformance.failover.growth import add_machines
 from kubeproof.conformance.failover.plane import Plane
 from kubeproof.conformance.failover.reconfiguration import Obstacle, list_obstacles
-from kubeproof.conformance.failover.steps import Action
+from kubeproof.conformance.failover.steps import Action, Step
 from kubeproof.conformance.run.limits import LimitReached
 
 
@@ -25,6 +25,12 @@ class Refusal(NamedTuple):
     entry: Fault
     reason: str
     is_certain: bool
+
+    @property
+    def step(self) -> Step:
+        """The step of its entry."""
+        assert self.entry.step
+        return self.entry.step
 
 
 class Outcome(NamedTuple):

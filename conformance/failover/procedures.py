@@ -50,6 +50,8 @@ PAUSE_S = 10.0
 """The usual time between two steps. It exceeds the 5 s for which etcd wants its members connected before a change."""
 FIRST_START_S = 2.0
 """The time from the addition of a member to its start."""
+INSTANT = (Action.CREATE, Action.SET_VERSION)
+"""These change nothing that runs, so they need no pause."""
 STEPS_MAX = 100
 LEARNERS_SINCE = 29
 """Before this version, kubeadm adds a voter (the feature gate EtcdLearnerMode)."""
@@ -185,7 +187,7 @@ class _Reader:
         """Return the time of the next entry. The first one that has an effect needs no pause."""
         if self._due is not None:
             self._now = self._due
-        elif any(entry.step is None or entry.step.action not in (Action.CREATE, Action.SET_VERSION) for entry in self.entries):
+        elif any(entry.step is None or entry.step.action not in INSTANT for entry in self.entries):
             self._now += usual_s
         self._due = None
         return self._now
@@ -193,12 +195,15 @@ class _Reader:
     def _choose_pause(self, action: Action) -> float:
         last = self.entries[-1].step if self.entries else None
         match action:
-            case Action.CREATE | Action.SET_VERSION:
+            case _ if action in INSTANT:
                 return 0.0
             case Action.PROMOTE:
                 return self.plane.durations.member_join
             case Action.START:
                 return FIRST_START_S if last and last.action.adds_member else self.plane.durations.restart
+        actions = [step.action for step in list_steps(tuple(self.entries)) if step.action not in INSTANT]
+        if actions[-2:] == [Action.ADD_VOTER, Action.START]:
+            return max(PAUSE_S, self.plane.durations.member_join)
         return PAUSE_S
 
     def _add_steps(self, action: Action, targets: Sequence[str], given: GivenStep, keys: Keys, *, is_ordered: bool) -> None:

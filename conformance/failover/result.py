@@ -199,9 +199,7 @@ class Checker:
             notes += list_outliving(spec.plane, failure)
             if failure.procedure.is_requested and not failure.is_story and any(map(may_fail, failure.schedule)):
                 account.checked.append(PROCEDURE)
-                if blockade := find_blockade(spec.plane, failure):
-                    gap = GapKind.UNSETTLED if spec.unmodelled else None
-                    objections.append(_Objection(PROCEDURE, gap, [], blockade, unblock(spec.plane, failure)))
+                objections = [*self._check_progress(failure), *objections]
         if unread := [*spec.unmodelled, *spec.unresolved]:
             account.gaps.append(Gap(GapKind.UNREAD, shortened(f"not modelled: {'; '.join(unread)}")))
         account.findings += [Finding(LEADER, text) for text in list_split_elections(spec.plane)]
@@ -268,6 +266,13 @@ class Checker:
             if 0 < outage.worst.length < inf:
                 run[outage.name] = observe(self._spec, outage, self._observations[key], is_unlucky=is_unlucky)
         return run
+
+    def _check_progress(self, failure: Failure) -> Iterator[_Objection]:
+        spec = self._spec
+        if refusal := find_blockade(spec.plane, failure):
+            cause = f"the procedure {'is' if refusal.is_certain else 'can be'} stuck at `{refusal.step}`: {refusal.reason}"
+            is_understood = not spec.unmodelled and (refusal.is_certain or not spec.unresolved)
+            yield _Objection(PROCEDURE, None if is_understood else GapKind.UNSETTLED, [], cause, unblock(spec.plane, failure))
 
     def _check_limits(self, failure: Failure, outages: Sequence[OutageBound], runs: Sequence[Outages]) -> Iterator[_Objection]:
         spec = self._spec

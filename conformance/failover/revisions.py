@@ -42,7 +42,9 @@ _Revised = tuple[str, list[_Line]] | None
 def list_revisions(plane: Plane, procedure: Procedure) -> Iterator[tuple[str, Procedure]]:
     """Yield other orders of a procedure, those with the fewest changes first."""
     plane = add_machines(plane, list_steps(procedure.entries))
-    changes = (_remove_dead_first, _add_as_learner, _add_first, _stop_server_first)
+    changes = [_remove_dead_first, _add_as_learner, _add_first, _stop_server_first]
+    if not all(entry.is_ordered for entry in procedure.entries):  # The order of a story is what it asks about.
+        changes = [_add_as_learner]
     for chosen in (chosen for size in range(len(changes)) for chosen in combinations(changes, size + 1)):
         lines = _split(procedure.entries)
         sentences = []

@@ -46,14 +46,10 @@ def walk_through(plane: Plane, failure: Failure, limits: Limits) -> ProcedureLay
     return layout
 
 
-def find_blockade(plane: Plane, failure: Failure) -> str:
-    """Return why a procedure may not reach its end although nothing else fails, or an empty text."""
-    for outcome in list_outcomes(plane, failure.parts[-1]):
-        for refusal in outcome.refusals:
-            step = refusal.entry.step
-            if step and refusal.entry.is_ordered and not step.ignores_refusal:
-                return f"the procedure {'is' if refusal.is_certain else 'can be'} stuck at `{step}`: {refusal.reason}"
-    return ""
+def find_blockade(plane: Plane, failure: Failure) -> Refusal | None:
+    """Return the step at which a procedure may be stuck although nothing else fails."""
+    refusals = (refusal for outcome in list_outcomes(plane, failure.parts[-1]) for refusal in outcome.refusals)
+    return next((refusal for refusal in refusals if refusal.entry.is_ordered and not refusal.step.ignores_refusal), None)
 
 
 def unblock(plane: Plane, failure: Failure) -> str | None:
@@ -176,7 +172,7 @@ def _describe_risk(steps: Sequence[StepLayout]) -> str:
     first = min(risks)
     last = max(risks)
     when = f"from step {first} ({steps[first].step})"
-    when += f" until step {last + 1} ({steps[last + 1].step})" if last + 1 < len(steps) else " on"
+    when += f" until step {last + 1} ({steps[last + 1].step})" if last + 1 < len(steps) else " to the end"
     if len(risks) <= last - first:
         when = f"after the steps {', '.join(map(str, risks))}"
     if len({len(steps[number].voters) for number in risks}) == 1:

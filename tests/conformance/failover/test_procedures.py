@@ -176,6 +176,17 @@ def test_a_second_member_that_never_starts_is_harmless_only_as_a_learner(tmp_pat
     assert "as a learner" in result.details.excesses[0].fix
 
 
+def test_a_learner_is_also_the_fix_for_a_story_and_for_a_machine_that_is_cut_off(tmp_path):
+    [story] = check(tmp_path, zones=make_zones(1), story=[CREATE, {"add-voter": "new"}])
+    cut_off = run(tmp_path, [CREATE, {"isolate": "new"}, JOIN[1]], 1, release="1.28")
+    assert all("as a learner" in result.details.excesses[0].fix for result in (story, cut_off))
+
+
+def test_a_join_waits_for_the_voter_before_it(tmp_path):
+    steps = [step for name in "xyz" for step in ({"create": name}, {"run": f"kubeadm-join-voter on {name}"})]
+    assert get_writes(run(tmp_path, steps)).worst == 0
+
+
 def test_one_of_two_members_has_to_be_removed_before_it_stops(tmp_path):
     steps = [{"remove-member": "cp-2"}, {"stop": "cp-2"}]
     assert run(tmp_path, steps, 2).verdict == "holds"
@@ -234,7 +245,7 @@ def test_a_controller_can_cut_itself_off(tmp_path):
     assert any("can be cut off permanently" in note for note in outside.details.notes)
     inside = replace(tmp_path, self_hosted=True, **keys)
     assert get_writes(inside).worst is None
-    assert "stuck at `stop cp-1`: the step needs the API" in inside.details.excesses[-1].cause
+    assert "stuck at `stop cp-1`: the step needs the API" in inside.details.excesses[0].cause
     assert replace(tmp_path, self_hosted=True, **keys | {"endpoint": BALANCER}).verdict == "holds"
 
 
