@@ -49,11 +49,11 @@ from kubeproof.conformance.failover.simulation import Observation, compute_read_
 from kubeproof.conformance.failover.skew import VERSION_SKEW, check_skew, list_minors
 from kubeproof.conformance.failover.slowness import find_slowness
 from kubeproof.conformance.failover.spec import API_WRITES, LEADER, PODS_REPLACED, SERVICE_WRITES, ClusterSpec
-from kubeproof.conformance.failover.walkthrough import PROCEDURE, find_blockade, list_outliving, unblock, walk_through
+from kubeproof.conformance.failover.walkthrough import find_blockade, list_outliving, unblock, walk_through
 from kubeproof.conformance.failover.workloads import Loss
 from kubeproof.conformance.run.collector import throttle_collector
 from kubeproof.conformance.run.decision import Account, Decision, decide, report_gap
-from kubeproof.conformance.run.details.failover import Excess, FailoverDetails, MissingPods, Outage, OutageTimes
+from kubeproof.conformance.run.details.failover import STEPS_ACCEPTED, Excess, FailoverDetails, MissingPods, Outage, OutageTimes
 from kubeproof.conformance.run.findings import Finding, accept
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import LimitReached, Limits
@@ -198,7 +198,7 @@ class Checker:
         if failure.procedure and not failure.beside:
             notes += list_outliving(spec.plane, failure)
             if failure.procedure.is_requested and not failure.is_story and any(map(may_fail, failure.schedule)):
-                account.checked.append(PROCEDURE)
+                account.checked.append(STEPS_ACCEPTED)
                 objections = [*self._check_progress(failure), *objections]
         if unread := [*spec.unmodelled, *spec.unresolved]:
             account.gaps.append(Gap(GapKind.UNREAD, shortened(f"not modelled: {'; '.join(unread)}")))
@@ -272,7 +272,9 @@ class Checker:
         if refusal := find_blockade(spec.plane, failure):
             cause = f"the procedure {'is' if refusal.is_certain else 'can be'} stuck at `{refusal.step}`: {refusal.reason}"
             is_understood = not spec.unmodelled and (refusal.is_certain or not spec.unresolved)
-            yield _Objection(PROCEDURE, None if is_understood else GapKind.UNSETTLED, [], cause, unblock(spec.plane, failure))
+            yield _Objection(
+                STEPS_ACCEPTED, None if is_understood else GapKind.UNSETTLED, [], cause, unblock(spec.plane, failure)
+            )
 
     def _check_limits(self, failure: Failure, outages: Sequence[OutageBound], runs: Sequence[Outages]) -> Iterator[_Objection]:
         spec = self._spec

@@ -20,8 +20,6 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
 from kubeproof.impl.control_plane.cluster import API_SERVER
 
-PROCEDURE = "procedure"
-"""The property that a procedure reaches its end, if nothing else fails."""
 MOMENT_S = 0.01
 
 

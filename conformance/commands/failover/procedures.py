@@ -6,7 +6,7 @@ from collections.abc import Iterator, Sequence
 
 from kubeproof.conformance.report.lines import abridge
 from kubeproof.conformance.report.tables import tabulate
-from kubeproof.conformance.run.details.failover import FailoverDetails, ProcedureLayout, StepLayout
+from kubeproof.conformance.run.details.failover import STEPS_ACCEPTED, FailoverDetails, ProcedureLayout, StepLayout
 
 
 def format_procedures(rows: Sequence[FailoverDetails], *, with_steps: bool) -> Iterator[str]:
@@ -17,7 +17,7 @@ def format_procedures(rows: Sequence[FailoverDetails], *, with_steps: bool) -> I
         if procedure is None or procedure.beside:
             continue
         lines = []
-        if not any(excess.property == "procedure" for excess in row.excesses):
+        if not any(excess.property == STEPS_ACCEPTED for excess in row.excesses):
             lines += [f"  `{step.step}` fails: {step.refusal}" for step in procedure.steps if step.refusal]
         if procedure.risk:
             lines.append(f"  risk: {procedure.risk}{'' if has_pairs else ' (only --pairs counts a second failure)'}")
@@ -31,6 +31,8 @@ def format_procedures(rows: Sequence[FailoverDetails], *, with_steps: bool) -> I
         table = tabulate(_tabulate_steps(procedure.steps), heads=1) if with_steps else []
         brief = [f"{heading}:", *lines] if lines else [heading] if procedure.origin else []
         yield from abridge([f"{heading}:", *table, *lines] if table else brief, brief)
+    if any(STEPS_ACCEPTED in (row.properties or {}) for row in rows):
+        yield "not checked: whether an installer takes these steps; its own health checks, timeouts and bugs can stop it"
 
 
 def name_procedure(procedure: ProcedureLayout) -> str:

@@ -6,6 +6,9 @@ from msgspec import Struct, field
 
 from kubeproof.conformance.run.verdict import Details, Verdict
 
+STEPS_ACCEPTED = "steps-accepted"
+"""The property that etcd and the API accept each step of a procedure in the end, if nothing else fails."""
+
 
 class Outage(Struct):
     """A period on the timeline of a failure."""

@@ -53,7 +53,7 @@ def get_writes(result):
 def test_the_description_selects_a_procedure(tmp_path, keys, name, voters):
     result = replace(tmp_path, **keys)
     procedure = result.details.procedure
-    assert result.details.properties["procedure"] == result.verdict == "holds"
+    assert result.details.properties["steps-accepted"] == result.verdict == "holds"
     assert (procedure.name, "".join(str(len(step.voters)) for step in procedure.steps)) == (name, voters)
     assert (procedure.origin == "assumed") == (name in ("kubeadm", "etcd"))
 
@@ -98,6 +98,7 @@ def test_the_risk_is_named_with_a_safer_order(tmp_path):
     text = "\n".join(format_cluster([result]))
     assert "by the procedure kubeadm (assumed)" in text
     assert "from step 1 (remove the member cp-1) until step 5 (promote cp-1), with 2 voters, `lose cp-2` or `lose cp-3`" in text
+    assert "not checked: whether an installer" in text
     assert f"safer: {ADD_FIRST}" in text
     assert [len(step.voters) for step in result.details.procedure.proposed_steps] == [3, 3, 3, 4, 3, 3]
 
@@ -154,7 +155,7 @@ def test_a_procedure_waits_for_a_member_that_returns(tmp_path):
 
 def test_a_dead_member_blocks_a_join_until_it_is_removed(tmp_path):
     [excess] = run(tmp_path, [{"lose": "cp-3"}, *JOIN, {"remove-member": "cp-3"}]).details.excesses
-    assert (excess.property, excess.verdict, excess.fix) == ("procedure", "violated", "remove the dead member cp-3 first")
+    assert (excess.property, excess.verdict, excess.fix) == ("steps-accepted", "violated", "remove the dead member cp-3 first")
     assert run(tmp_path, [{"lose": "cp-3"}, {"remove-member": "cp-3"}, *JOIN]).verdict == "holds"
 
 
