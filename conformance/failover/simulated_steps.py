@@ -25,6 +25,7 @@ class MaintainedPlane(SimulatedPlane):
         self._administrator.start()
         self._completions: list[float] = []
         """When each step has ended."""
+        self._voters: tuple[int, ...] | None = None
         self._launched: set[str] = set()
         """The machines whose etcd has been started. It fails and restarts until it is added."""
         first = {step.host: step.action for step in reversed(self._steps) if step.action.changes_backends}
@@ -59,6 +60,15 @@ class MaintainedPlane(SimulatedPlane):
         elif step.action is Action.REMOVE_BACKEND and step.host in self._servers:
             self._unlisted.add(step.host)
         self._update_backends()
+
+    def _note_late_changes(self) -> None:
+        """Note when etcd applies a step that has had no response. Writes may succeed just before that, and none after."""
+        running = [process.member.server for process in self._members.values() if process.member]
+        if self._administrator.unanswered and running:
+            voters = max(running, key=lambda server: server.applied_index).cluster.conf_state().voters
+            if self._voters not in (None, voters):
+                self._completions.append(self._now)
+            self._voters = voters
 
     def _launch(self, host: str, component: str) -> None:
         process = self._processes[host, component]

@@ -143,6 +143,7 @@ class _Simulation(MaintainedPlane):
             self._retire_candidates()
             self._pass(STEP_S)
             terms |= self._list_terms()
+            self._note_late_changes()
         outages = {name: self._list_outages(name) for name in self._goal.names}
         return self._seen._replace(
             outages=outages,

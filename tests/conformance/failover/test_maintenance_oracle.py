@@ -98,7 +98,7 @@ def test_no_simulation_of_random_steps_contradicts_the_bounds(tmp_path, seed):
     assert list_contradictions(spec, spec.scripted[0].schedule, seed) == [], (keys, story)
 
 
-@pytest.mark.parametrize("seed", sample(range(100), [0]))
+@pytest.mark.parametrize("seed", sample(range(100), [46]))
 def test_no_simulation_behind_any_endpoint_contradicts_the_bounds(tmp_path, seed):
     random = Random(seed)
     keys = {"endpoint": draw_endpoint(random), "service-clients": random.random() < 0.3, "durations": {"liveness": 20}}
