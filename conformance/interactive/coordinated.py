@@ -2,9 +2,14 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from typing import cast
 
-from kubeproof.conformance.interactive.presenter import EnabledStep, Presenter, TrackedState
+from msgspec.structs import replace
+
+from kubeproof.conformance.explore.system import Costs
+from kubeproof.conformance.interactive.presenter import Presenter, TrackedState
+from kubeproof.conformance.interactive.spaces import Space
 from kubeproof.conformance.interactive.views.parts import Branch, TreeView, View
 from kubeproof.conformance.systems.coordinated.narration import (
     CONTROLLER,
@@ -13,7 +18,7 @@ from kubeproof.conformance.systems.coordinated.narration import (
     describe_lease,
 )
 from kubeproof.conformance.systems.coordinated.state import State
-from kubeproof.conformance.systems.coordinated.steps import BUDGET
+from kubeproof.conformance.systems.coordinated.steps import BUDGET, Election
 
 
 class ElectionPresenter(Presenter):
@@ -25,9 +30,21 @@ class ElectionPresenter(Presenter):
         lines |= {candidate.name: describe_candidate(candidate) for candidate in state.candidates}
         return TreeView(components=[Branch(name=name, value=value) for name, value in lines.items()], messages=[])
 
-    def list_exceeded(self, tracked: TrackedState, step: EnabledStep) -> list[str]:
-        is_spent = _get_state(tracked).faults >= self._unbounded.bounded.bounds[BUDGET]
-        return [BUDGET] if is_spent and self.is_fault(step) else []
+    def start(self) -> TrackedState:
+        return super().start()._replace(budgets=self._unbounded.bounded.bounds)
+
+    def make_example(self) -> str:
+        return 'state["election"].lease.preferred_holder != ""'
+
+    def build_space(self, tracked: TrackedState, budgets: Mapping[str, int]) -> Space:
+        first = _get_state(tracked)
+        scenario = self._unbounded.scenario
+        model = replace(scenario, size=scenario.size | {BUDGET: first.faults + budgets[BUDGET]}).model()
+
+        def expand(state: State) -> list[tuple[Costs, State]]:
+            return [(move.costs, move.after) for move in cast(Election, model.system).list_moves(state) if not move.beyond]
+
+        return Space(model, first, expand, lambda state: tracked.state._replace(locals=(state,)), budgets)
 
 
 def _get_state(tracked: TrackedState) -> State:

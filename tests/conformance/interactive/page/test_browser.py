@@ -311,4 +311,4 @@ def test_an_older_candidate_deposes_the_leader_of_a_coordinated_election(page):
         expect_step(page, 0)
         for words in ("starts with version 1.33", "pings controller-manager-1", "as preferredHolder"):
             take(page, words)
-        assert list_reached(page) == ["deposed_leader"]
+        assert list_reached(page) == ["Hazard: deposed_leader"]

@@ -128,6 +128,9 @@ def test_files_with_the_gate_get_a_search_of_their_election(tmp_path):
 
 def test_one_can_step_to_a_permanent_outage_and_end_it_beyond_the_budget():
     position = Stepper(load_input("failover", [f"feature_gates={GATE}"], UserInputs())).start.take("controller-manager-1 crashes")
+    found = position.find("election_stalled")
+    assert (found.outcome, found.bounds) == ("found", {"faults": 1})
+    assert position.find(condition=position.stepper.condition_example).outcome == "found"
     while not any("is lost" in choice.sentence for choice in position.choices):
         position = position.take(0)
     position = position.take("is lost").run_on()
