@@ -143,6 +143,8 @@ def list_defects(plane: Plane) -> Iterator[str]:
             yield f"no {component} runs"
         elif len(hosts) == 1 < len(plane.list_hosts(API_SERVER)):
             yield f"{component} runs only on {hosts[0]}"
+    if plane.coordinated and not any(server.timers.is_coordinated for server in plane.list_processes(API_SERVER)):
+        yield f"no API server has the feature gate {GATE}, so none elects {' or '.join(plane.coordinated)}"
     yield from list_split_elections(plane)
 
 

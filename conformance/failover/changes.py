@@ -52,7 +52,7 @@ TOLERATION_S = 30.0
 def list_changes(limit: str, faults: int) -> Iterator[Change]:
     """Yield the changes that may help a limit to hold under so many faults at once, the mildest first."""
     yield from (_repair, _add_candidates, _connect_members, _add_backends, _track_balancer, _enable_pre_vote)
-    yield _stop_coordinating
+    yield from (_coordinate_servers, _stop_coordinating)
     yield from (_add_balancer, _close_connections, _check_readiness, _delay_shutdown, _check_sooner, _use_local_server)
     yield from (_elect_sooner, partial(_add_members, 2 * faults + 1), _spread_members, partial(_add_servers, faults + 1))
     yield partial(_shorten_leases, (ENDPOINT,), 5, 3, 1)
@@ -337,6 +337,11 @@ def _elect_sooner(spec: ClusterSpec) -> Changed:
 
 def _enable_pre_vote(spec: ClusterSpec) -> Changed:
     return _change_timers(spec, "give etcd --pre-vote=true", ETCD, has_pre_vote=True)
+
+
+def _coordinate_servers(spec: ClusterSpec) -> Changed:
+    sentence = f"give kube-apiserver --feature-gates={GATE}=true and --runtime-config=coordination.k8s.io/v1beta1=true"
+    return _change_timers(spec, sentence, API_SERVER, is_coordinated=True) if spec.plane.coordinated else None
 
 
 def _stop_coordinating(spec: ClusterSpec) -> Changed:

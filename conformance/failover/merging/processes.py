@@ -21,6 +21,7 @@ from kubeproof.conformance.failover.readers.texts import Field, has_variable
 from kubeproof.conformance.failover.records import ETCD, Setting, Source
 from kubeproof.conformance.failover.versions import Version
 from kubeproof.conformance.run.configuration import reject_key
+from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.election.coordinated_time import GATE
 from kubeproof.impl.control_plane.cluster import API_SERVER
 
@@ -82,6 +83,10 @@ class FlagTable:
         kept = {}
         if gates := flags.get(GATES_FLAG):
             is_coordinated, others = split_gates(gates.text)
+            if GATE in [entry.partition("=")[0] for entry in others.split(",")] and not has_variable(others):
+                raise InvalidInput(
+                    gates.source.file, gates.source.line, f"{GATES_FLAG} of {component}: expected {GATE}=true or {GATE}=false"
+                )
             flags = {**flags, GATES_FLAG: gates._replace(text=others)}
             if is_coordinated:
                 kept[GATES_FLAG] = gates._replace(text=f"{GATE}=true")

@@ -29,6 +29,7 @@ from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
 from kubeproof.conformance.scenarios.explore import OUTSIDE_FAILOVER, How, explore_scenario
 from kubeproof.conformance.scenarios.scenario import Scenario
 from kubeproof.conformance.systems.coordinated.properties import HAZARDS as ELECTION_HAZARDS
+from kubeproof.conformance.systems.coordinated.properties import PERMANENT
 from kubeproof.conformance.systems.kubernetes.inputs.applications import Application
 from kubeproof.conformance.systems.kubernetes.invariants import READABLE, Invariant, read_invariants
 from kubeproof.conformance.systems.kubernetes.invariants.static import select_for
@@ -139,9 +140,22 @@ def explore_files(
         if hazard not in looked_for and not any(hazard in searched.scenario.forbid for searched in done):
             account.outside[hazard] = "none of these workloads and faults has this hazard"
     result = decide(account).make_result(subject, "exploration", _merge_details(cluster, plan, done))
+    if result.verdict is Verdict.HOLDS:
+        result = replace(
+            result, message=_warn_of_permanent_outages(done, result.get_details(ExplorationDetails)) or result.message
+        )
     as_expected = scenario.expects(result.verdict, result.property) or (False if Path(name).suffix else None)
     expectation = ExplorationDetails(expected=scenario.expected, expected_property=scenario.property, as_expected=as_expected)
     return replace(result, seconds=time.perf_counter() - started, details=result.details | expectation)
+
+
+def _warn_of_permanent_outages(done: Sequence[SearchResult], details: ExplorationDetails) -> str:
+    """Return the message of a result that holds although an election may never end, which a reader of verdicts must not miss."""
+    stuck = [searched.search.workload for searched in done if any(hazard.id in PERMANENT for hazard in searched.hazards)]
+    if not stuck:
+        return ""
+    bounds = " ".join(f"{name}={bound.value}" for name, bound in (details.bounds or {}).items())
+    return f"no violation within the bounds {bounds}, but a hazard leaves no leader of {' or '.join(stuck)} permanently"
 
 
 def _run_searches(searches: Sequence[Search], run: RunSize, most: int | None) -> list[SearchResult]:

@@ -35,6 +35,7 @@ HAZARDS = {
     ),
 }
 """The sentence of each hazard, and what prevents it."""
+PERMANENT = ("leaderless_after_lost_write", "leaderless_with_preferred_holder")
 ONE_LEADER = Property(
     "one_leader",
     "At most one process acts as leader, unless a clock has been behind.",

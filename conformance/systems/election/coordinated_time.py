@@ -66,8 +66,9 @@ def analyze_coordinated(timing: Timing, ratio: Fraction) -> list[Failure]:
     # `renewTime` is the start of an attempt, whose read and write can both be slow.
     slowest = timing.renew_deadline + stopped.first
     if timing.release_on_cancel:
-        stop = Failure(stop.name, Span(ZERO, (GRANT_S + election) * ratio), None)
-        deposed = deposed._replace(alone=deposed.alone._replace(first=ZERO))
+        # The last response of the leader counts for as long as a grant lasts, and it may get one at the end of that time.
+        stop = Failure(stop.name, Span(ZERO, (2 * GRANT_S + election) * ratio), None)
+        deposed = deposed._replace(alone=stop.alone)
         slowest += timing.renew_deadline
     retried = compute_expiry(timing, cycle.last) + GRANT_S
     controller_s = compute_takeover_time(Timing()).last

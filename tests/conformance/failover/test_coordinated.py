@@ -8,7 +8,7 @@ import pytest
 
 from kubeproof import failover_time
 from kubeproof.conformance.failover.outages import bound_failure
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.verdict import InvalidInput, Verdict
 from kubeproof.conformance.systems.election.coordinated_time import analyze_coordinated
 from kubeproof.conformance.systems.election.failover_time import Timing
 from tests.commands import run
@@ -34,12 +34,16 @@ def bound(spec, component=SCHEDULER):
         ("RotateKubeletServerCertificate=true, kube:CoordinatedLeaderElection=True", [SCHEDULER], False),
         ("CoordinatedLeaderElection=true,CoordinatedLeaderElection=false", [], False),
         ("CoordinatedLeaderElection=true,Other=true", [SCHEDULER], True),
-        ("CoordinatedLeaderElection=perhaps", [], True),
     ],
 )
 def test_the_gate_is_read_among_others(tmp_path, gates, coordinated, is_gap):
     spec = read(tmp_path, flags={SERVER: ON, SCHEDULER: {"feature-gates": gates}})
     assert (spec.plane.coordinated, bool(spec.unmodelled)) == (coordinated, is_gap)
+
+
+def test_the_gate_needs_a_boolean(tmp_path):
+    with pytest.raises(InvalidInput, match="expected CoordinatedLeaderElection=true or"):
+        read(tmp_path, flags={SCHEDULER: {"feature-gates": "CoordinatedLeaderElection=yes"}})
 
 
 def test_the_alpha_is_not_modelled(tmp_path):
@@ -49,7 +53,8 @@ def test_the_alpha_is_not_modelled(tmp_path):
 def test_no_leader_is_elected_if_the_api_servers_lack_the_gate(tmp_path):
     [result] = check(tmp_path, flags={SCHEDULER: ON}, story=[CRASH])
     assert result.verdict is Verdict.VIOLATED
-    assert "no API server has the feature gate" in result.message
+    assert "already degraded: no API server has the feature gate" in result.message
+    assert result.details.excesses[0].fix.startswith("give kube-apiserver --feature-gates")
 
 
 def test_only_a_component_with_the_gate_waits_for_an_election(tmp_path):

@@ -62,11 +62,6 @@ def test_hazards_of_clocks_and_versions(settings, hazards):
     assert list_reached(search(settings)) == hazards
 
 
-@pytest.mark.slow
-def test_pairs_of_faults_reach_all_hazards_and_no_other_way_to_have_no_leader():
-    assert list_reached(search("")) == {*HAZARDS}
-
-
 def test_a_grant_of_a_valid_lease_is_found(monkeypatch):
     monkeypatch.setattr(coordinator, "has_expired", lambda *_: True)
     assert search("fault=rollback faults=1").property == "one_leader"
@@ -124,6 +119,14 @@ def test_files_with_the_gate_get_a_search_of_their_election(tmp_path):
     ]
     assert load_input("failover", [], inputs).options["versions"] == "1.33,1.34"
     assert load_input("failover", ["feature_gates=CoordinatedLeaderElection=false"], inputs).system == "failover"
+
+
+@pytest.mark.slow
+def test_a_result_that_holds_names_a_permanent_outage(tmp_path):
+    flags = {name: {"feature-gates": GATE} for name in ("kube-apiserver", SCHEDULER)}
+    result = explore_input("failover", [f"workload={SCHEDULER}"], UserInputs([write(tmp_path, flags=flags)]), Limits(), How())
+    assert list_reached(result) == {*HAZARDS}
+    assert result.message.endswith(f"faults=2, but a hazard leaves no leader of {SCHEDULER} permanently")
 
 
 def test_one_can_step_to_a_permanent_outage_and_end_it_beyond_the_budget():
