@@ -22,9 +22,9 @@ ROOT = Path(__file__).parents[1]
 ROUNDS = 3
 COMMANDS = {
     "audit log": "check {root}/tests/conformance/systems/kubernetes/explain/released/1.34.log.gz --jobs 1",
-    "manifests": "manifests {root}/conformance/cli/examples/chart.yaml --nodes 3 --jobs 1",
+    "manifests": "manifests {root}/conformance/cli/examples/chart.yaml --nodes 3 --jobs 1 --release 1.36",
     "failover": "failover {root}/conformance/cli/examples/cluster.yaml --seeds 0",
-    "exploration": "explore failover",
+    "exploration": "explore failover --release 1.36",
     "proof": "prove election --jobs 1",
     "raft": "simulate raft --seed 1 --events 50000",
     "cluster": "simulate cluster --seed 1 --nodes 3",
