@@ -283,6 +283,11 @@ class Behaviour(Enum):
         "After a conflict, a StatefulSet gets the same status on a newer version from the cache.",
         "pkg/controller/statefulset/stateful_set_status_updater.go",
     )
+    DAEMON_COUNTS_MERGED = Row(
+        Release.V1_31,
+        "A DaemonSet's counts are written until its generation is observed. After a conflict, the rest of its status is kept.",
+        "pkg/controller/daemon/daemon_controller.go, storeDaemonSetStatus",
+    )
     ADOPTED_AS_CACHED = Row(
         Release.V1_31,
         "A controller continues with the cached version of an object that it has adopted, so its next update conflicts.",

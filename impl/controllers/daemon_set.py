@@ -36,11 +36,15 @@ from kubeproof.impl.controllers.revisions import REVISION_LABEL, forget, history
 from kubeproof.impl.controllers.statuses import force_status
 from kubeproof.impl.controllers.template_hash import Hashed, TemplateHash, keep, template_hash
 from kubeproof.impl.controllers.ties import Pick, first
+from kubeproof.impl.release import Behaviour, Release
 
 BURST = 250
 """The most pods that one step creates or deletes."""
 FIRST_DELAY_S, DELAY_MAX_S = 1.0, 900.0
 """How long a failed pod stays before it is replaced, when the one before it has failed too. It doubles each time."""
+
+NOT_COUNTED = ("collisionCount", "conditions")
+"""The fields of the status that a count of the pods leaves as they are."""
 
 
 class Stage(Enum):
@@ -103,13 +107,27 @@ def _reconcile(
             problem = str(error)
     # updateDaemonSetStatus reads the cache again, which usually has the new pods by then.
     status = _status(daemons._replace(pods=by_target([*found, *created])))
-    if stage is Stage.STATUS:
-        status["observedGeneration"] = daemon_set["status"].get("observedGeneration", 0)
-    yield from force_status(DAEMON_SETS, daemon_set, status)
+    yield from _write_status(view.release, daemon_set, status, stage)
     waits = [each.since + each.delay_s - now for each in backoffs]
     waits.append(available_in_s(found, daemon_set["spec"].get("minReadySeconds", 0), now) or 0)
     after_s = min((wait for wait in waits if wait > 0), default=None)
     return Next(memory._replace(backoffs=tuple(sorted(backoffs))), after_s, has_failed=bool(problem))
+
+
+def _write_status(release: Release, daemon_set: Object, status: Object, stage: Stage) -> Work:
+    """Write the counts if they have changed, or if the generation is not yet observed (storeDaemonSetStatus)."""
+    cached = daemon_set["status"]
+    observed = cached.get("observedGeneration", 0)
+    recounted = status | {"observedGeneration": observed}
+    kept: tuple[str, ...] = NOT_COUNTED
+    if stage is Stage.STATUS:
+        status = recounted
+        kept += ("observedGeneration",)
+    if not release.has(Behaviour.DAEMON_COUNTS_MERGED):
+        if status != cached:
+            yield from force_status(DAEMON_SETS, daemon_set, status)
+    elif recounted != cached or observed < daemon_set["metadata"]["generation"]:
+        yield from force_status(DAEMON_SETS, daemon_set, status, kept)
 
 
 def _count_collision(daemon_set: Object) -> Work:
@@ -189,7 +207,7 @@ def _status(daemons: Daemons) -> Object:
         "numberUnavailable": len(wanted) - available,
         "observedGeneration": daemons.daemon_set["metadata"]["generation"],
     }
-    kept = {name: each for name, each in daemons.daemon_set["status"].items() if name in ("collisionCount", "conditions")}
+    kept = {name: each for name, each in daemons.daemon_set["status"].items() if name in NOT_COUNTED}
     return (
         {name: count for name, count in counts.items() if count}
         | kept

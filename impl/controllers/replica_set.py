@@ -76,7 +76,8 @@ def _reconcile(
     status = _status(replica_set, pods, terminating, problem, now)
     if resource == REPLICATION_CONTROLLERS or not view.release.has(Behaviour.TERMINATING_REPLICAS):
         del status["terminatingReplicas"]
-    yield from force_status(resource, replica_set, status)
+    if status != replica_set["status"]:
+        yield from force_status(resource, replica_set, status)
     min_ready_s = replica_set["spec"].get("minReadySeconds", 0)
     # No event announces that minReadySeconds have passed, so the key is requeued for that time.
     return Next(after_s=available_in_s(pods, min_ready_s, now), has_failed=bool(problem))

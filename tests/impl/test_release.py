@@ -27,6 +27,7 @@ from kubeproof.impl.controllers import DEFAULT as CONTROLLERS
 from kubeproof.impl.controllers import controllers
 from kubeproof.impl.controllers.bugs import AS_RELEASED
 from kubeproof.impl.controllers.cron_job import cron_job
+from kubeproof.impl.controllers.daemon_set import DAEMON_SET
 from kubeproof.impl.controllers.deployment import DEPLOYMENT
 from kubeproof.impl.controllers.endpoint_slice import endpoint_slices
 from kubeproof.impl.controllers.garbage_collector import Item, garbage_collector
@@ -130,6 +131,20 @@ def change_a_stateful_set_during_its_sync(release):
     next(step)
     view.put(STATEFUL_SETS, key, stale | {"metadata": stale["metadata"] | {"resourceVersion": "99"}})
     return [json.loads(retry.body)["metadata"]["resourceVersion"] for retry in map(step.send, [Response(409, {})])]
+
+
+@experiment(Behaviour.DAEMON_COUNTS_MERGED, having={"conditions"}, lacking=set())
+def change_the_status_of_a_daemon_set_during_its_sync(release):
+    cluster = Managed(release)
+    cluster.stop("manager")
+    cluster.create(requests.DAEMON_SETS, spec=WORKLOAD)
+    step = DAEMON_SET.reconcile(copy_view(cluster, release, requests.DAEMON_SETS), None, Key("default", "web"), 0)
+    foreign = {"conditions": [{"type": "example.com/checked", "status": "True"}]}
+    cluster.patch(requests.DAEMON_SETS, "web/status", status=foreign)
+    response = None
+    while "observedGeneration" not in (status := cluster.list(requests.DAEMON_SETS)[0]["status"]):
+        response = cluster.send(step.send(response))
+    return status.keys() & foreign
 
 
 @experiment(Behaviour.ADOPTED_AS_CACHED, having=409, lacking=200)
