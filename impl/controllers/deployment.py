@@ -26,12 +26,14 @@ from kubeproof.impl.controllers.deployment_revisions import (
     annotations_of,
     create_newest,
     max_size,
-    revision_of,
+    sort_by_revision,
     update_newest,
     with_sizes,
 )
+from kubeproof.impl.controllers.deployment_rollback import find_requested_revision, roll_back
 from kubeproof.impl.controllers.deployment_status import is_complete, pause_or_resume, report, written
 from kubeproof.impl.controllers.fixes import NO_FIXES, Fixes
+from kubeproof.impl.controllers.integers import parse_count
 from kubeproof.impl.controllers.limits import pods_of_limit
 from kubeproof.impl.controllers.pods import has_ended, is_deleted
 from kubeproof.impl.controllers.rollout import DESIRED, Rollout, age, available, rollout_of, size
@@ -56,6 +58,9 @@ def _reconcile(bugs: Bugs, fixes: Fixes, hasher: TemplateHash, view: View, _memo
     elif deployment["spec"].get("paused"):
         yield from _scale(rollout)
         yield from _clean_up(fixes, rollout)
+    elif (revision := find_requested_revision(deployment)) is not None:
+        yield from roll_back(view, rollout, revision, now, hasher)
+        return None
     else:
         # After isScalingEvent, the same cached ReplicaSets are revised again: if the newest has just changed, that conflicts.
         rollout = yield from update_newest(rollout_of(rollout.deployment, found), now)
@@ -141,7 +146,7 @@ def _recreate(
 def _is_scaled(rollout: Rollout) -> bool:
     """Whether a user has changed `replicas` since the ReplicaSets were last resized."""
     return any(
-        size(each) and annotations_of(each).get(DESIRED, str(rollout.replicas)) != str(rollout.replicas) for each in rollout.all
+        size(each) and parse_count(annotations_of(each).get(DESIRED, "")) not in (None, rollout.replicas) for each in rollout.all
     )
 
 
@@ -203,7 +208,7 @@ def _clean_up(fixes: Fixes, rollout: Rollout) -> Generator[Request, Response, No
     """Delete empty ReplicaSets beyond revisionHistoryLimit, those with the lowest revisions."""
     present = [each for each in rollout.old if not is_deleted(each)]
     surplus = max(0, len(present) - rollout.deployment["spec"]["revisionHistoryLimit"])
-    for each in sorted(present, key=revision_of)[:surplus]:
+    for each in sort_by_revision(present)[:surplus]:
         is_observed = each["status"].get("observedGeneration", 0) >= each["metadata"]["generation"]
         if is_observed and not size(each) and not each["status"]["replicas"]:
             yield from sent_unless_gone(fixes.delete(REPLICA_SETS, each))

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Generator
+from collections.abc import Generator, Iterable
 
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.client.controller import Failed, sent
@@ -11,14 +11,16 @@ from kubeproof.impl.client.requests import REPLICA_SETS, Object, create, replace
 from kubeproof.impl.client.view import View, key_of
 from kubeproof.impl.controllers.batches import is_namespace_terminating
 from kubeproof.impl.controllers.deployment_status import progressing, written
+from kubeproof.impl.controllers.integers import parse_count, parse_integer
 from kubeproof.impl.controllers.pods import condition, reference_to
-from kubeproof.impl.controllers.rollout import DESIRED, HASH, Rollout, template_of
+from kubeproof.impl.controllers.rollout import DESIRED, HASH, Rollout, age, template_of
 from kubeproof.impl.controllers.template_hash import TemplateHash, template_hash
 from kubeproof.impl.release import Behaviour, Release
 
 MAXIMUM = "deployment.kubernetes.io/max-replicas"
 REVISION = "deployment.kubernetes.io/revision"
 HISTORY = "deployment.kubernetes.io/revision-history"
+ROLLBACK = "deprecated.deployment.rollback.to"
 HISTORY_MAX = 2000
 """Characters, after which the earliest revisions are forgotten."""
 OWN = (
@@ -27,7 +29,7 @@ OWN = (
     REVISION,
     HISTORY,
     "kubectl.kubernetes.io/last-applied-configuration",
-    "deprecated.deployment.rollback.to",
+    ROLLBACK,
 )
 """Annotations that a ReplicaSet does not take over from its Deployment."""
 NAME_MAX = 253
@@ -40,14 +42,35 @@ def annotations_of(value: Object) -> dict[str, str]:
 
 def revision_of(replica_set: Object) -> int:
     """The number of the last rollout that has used a ReplicaSet, 0 if it has none."""
-    text = annotations_of(replica_set).get(REVISION, "0")
-    return int(text) if text.isdecimal() else 0
+    return _parse_revision(replica_set) or 0
+
+
+def _parse_revision(replica_set: Object) -> int | None:
+    return parse_integer(annotations_of(replica_set).get(REVISION, "0"))
+
+
+def sort_by_revision(replica_sets: Iterable[Object]) -> list[Object]:
+    """Sort ReplicaSets by revision. Age decides between two unless they have different numbers (ReplicaSetsByRevision)."""
+    # That order is not transitive, so the algorithm matters. Go sorts up to twelve items by insertion.
+    ordered: list[Object] = []
+    for replica_set in replica_sets:
+        position = len(ordered)
+        while position and _is_earlier(replica_set, ordered[position - 1]):
+            position -= 1
+        ordered.insert(position, replica_set)
+    return ordered
+
+
+def _is_earlier(one: Object, other: Object) -> bool:
+    first, second = map(_parse_revision, (one, other))
+    if first is None or second is None or first == second:
+        return age(one) < age(other)
+    return first < second
 
 
 def max_size(replica_set: Object) -> int:
     """How many pods there could be when a ReplicaSet was last resized, 0 if that is unknown."""
-    text = annotations_of(replica_set).get(MAXIMUM, "0")
-    return int(text) if text.isdecimal() else 0
+    return parse_count(annotations_of(replica_set).get(MAXIMUM, "")) or 0
 
 
 def with_sizes(replica_set: Object, rollout: Rollout) -> Object:
@@ -64,7 +87,9 @@ def update_newest(rollout: Rollout, now: float) -> Generator[Request, Response, 
     newest = _with_revision(rollout.newest, rollout)
     if newest["spec"].get("minReadySeconds", 0) != min_ready_s:
         newest = newest | {"spec": newest["spec"] | {"minReadySeconds": min_ready_s}}
-    if newest != rollout.newest:
+    # With a revision that is no number, copied annotations alone cause no write (SetNewReplicaSetAnnotations).
+    is_numbered = _parse_revision(newest) is not None
+    if newest != rollout.newest and (is_numbered or newest["spec"] != rollout.newest["spec"]):
         newest = yield from sent(replace(REPLICA_SETS.path(*key_of(newest)), newest))
         return rollout._replace(newest=newest)
     deployment = _following(rollout.deployment, newest)
@@ -133,19 +158,22 @@ def _with_revision(replica_set: Object, rollout: Rollout) -> Object:
     """The newest ReplicaSet with the annotations of its Deployment and the next revision. One taken from those stays here."""
     copied = {name: text for name, text in annotations_of(rollout.deployment).items() if name not in OWN}
     annotations = annotations_of(replica_set) | copied
-    revision = max(map(revision_of, rollout.old), default=0) + 1
-    if (old := revision_of(replica_set)) < revision:
+    revision = max([0, *map(revision_of, rollout.old)]) + 1
+    old = parse_integer(annotations.get(REVISION) or "0")
+    if old is not None and old < revision:
         if REVISION in annotations:
-            annotations[HISTORY] = _history(annotations.get(HISTORY, ""), old)
+            annotations[HISTORY] = _history(annotations.get(HISTORY, ""), annotations[REVISION])
         annotations[REVISION] = str(revision)
     return _with_annotations(replica_set, annotations)
 
 
-def _history(text: str, revision: int) -> str:
-    revisions = [*filter(None, text.split(",")), str(revision)]
+def _history(text: str, revision: str) -> str:
+    if not text.partition(",")[0]:
+        return revision
+    revisions = [*text.split(","), revision]
     while len(",".join(revisions)) > HISTORY_MAX:
         del revisions[0]
-    return ",".join(revisions)
+    return ",".join(revisions) if revisions else text
 
 
 def _following(deployment: Object, newest: Object) -> Object:

@@ -7,6 +7,7 @@ from typing import NamedTuple
 
 from kubeproof.impl.client.requests import Object
 from kubeproof.impl.client.times import seconds
+from kubeproof.impl.controllers.integers import parse_integer
 from kubeproof.impl.controllers.pods import condition, is_deleted, phase
 
 FINALIZER = "batch.kubernetes.io/job-tracking"
@@ -24,8 +25,8 @@ def is_tracked(pod: Object) -> bool:
 
 def index_of(pod: Object) -> int:
     """The completion index of a pod, -1 if it has none."""
-    text = _annotation(pod, INDEX)
-    return int(text) if text.isdecimal() else -1
+    index = parse_integer(_annotation(pod, INDEX))
+    return -1 if index is None else max(index, -1)
 
 
 def is_indexed(job: Object) -> bool:
@@ -127,8 +128,8 @@ def index_backoff(pod: Object | None) -> Backoff:
 
 def failures_of(pod: Object) -> tuple[int, int]:
     """How many pods of the same index had failed before this one: those that count, and those that were ignored."""
-    counted, ignored = _annotation(pod, FAILURES), _annotation(pod, IGNORED_FAILURES)
-    return int(counted) if counted.isdecimal() else 0, int(ignored) if ignored.isdecimal() else 0
+    counted, ignored = (parse_integer(_annotation(pod, name), 32) or 0 for name in (FAILURES, IGNORED_FAILURES))
+    return max(counted, 0), max(ignored, 0)
 
 
 def failures_after(job: Object, pod: Object | None) -> dict[str, str]:

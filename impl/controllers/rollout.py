@@ -6,6 +6,7 @@ from collections.abc import Iterable
 from typing import NamedTuple
 
 from kubeproof.impl.client.requests import Object
+from kubeproof.impl.controllers.integers import parse_integer
 from kubeproof.impl.controllers.limits import pods_of_limit
 
 HASH = "pod-template-hash"
@@ -68,7 +69,7 @@ class Rollout(NamedTuple):
         return (
             self.newest is not None
             and size(self.newest) == available(self.newest) == self.replicas
-            and (self.newest["metadata"].get("annotations") or {}).get(DESIRED) == str(self.replicas)
+            and parse_integer((self.newest["metadata"].get("annotations") or {}).get(DESIRED, "")) == self.replicas
         )
 
     def newest_size(self, present: int) -> int:

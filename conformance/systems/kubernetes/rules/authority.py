@@ -23,6 +23,7 @@ ANNOTATIONS = "metadata.annotations"
 LABELS = "metadata.labels"
 STATUS = "status"
 DISRUPTION = "status.conditions.DisruptionTarget"
+ROLLBACK = "deprecated.deployment.rollback.to"
 SCALABLE = ("deployments", "replicasets", "statefulsets", "replicationcontrollers")
 KINDS = (*SCALABLE, "daemonsets", "jobs", "cronjobs", "pods", "nodes", "services", "poddisruptionbudgets", CLAIMS, VOLUMES)
 WRITABLE: dict[str, dict[str, tuple[str, ...]]] = {
@@ -105,6 +106,8 @@ def only_own_fields_are_written(write: Write, history: History) -> Check:
     if write.request.method == "DELETE":
         return None  # The API server chooses the fields that a repeated deletion changes.
     allowed = WRITABLE[write.actor].get(write.kind, ())
+    if _is_rollback(write):
+        allowed += ("spec.template",)
     prefixes = tuple(f"{path}." for path in allowed)
     changes = [(path, new) for path, new in _list_changes("", write.old, write.new) if not path.startswith(prefixes)]
     if write.request.method == "PUT":
@@ -114,6 +117,13 @@ def only_own_fields_are_written(write: Write, history: History) -> Check:
         return None
     foreign = dict.fromkeys(".".join(path.split(".")[:3]).rstrip(".") for path, _ in changes)
     return expect(not foreign, "changes only of the fields that it is responsible for", f"changes of {', '.join(foreign)}")
+
+
+def _is_rollback(write: Write) -> bool:
+    """Whether a write fulfils a user's request for the template and the annotations of an earlier revision."""
+    if (write.actor, write.kind) != ("deployment-controller", "deployments"):
+        return False
+    return bool(at(write.old, "metadata", "annotations", ROLLBACK)) and not at(write.new, "metadata", "annotations", ROLLBACK)
 
 
 def _list_foreign_entries(value: Object | None) -> set[str]:
@@ -138,6 +148,8 @@ def foreign_entries_stay(write: Write, history: History) -> Check:
     if any(history.objects.all(kind) for kind in MUTATORS):
         return None
     lost = entries - _list_foreign_entries(write.value)
+    if _is_rollback(write):
+        lost -= _list_foreign_entries({"metadata": {"annotations": at(write.old, "metadata", "annotations")}})
     # An update proves which version was observed. But after a conflict, updateReplicaSetStatus sends the same status again.
     if write.request.method != "PUT" or write.actor in REPLICA_CONTROLLERS:
         for state in history.iter_recent_states(write.kind):

@@ -37,3 +37,14 @@ def test_the_foreign_fields_of_a_write_are_named(actor, method, status, foreign)
 
 def test_a_webhook_may_have_made_the_change():
     assert not write("kube-scheduler", "PATCH", {"phase": "Pending"}, make("MutatingWebhookConfiguration", "hook"))
+
+
+@pytest.mark.parametrize("is_requested", [True, False])
+def test_only_a_requested_rollback_may_replace_the_template_and_the_annotations(is_requested):
+    old, new = (make("Deployment", "web", spec={"template": {"spec": {"hostname": name}}}) for name in "ab")
+    old["metadata"]["annotations"] = {"example.com/team": "a"} | ({authority.ROLLBACK: "0"} if is_requested else {})
+    cluster = Cluster(authority)
+    cluster.checker = Checker([authority.only_own_fields_are_written, authority.foreign_entries_stay])
+    cluster.put(old)
+    violations = cluster.write("deployment-controller", old, new, request=Request("PUT", ""))
+    assert len(violations) == (0 if is_requested else 2)

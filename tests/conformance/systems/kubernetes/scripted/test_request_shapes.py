@@ -95,6 +95,8 @@ def adoptions() -> Script:
     actions = []
     for resource, creation in creations.items():
         actions += [creation, Wait(2), delete(resource, "web", propagationPolicy="Orphan"), Wait(2), creation, Wait(2)]
+        if resource == DEPLOYMENTS:
+            actions.append(patch(resource, "web", metadata={"annotations": {"deprecated.deployment.rollback.to": "0"}}))
         if resource == STATEFUL_SETS:
             actions.append(patch(PODS, "web-0", metadata={"labels": {"statefulset.kubernetes.io/pod-name": None}}))
         if resource in (STATEFUL_SETS, DAEMON_SETS):
