@@ -11,7 +11,7 @@ from typing import NamedTuple
 from kubeproof.conformance.failover.description import GivenStep, read_seconds
 from kubeproof.conformance.failover.faults import VERBS, Fault, Manner, Schedule, find_losing_side, list_steps, read_latency
 from kubeproof.conformance.failover.growth import add_machines
-from kubeproof.conformance.failover.periods import format_seconds
+from kubeproof.conformance.failover.periods import format_latency, format_seconds
 from kubeproof.conformance.failover.plane import Plane
 from kubeproof.conformance.failover.procedures import Procedure, lay_out, read_procedure
 from kubeproof.conformance.failover.records import ETCD, KUBELET, SERVING, Health, Host
@@ -256,7 +256,7 @@ def _fail_zone(plane: Plane, kind: Kind, zone: str) -> Iterator[tuple[str, Fault
 
 def _slow_down(kind: Kind, hosts: Sequence[str], owner: str) -> tuple[str, Schedule]:
     faults = [Fault(VERBS[kind.name], (host,), ETCD, latency=kind.seconds) for host in hosts]
-    return f"{VERBS[kind.name].value} of {owner} ({1000 * kind.seconds:g} ms)", tuple(faults)
+    return f"{VERBS[kind.name].value} of {owner} ({format_latency(kind.seconds)})", tuple(faults)
 
 
 def _fail_host(plane: Plane, kind: Kind, host: Host) -> Iterator[tuple[str, Schedule]]:

@@ -154,7 +154,9 @@ def read_faults(plane: Plane, step: GivenStep, verb: str, voters: Collection[str
         length = read_seconds(step.length, (*keys, "for"))
     latency = 0.0
     if VERBS[verb].is_slow:
-        latency = read_latency(step.latency, keys if step.latency is None else (*keys, "latency"))
+        if step.latency is None:
+            raise reject_key(keys, f"expected the key `latency` with {verb}, as in `latency: 200ms`")
+        latency = read_latency(step.latency, (*keys, "latency"))
     if step.partition:
         side = dict.fromkeys(host for place in step.partition for host in _find_hosts(plane, place, (*keys, verb)))
         if not (unreachable := find_losing_side(plane, side, voters)):
@@ -170,7 +172,7 @@ def read_faults(plane: Plane, step: GivenStep, verb: str, voters: Collection[str
         yield Fault(VERBS[verb], hosts, component, end=length, latency=latency)
 
 
-def read_latency(given: Duration | None, keys: Keys) -> float:
+def read_latency(given: Duration, keys: Keys) -> float:
     """Return the seconds of a slow disk or link. Raises InvalidKey."""
     seconds = read_seconds(given or 0.0, keys)
     if not 0.001 <= seconds <= LATENCY_MAX_S:

@@ -11,6 +11,7 @@ from kubeproof.conformance.failover.changes import Change, list_changes
 from kubeproof.conformance.failover.failures import Failure, read_scripted, revise
 from kubeproof.conformance.failover.faults import list_steps
 from kubeproof.conformance.failover.outages import OutageBound, bound_failure
+from kubeproof.conformance.failover.periods import format_latency
 from kubeproof.conformance.failover.plane import Plane
 from kubeproof.conformance.failover.revisions import list_revisions
 from kubeproof.conformance.failover.spec import API_WRITES, PODS_REPLACED, ClusterSpec
@@ -89,7 +90,7 @@ def find_lower_latency(spec: ClusterSpec, failure: Failure, limit: str) -> str |
             continue
         outages = [outage for outage in bound_failure(spec, failure._replace(parts=parts)).values() if outage.limit == limit]
         if not any(outage.doubt or exceeds(outage.worst.length, spec.limits[limit]) for outage in outages):
-            return f"bring the latency down to {1000 * latency:g} ms"
+            return f"bring the latency down to {format_latency(latency)}"
     return None
 
 

@@ -92,3 +92,8 @@ def find_longest(periods: Iterable[Period]) -> Period:
 def format_seconds(seconds: float) -> str:
     """Return a time for a sentence."""
     return f"{round(seconds, 1):g} s"
+
+
+def format_latency(seconds: float) -> str:
+    """Return a short time for a sentence, without rounding it."""
+    return f"{seconds:g} s" if seconds >= 1 else f"{1000 * seconds:g} ms"

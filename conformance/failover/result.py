@@ -228,6 +228,7 @@ class Checker:
             versions=[f"1.{minor}" for minor in list_minors(spec.plane)],
             procedure=walk_through(spec.plane, failure, self._limits),
             latency=slowness.summarize() if slowness else None,
+            forces_election=any(Bounds(spec.plane, outages[API_WRITES].schedule).list_disruptions()),
             degraded=[*list_defects(spec.plane)],
             accepted=spec.accepted.get(failure.name) if any(finding.excuse for finding in account.findings) else None,
         )
@@ -342,7 +343,9 @@ class Checker:
         if limit < observed < inf and not (spec.unmodelled or spec.unresolved):
             extent = f"for {format_seconds(observed)} in a simulation (limit: {format_seconds(limit)})"
             return _Objection(outage.limit, None, names, f"{_describe_lack(outage.limit, names)} {extent}: {outage.doubt}", fix)
-        return _Objection(outage.limit, GapKind.UNSETTLED, names, f"there is no bound: {outage.doubt}", fix)
+        return _Objection(
+            outage.limit, GapKind.UNSETTLED, names, f"it may not recover while the latency lasts: {outage.doubt}", fix
+        )
 
     def _find_witness(
         self, failure: Failure, schedule: Schedule, names: Sequence[str], runs: Sequence[Outages], limit: float

@@ -103,7 +103,7 @@ class Slowness:
         if self.request_s >= REQUEST_TIMEOUT_MS / 1000 + 2 * min(self._elections):
             return "they may time out again and again"
         if late := [*filter(self._may_renew_late, (*ELECTED, *plane.operators, *[ENDPOINT] * plane.endpoint.is_elected))]:
-            return f"each leader of {join_with_and(late)} may miss its renew deadline"
+            return f"{join_with_and(late)} may lose one leader after the other"
         if not self._keeps_leader and not self._is_minority:
             return "etcd may elect one leader after the other"
         for endpoint in (plane.endpoint, *plane.node_endpoints):
@@ -171,7 +171,7 @@ class Slowness:
         if self._is_minority and any(
             min(fault.latency, fault.end - fault.start) > 2 * max(self._elections) for fault in self._disks
         ):
-            return False, f"etcd loses its leader if that has the slow disk: {reason}"
+            return False, f"a leader of etcd with this disk is replaced: {reason}"
         return None, f"etcd may lose its leader: {reason}"
 
     def _explain_leases(self) -> tuple[bool | None, str]:
@@ -180,10 +180,10 @@ class Slowness:
             return False, "no Lease is renewed through a slow member, so a leader that uses it exits"
         requests = f"requests take up to {format_seconds(self.request_s)}"
         if late := [*filter(self._may_renew_late, components)]:
-            needed = f"which needs a renew deadline of more than {ceil(2 * self.request_s)} s"
+            needed = f"which needs a deadline of more than {ceil(2 * self.request_s)} s"
             return (
                 None,
-                f"the leader of {join_with_and(late)} may fail to renew its Lease in time, and exit: {requests}, {needed}",
+                f"{join_with_and(late)} may miss a renew deadline, and exit: {requests}, {needed}",
             )
         if not self._keeps_leader:
             return None, f"Leases are renewed in time, except perhaps while etcd elects a leader: {requests}"

@@ -152,6 +152,9 @@ def explain_outages(rows: Sequence[FailoverDetails], *, verbose: bool = True) ->
     causes = _merge_explanations(rows, partial(explain_row, verbose=verbose))
     yield from abridge(causes, _merge_explanations(rows, _explain_excesses))
     yield from format_procedures(rows, with_steps=verbose)
+    if disruptive := [row.failure for row in rows if row.forces_election]:
+        yield f"without PreVote, a returning member of etcd may depose a healthy leader ({_name_some(disruptive, NAMED_MAX)})"
+        yield "  fix: give etcd --pre-vote=true"
     notes: dict[str, list[str]] = {}
     for row in rows:
         for note in row.notes:

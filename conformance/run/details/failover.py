@@ -193,6 +193,8 @@ class FailoverDetails(Details):
     """The steps, if the failure has any."""
     latency: LatencyEffects | None = None
     """What its slow disks or links do; null if it has none."""
+    forces_election: bool = False
+    """Whether a member of etcd without PreVote returns, and so may depose a healthy leader."""
     layout: PlaneLayout | None = None
     """The control plane, in the first result of each cluster."""
     versions: list[str] = field(default_factory=list)

@@ -6,6 +6,7 @@ from random import Random
 
 import pytest
 
+from kubeproof.conformance.commands.failover.outages import format_cluster
 from kubeproof.conformance.failover import slowness
 from kubeproof.conformance.failover.outages import bound_failure
 from kubeproof.conformance.failover.periods import find_longest
@@ -69,7 +70,7 @@ def test_a_simulation_witnesses_an_excess_where_there_is_no_bound(tmp_path):
     [
         ({"failures": ["slow-disk"]}, "expected a latency"),
         ({"failures": ["slow-link 200"]}, "expected a latency"),
-        ({"story": [{"slow-disk": "cp-1"}]}, "expected a latency"),
+        ({"story": [{"slow-disk": "cp-1"}]}, "expected the key `latency`"),
         ({"story": [{"slow-disk": "worker-1", "latency": "1s"}]}, "expected a member of etcd"),
         ({"story": [{"lose": "cp-1", "latency": "1s"}]}, "only with slow-disk"),
         ({"flags": {"etcd": {"pre-vote": "perhaps"}}}, "expected true or false"),
@@ -146,6 +147,8 @@ def test_a_returning_member_is_tried_by_default_without_pre_vote(tmp_path, keys,
     spec = read(tmp_path, **keys)
     assert not spec.unmodelled
     assert any(kind.name == "returning-member" for kind in spec.kinds) == is_tried
+    text = "\n".join(format_cluster(check(tmp_path, failures=["returning-member"], **keys)))
+    assert ("--pre-vote=true" in text) == is_tried
 
 
 @pytest.mark.long
