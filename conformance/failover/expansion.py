@@ -111,6 +111,9 @@ def read_endpoint(plane: Plane, given: GivenEndpoint, key: str) -> Endpoint:
     backends = tuple(server for server in servers if server in (given.backends or servers))
     endpoint = Endpoint(given.kind, backends, is_hosted=given.zone is not None or bool(given.machines))
     if endpoint.is_elected:
+        if workers := plane.workers.intersection(given.machines):
+            problem = f"expected machines with an API server, got {min(workers)!r}: addresses of Services are not modelled"
+            raise reject_key((key, "machines"), problem)
         _require_known(given.machines, servers, (key, "machines"))
         if given.check != Check():
             raise reject_key((key, "check"), f"expected `election` instead: the kind {given.kind} checks no server")

@@ -14,15 +14,11 @@ from kubeproof.conformance.failover.steps import Action, Step
 def add_machines(plane: Plane, steps: Sequence[Step]) -> Plane:
     """Return the plane with each machine that some steps create, and each backend that they add."""
     stopped = {step.host for step in steps if step.action is Action.STOP and step.component is None}
-    models = {step.host: step.value for step in steps if step.action is Action.CREATE}
     for step in steps:
         if step.action is Action.CREATE and step.host not in plane.by_name:
-            model = step.value
-            while model not in plane.by_name:  # It is created later.
-                model = models[model]
             # The replicas of operators move to a machine that replaces theirs.
             moving = plane.operators if step.value in stopped else []
-            plane = _copy_machine(plane, model, step.host, [*COMPONENTS, *moving])
+            plane = _copy_machine(plane, step.value, step.host, [*COMPONENTS, *moving])
         elif step.action is Action.ADD_BACKEND:
             for endpoint in (plane.endpoint, plane.node_endpoint):
                 if endpoint.is_balancing and step.host not in endpoint.backends:

@@ -105,7 +105,7 @@ class Membership:
     def list_detached(self, host: str) -> list[Period]:
         """Return when an API server is no backend of the balancers. Without a step for that, a new one is from its start."""
         steps = [(time, step.action) for time, step in self._own.get(host, ()) if step.action.changes_backends]
-        cause = f"{host} is no backend of the endpoint"
+        cause = "no working API server is a backend of the endpoint"
         periods = []
         if steps and steps[0][1] is Action.ADD_BACKEND:
             periods.append(Period(PAST_S, steps[0][0], cause))

@@ -156,7 +156,10 @@ class _Reader:
             self._due = self._now + self._read_pause(given.after, keys)
         elif is_story:
             self._due = read_seconds(given.at, (*keys, "at"))
+        before = len(self.entries)
         self._read(given, keys, is_ordered=not is_story)
+        if given.to and not any(step.action is Action.SET_VERSION for step in list_steps(tuple(self.entries[before:]))):
+            raise reject_key((*keys, "to"), "expected this key only with a procedure that joins or upgrades a node")
 
     def _read_pause(self, after: str | float, keys: Keys) -> float:
         named = {name.replace("_", "-"): seconds for name, seconds in self.plane.durations._asdict().items()}
@@ -210,6 +213,8 @@ class _Reader:
         time = self._advance(self._choose_pause(action))
         for target in targets:
             for step in self._resolve(action, target, given, keys):
+                if any(own.creates and own.start > time and own.hosts[0] in (step.host, step.value) for own in self.entries):
+                    raise reject_key(keys, "expected this step after the `create` of its machine")
                 planned = step._replace(needs_api=bool(given.needs), ignores_refusal=given.ignore_refusal)
                 self.entries.append(plan_step(planned, time)._replace(is_ordered=is_ordered))
                 self.plane = add_machines(self.plane, [step])

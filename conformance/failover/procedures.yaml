@@ -3,12 +3,14 @@
 
 # cmd/kubeadm/app/cmd/join.go starts the kubelet with the API server, before phases/etcd/local.go has promoted the member.
 kubeadm-join:
+- {set-version: NODE}
 - {add-learner: NODE}
 - {start: NODE}
 - {promote: NODE}
 
 # The same without the feature gate EtcdLearnerMode.
 kubeadm-join-voter:
+- {set-version: NODE}
 - {add-voter: NODE}
 - {start: NODE}
 
@@ -29,7 +31,6 @@ kubeadm-upgrade:
 
 kubeadm:
 - {run: kubeadm-reset on NODE}
-- {set-version: NODE}
 - {run: kubeadm-join on NODE, after: 1m}
 
 one-to-three:
@@ -48,18 +49,17 @@ cluster-api-delete:
 # rollingUpdate of KubeadmControlPlane scales up while it has fewer than replicas + maxSurge machines, and otherwise down.
 cluster-api:
 - {create: NEW, like: NODE}
-- {set-version: NEW}
 - {run: kubeadm-join on NEW}
 - {run: cluster-api-delete on NODE, after: 1m}
 
 cluster-api-surge-0:
 - {run: cluster-api-delete on NODE}
 - {create: NEW, like: NODE}
-- {set-version: NEW}
 - {run: kubeadm-join on NEW, after: 1m}
 
 # pkg/etcd/etcd.go of k3s. A server is one process, which listens from its start.
 k3s-join:
+- {set-version: NODE}
 - {add-learner: NODE}
 - {start: NODE}
 - {promote: NODE}
@@ -71,11 +71,11 @@ k3s-delete:
 
 k3s:
 - {run: k3s-delete on NODE}
-- {set-version: NODE}
 - {run: k3s-join on NODE, after: 1m}
 
 # RKE2 joins with the code of k3s, but writes the static pod of the API server only after etcd is ready.
 rke2-join:
+- {set-version: NODE}
 - {add-learner: NODE}
 - {start: etcd on NODE}
 - {promote: NODE}
@@ -83,7 +83,6 @@ rke2-join:
 
 rke2:
 - {run: k3s-delete on NODE}
-- {set-version: NODE}
 - {run: rke2-join on NODE, after: 1m}
 
 # The service etcd of Talos promotes its own learner, and the static pods wait until that service is healthy.
@@ -98,7 +97,6 @@ talos-reset:
 
 talos:
 - {run: talos-reset on NODE}
-- {set-version: NODE}
 - {run: talos-join on NODE, after: 1m}
 
 # The order of etcd's guide "Runtime reconfiguration", for a machine without an API server.

@@ -53,7 +53,8 @@ def list_obstacles(bounds: ServerBounds, step: Step, time: float) -> Iterator[Ob
         has_run = not any(fault.start <= started and _lasts(fault, time) for fault in faults[step.host])
         for period in doubtful[step.host]:
             if period.start <= time < period.end:
-                yield Obstacle(f"the learner {step.host} has not caught up", period.end, not has_run)
+                lack = "has not caught up" if started < inf else "does not run, since no step has started it"
+                yield Obstacle(f"the learner {step.host} {lack}", period.end, not has_run)
     elif step.action.adds_member:
         for host in members.voters:
             for period in doubtful[host]:

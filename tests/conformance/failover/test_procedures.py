@@ -229,8 +229,15 @@ def test_adding_first_is_no_fix_for_the_loss_of_a_zone(tmp_path):
     assert row.excesses[0].fix != ADD_FIRST
 
 
-def test_a_machine_can_be_like_one_that_is_created_later(tmp_path):
-    assert check(tmp_path, story=[CREATE | {"at": 9}, {"create": "other", "like": "new"}])[0].verdict == "holds"
+@pytest.mark.parametrize("step", [{"create": "other", "like": "new"}, {"add-voter": "new"}])
+def test_no_step_precedes_the_creation_of_its_machine(tmp_path, step):
+    with pytest.raises(InvalidInput, match="after the `create`"):
+        read(tmp_path, story=[CREATE | {"at": 9}, step])
+
+
+@pytest.mark.parametrize("name", [name for name in sorted(load_shipped()) if "join" in name])
+def test_a_machine_joins_with_its_version(tmp_path, name):
+    assert run(tmp_path, [CREATE, {"run": f"{name} on new", "to": "1.36"}]).details.properties["version-skew"] == "violated"
 
 
 def test_a_balancer_needs_a_backend(tmp_path):
@@ -284,6 +291,7 @@ def test_the_page_draws_the_voters_of_both_orders(tmp_path):
         ([{"remove-member": "cp-1", "at": 5}], "`after`"),
         ([{"promote": "cp-1", "for": 5}], "only with crash"),
         ([{"set-version": "cp-1"}], "`to` .* expected a version"),
+        ([{"run": "kubeadm-reset", "to": "1.35"}], "joins or upgrades"),
         ([{"run": "kubadm"}], "kubeadm"),
         ([{"run": "kubeadm"}] * 30, "at most 100 steps"),
     ],
