@@ -15,6 +15,7 @@ from kubeproof.conformance.failover.periods import Period, find_overlaps
 from kubeproof.conformance.failover.records import ETCD
 from kubeproof.conformance.failover.servers import LATENCY_S, ServerBounds
 from kubeproof.conformance.failover.steps import ATTEMPT_S, Action, Step
+from kubeproof.conformance.systems.kubernetes.outages import has_majority
 
 HEALTH_INTERVAL_S = 5.0
 """A member counts as connected once it has been for so long."""
@@ -56,10 +57,13 @@ def list_obstacles(bounds: ServerBounds, step: Step, time: float) -> Iterator[Ob
                 lack = "has not caught up" if started < inf else "does not run, since no step has started it"
                 yield Obstacle(f"the learner {step.host} {lack}", period.end, not has_run)
     elif step.action.adds_member:
+        # Later versions only need a majority without the new member (etcd#21641). The input has no version of etcd.
+        is_relaxed = has_majority(len(members.voters) - max(1, len(absent)), len(members.voters) + 1)
+        program = "etcd before 3.5.30 and 3.6.11" if is_relaxed else "etcd"
         for host in members.voters:
             for period in doubtful[host]:
                 if period.start <= time < period.end:
-                    reason = f"etcd adds no member while the voter {host} is down (unhealthy cluster)"
+                    reason = f"{program} adds no member while the voter {host} is down (unhealthy cluster)"
                     yield Obstacle(reason, period.end, host in noticed)
     elif step.host in members.voters and step.host not in noticed:
         fatal = members.change(step, time).fatal

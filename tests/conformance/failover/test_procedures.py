@@ -159,6 +159,11 @@ def test_a_dead_member_blocks_a_join_until_it_is_removed(tmp_path):
     assert run(tmp_path, [{"lose": "cp-3"}, {"remove-member": "cp-3"}, *JOIN]).verdict == "holds"
 
 
+@pytest.mark.parametrize("size", [3, 5])
+def test_a_refusal_says_if_a_later_etcd_would_accept(tmp_path, size):
+    assert ("before 3.5.30" in run(tmp_path, [{"lose": "cp-3"}, *JOIN], size).message) == (size == 5)
+
+
 def test_a_lost_machine_can_join_again(tmp_path):
     steps = [{"lose": "cp-3"}, {"remove-member": "cp-3"}, {"run": "kubeadm-join on cp-3"}, {"lose": "cp-1", "after": 60}]
     assert run(tmp_path, steps).verdict == "holds"
