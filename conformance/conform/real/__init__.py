@@ -8,7 +8,8 @@ holds its writes and watch events until the counterexample calls for them.
 - attempt.py takes the steps, and writes.py compares the outcome of each write with that in the trace.
 - hazards.py decides the property on what has really happened.
 - control_plane.py runs etcd and kube-apiserver, with backups and outages. client.py sends the administrator's requests.
-- component.py runs a controller manager or scheduler, behind gate.py.
+- component.py runs a controller manager or scheduler, behind gate.py, which builds on proxy.py.
+- coordinated/ confirms the hazards of coordinated leader election.
 - requests.py matches real requests and objects with those of the trace.
 - heartbeats.py renews the Leases of nodes, schedule.py times a CronJob, and waiting.py ends an attempt early.
 """

@@ -21,12 +21,14 @@ from kubeproof.conformance.run.run import Event, RunReader
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.scenarios import recorded
 from kubeproof.conformance.scenarios.scenario import Scenario
+from kubeproof.conformance.systems.coordinated.model import SYSTEM as ELECTION
 from kubeproof.conformance.systems.kubernetes.model.failover import conditions, faults
 from kubeproof.conformance.systems.kubernetes.model.failover.given import Given
 from kubeproof.conformance.systems.kubernetes.model.failover.roster import Action
 from kubeproof.conformance.systems.kubernetes.model.failover.transcript import Request, Step
 from kubeproof.conformance.systems.kubernetes.objects import fields
 from kubeproof.impl.client.requests import Object
+from kubeproof.impl.control_plane.names import SCHEDULER
 
 SYSTEM = "failover"
 
@@ -52,25 +54,34 @@ class RecordedStep(NamedTuple):
 class Counterexample(NamedTuple):
     """The steps that violate a property, in a cluster whose etcd has so many `members`.
 
-    If the property is an invariant of the user, `is_true` evaluates it on real objects.
+    If the property is an invariant of the user, `is_true` evaluates it on real objects. If it is a hazard of coordinated
+    leader election, `elected` is the component, and a recipe takes the place of the steps.
     """
 
     violated: str
     steps: list[RecordedStep]
     members: int
     is_true: Callable[[Sequence[Object]], bool] | None = None
+    elected: str = ""
 
 
 def read_counterexample(path: str, limits: Limits) -> Counterexample:
     """Read a Run. The model supplies the data that Runs of earlier releases lack. Raises InvalidInput."""
     run = RunReader[Event](path, Event, read_blocks(path, limits))
-    if run.header.system != SYSTEM:
-        raise InvalidInput(path, 1, f"system: expected {SYSTEM}, whose Runs --real can replay, got {run.header.system}")
+    if run.header.system not in (SYSTEM, ELECTION):
+        raise InvalidInput(
+            path, 1, f"system: expected {SYSTEM} or {ELECTION}, whose Runs --real can replay, got {run.header.system}"
+        )
     try:
         scenario, numbers = recorded.read_header(run.header)
         model, way = recorded.restore(scenario, numbers, limits)
     except InvalidInput as error:
         raise InvalidInput(path, 1, str(error)) from error
+    if run.header.system == ELECTION:
+        hazard = plain.find_violated_invariant(model, way[-1][1]) if way else None
+        if hazard is None:
+            raise InvalidInput(path, 1, "options: expected a Run that ends in a hazard; explore with --forbid")
+        return Counterexample(hazard.id, [], 1, elected=str(scenario.options.get("component", SCHEDULER)))
     narrated = recorded.narrate_path(model, way)
     if not narrated or not narrated[0].args:
         raise InvalidInput(path, 1, "options: expected a Run with requests; explore with a `workload`, and without `every_order`")

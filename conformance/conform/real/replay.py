@@ -8,10 +8,13 @@ counterexample. An attempt can also fail by bad timing, so there are up to three
 from __future__ import annotations
 
 import time
+from collections.abc import Mapping, Sequence
 from contextlib import ExitStack, closing
 
 from kubeproof.conformance.conform.real.attempt import Attempt, find_obstacle
 from kubeproof.conformance.conform.real.control_plane import ControlPlane, require_executables, start_control_plane
+from kubeproof.conformance.conform.real.coordinated.election import SERVER_FLAGS, Election
+from kubeproof.conformance.conform.real.coordinated.recipes import RECIPES
 from kubeproof.conformance.conform.real.counterexample import Counterexample, read_counterexample
 from kubeproof.conformance.conform.real.hazards import CHECKS, LASTING, Observation
 from kubeproof.conformance.conform.real.waiting import Inconclusive, Refuted
@@ -50,11 +53,8 @@ class RealCluster:
         account = Account()
         try:
             counterexample = read_counterexample(path, limits)
-            details.steps = len(counterexample.steps)
-            details.evidence = [
-                Evidence(path, None, f"{number}. {step.sentence}") for number, step in enumerate(counterexample.steps, 1)
-            ]
-            observed = self._confirm(counterexample, limits, details)
+            _note_steps(path, [step.sentence for step in counterexample.steps], details)
+            observed = self._confirm(path, counterexample, limits, details)
             message = shortened(f"confirmed on Kubernetes {details.version}: {observed}")
             account.findings.append(Finding(counterexample.violated, message))
         except Refuted as refutation:
@@ -66,10 +66,10 @@ class RealCluster:
             account.gaps.append(Gap(kind, message, (REPLAY,)))
         return decide(account).make_result(path, REPLAY, details, message=message, seconds=time.perf_counter() - started)
 
-    def _confirm(self, counterexample: Counterexample, limits: Limits, details: ReplayDetails) -> str:
+    def _confirm(self, path: str, counterexample: Counterexample, limits: Limits, details: ReplayDetails) -> str:
         """Return how the property is violated in the real cluster, and note the attempts in `details`."""
         require_executables()
-        if counterexample.violated not in CHECKS and counterexample.is_true is None:
+        if counterexample.violated not in (RECIPES if counterexample.elected else CHECKS) and counterexample.is_true is None:
             raise Inconclusive(f"--real cannot decide {counterexample.violated or 'whether a workload converges'}")
         if obstacle := find_obstacle(counterexample.steps):
             raise Inconclusive(obstacle)
@@ -77,9 +77,14 @@ class RealCluster:
         for attempt in range(1, ATTEMPTS_MAX + 1):
             details.attempts = attempt
             try:
-                plane = self._get_plane(counterexample.members, limits)
+                plane = self._get_plane(counterexample.members, SERVER_FLAGS if counterexample.elected else {}, limits)
                 details.version = plane.client.require("GET", "/version")["gitVersion"]
-                return _attempt(plane, counterexample, limits)
+                if not counterexample.elected:
+                    return _attempt(plane, counterexample, limits)
+                with closing(Election(plane, counterexample.elected, limits)) as election:
+                    observed = RECIPES[counterexample.violated](election)
+                _note_steps(path, election.steps, details)
+                return observed
             except LimitReached as limit:
                 self.close()
                 raise Inconclusive("; before that, ".join(filter(None, (str(limit), reason)))) from None
@@ -88,11 +93,16 @@ class RealCluster:
                 reason = str(problem)
         raise Inconclusive(reason)
 
-    def _get_plane(self, members: int, limits: Limits) -> ControlPlane:
-        if self._plane is None or len(self._plane.members) != members:
+    def _get_plane(self, members: int, flags: Mapping[str, str], limits: Limits) -> ControlPlane:
+        if self._plane is None or len(self._plane.members) != members or self._plane.flags != flags:
             self.close()
-            self._plane = self._stack.enter_context(start_control_plane(members, limits))
+            self._plane = self._stack.enter_context(start_control_plane(members, limits, flags))
         return self._plane
+
+
+def _note_steps(path: str, sentences: Sequence[str], details: ReplayDetails) -> None:
+    details.steps = len(sentences)
+    details.evidence = [Evidence(path, None, f"{number}. {sentence}") for number, sentence in enumerate(sentences, 1)]
 
 
 def _find_violation(counterexample: Counterexample, observed: Observation) -> str | None:
