@@ -201,10 +201,11 @@ def _classify_hosts(plane: Plane) -> dict[Host, int]:
     records: dict[str, set[Hashable]] = {host.name: set() for host in plane.hosts}
     groups = {frozenset(plane.endpoint.backends)}
     for process in plane.processes:
+        minor = process.minor if process.component in plane.coordinated else None  # Only such an election depends on versions.
         if process.is_local:
-            records[process.host].add(replace(process, host="", minor=None, members=(), endpoint=None))
+            records[process.host].add(replace(process, host="", minor=minor, members=(), endpoint=None))
         else:
-            records[process.host].add(replace(process, host="", minor=None, members=tuple(sorted(process.members))))
+            records[process.host].add(replace(process, host="", minor=minor, members=tuple(sorted(process.members))))
             groups.add(frozenset(process.endpoint.backends if process.endpoint else process.members))
     numbers: dict[Hashable, int] = {}
     roles = {}

@@ -112,6 +112,13 @@ def test_an_unrelated_fault_does_not_disturb_an_election(tmp_path, unrelated):
     assert not outage.doubt
 
 
+@pytest.mark.parametrize("host", ["cp-1", "cp-3"])
+def test_the_machine_of_an_older_candidate_has_failures_of_its_own(tmp_path, host):
+    spec = read(tmp_path, flags=FLAGS, versions={f"{SCHEDULER} on {host}": "1.33"}, failures=["rolling-restart"])
+    worst = max(spec.list_failures(1), key=lambda failure: bound_failure(spec, failure)[SCHEDULER].worst.length)
+    assert worst.name == f"rolling restart, at {host}"
+
+
 def test_a_preferred_holder_that_exits_leaves_the_bound_in_doubt(tmp_path):
     best = f"{SCHEDULER} on cp-2"
     story = [CRASH, {"at": 0, "isolate": best, "for": 22}, {"at": 26, "lose": best}]
