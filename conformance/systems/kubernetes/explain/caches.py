@@ -139,7 +139,7 @@ class Cache(View):
 
     def collect_plurals(self) -> set[str]:
         """Return the resources that any sync has read."""
-        return {resource.plural for resource, *_ in (*self._recent, *self._selected)}
+        return {resource.plural for resource, _ in self._recent} | {resource.plural for resource, _, _ in self._selected}
 
     def list_omissions(self) -> Iterator[tuple[Omission, bool]]:
         """Yield each version that was read and may have arrived last, and whether that is the likeliest order."""

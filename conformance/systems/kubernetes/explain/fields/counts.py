@@ -131,7 +131,7 @@ def check_updated(evidence: Evidence) -> Iterator[Difference]:
     """Check the updated pods of a Deployment. Only the ReplicaSet with its template and revision has any, and no unseen one."""
     _require_counted(evidence)
     owner = _get_synced(evidence)
-    revisions = set()
+    revisions: set[int] = set()
     high: float = 0
     for key in evidence.select_keys(REPLICA_SETS, by_controller, owner["metadata"]["uid"]):
         shown = evidence.list_shown(REPLICA_SETS, key)
