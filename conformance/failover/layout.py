@@ -92,15 +92,19 @@ def _read_minors(given: Description, version: Version) -> Minors:
         for component in machine.runs
         if component in VERSIONED
     }
-    known = dict.fromkeys(key for keys in keys_of.values() for key in keys)
+    known = {key for keys in keys_of.values() for key in keys}
     written = {}
     for key, text in given.versions.items():
         if key not in known:
-            raise reject_key(("versions", key), explain_unknown_value(key, [*known]))
+            raise reject_key(
+                ("versions", key), "expected a machine, a component of Kubernetes, or `COMPONENT on MACHINE` that runs it"
+            )
         try:
             written[key] = None if text == UNKNOWN else parse_minor(text)
         except ValueError as error:
             raise reject_key(("versions", key), str(error)) from None
+    if written and version.minor is None and any(written.keys().isdisjoint(keys) for keys in keys_of.values()):
+        raise reject_key(("versions",), "expected `release` too, for the other processes")
     return {process: next((written[key] for key in keys if key in written), version.minor) for process, keys in keys_of.items()}
 
 

@@ -234,6 +234,8 @@ class _Reader:
             raise reject_key(keys, "expected a machine: each is tried as the leader anyway")
         value = ""
         if action is Action.SET_VERSION:
+            if self.plane.version.minor is None:
+                raise reject_key(keys, "expected `release` in this file, as the version before this step")
             try:
                 value = f"1.{parse_minor(given.to or '')}"
             except ValueError as error:

@@ -46,7 +46,7 @@ from kubeproof.conformance.failover.reading import read_spec
 from kubeproof.conformance.failover.records import ELECTED, KUBELET
 from kubeproof.conformance.failover.simulated_plane import Goal
 from kubeproof.conformance.failover.simulation import Observation, compute_read_chance, simulate
-from kubeproof.conformance.failover.skew import VERSION_SKEW, check_skew, list_minors
+from kubeproof.conformance.failover.skew import VERSION_SKEW, account_for_skew, check_upgrade, list_minors
 from kubeproof.conformance.failover.slowness import find_slowness
 from kubeproof.conformance.failover.spec import API_WRITES, LEADER, PODS_REPLACED, SERVICE_WRITES, ClusterSpec
 from kubeproof.conformance.failover.walkthrough import find_blockade, list_outliving, unblock, walk_through
@@ -191,11 +191,11 @@ class Checker:
             runs.append(self.observe(failure, schedule, len(runs)))
         objections = [*self._check_limits(failure, [*outages.values()], runs), *self._check_invariants(failure, outages)]
         account = Account(checked=[*spec.limits, *[invariant.name for invariant in spec.invariants]])
-        versions = check_skew(spec.plane, failure.schedule)
-        account.extend(versions.coverage)
-        objections += [_Objection(VERSION_SKEW, None, [], *skew) for skew in versions.skews]
+        versions = account_for_skew(spec.plane, () if failure.beside else failure.schedule)
+        account.extend(versions)
         notes = [*list_notes(spec, failure, outages)]
         if failure.procedure and not failure.beside:
+            objections += [_Objection(VERSION_SKEW, None, [], *skew) for skew in check_upgrade(spec.plane, failure.schedule)]
             notes += list_outliving(spec.plane, failure)
             if failure.procedure.is_requested and not failure.is_story and any(map(may_fail, failure.schedule)):
                 account.checked.append(STEPS_ACCEPTED)
@@ -222,14 +222,14 @@ class Checker:
             notes=notes,
             hazards=[*list_election_hazards(name for name in spec.plane.coordinated if outages[name].periods)],
             assumptions_made=[*list_assumptions(spec)],
-            not_modelled=[*unread, *spec.omitted],
+            not_modelled=[*unread, *spec.omitted, *versions.outside.values()],
             layout=summarize_plane(spec) if with_layout else None,
             operators=spec.plane.operators,
             versions=[f"1.{minor}" for minor in list_minors(spec.plane)],
             procedure=walk_through(spec.plane, failure, self._limits),
             latency=slowness.summarize() if slowness else None,
             forces_election=any(Bounds(spec.plane, outages[API_WRITES].schedule).list_disruptions()),
-            degraded=[*list_defects(spec.plane)],
+            degraded=[*list_defects(spec.plane), *[finding.message for finding in versions.findings]],
             accepted=spec.accepted.get(failure.name) if any(finding.excuse for finding in account.findings) else None,
         )
         message = _describe_decision(decision, details)

@@ -5,16 +5,17 @@ A client is compared with every API server that its address leads to, since a fa
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from typing import NamedTuple
 
 from kubeproof.conformance.failover.caveats import name_some
 from kubeproof.conformance.failover.faults import Schedule
 from kubeproof.conformance.failover.plane import Plane
 from kubeproof.conformance.failover.records import ELECTED, KUBELET, Health, Process
-from kubeproof.conformance.failover.upgrades import list_stages
+from kubeproof.conformance.failover.upgrades import changes_versions, list_stages
 from kubeproof.conformance.failover.versions import VERSIONED
 from kubeproof.conformance.run.decision import Account
+from kubeproof.conformance.run.findings import Finding
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
 from kubeproof.impl.control_plane.cluster import API_SERVER
 
@@ -32,29 +33,26 @@ class Skew(NamedTuple):
     fix: str
 
 
-class SkewCheck(NamedTuple):
-    """What the policy says about a cluster."""
+def account_for_skew(plane: Plane, schedule: Schedule = ()) -> Account:
+    """Check a cluster as it is. The policy says nothing about one that has a single version, and keeps it."""
+    account = Account(findings=[Finding(VERSION_SKEW, f"{skew.cause}: {skew.fix}") for skew in _list_skews(plane)])
+    if len(list_minors(plane)) > 1 or changes_versions(schedule):
+        account.checked.append(VERSION_SKEW)
+        if reason := next(_list_unknown(plane), None):
+            account.outside[VERSION_SKEW] = reason
+    return account
 
-    skews: list[Skew]
-    coverage: Account
-    """Whether the policy was checked. It says nothing about a cluster that has a single version."""
 
-
-def check_skew(plane: Plane, schedule: Schedule = ()) -> SkewCheck:
-    """Check a cluster as it is, and after each step of a schedule. Only the first stage with a breach is reported."""
-    coverage = Account()
-    before = plane
+def check_upgrade(plane: Plane, schedule: Schedule) -> list[Skew]:
+    """Return the breaches of the first step of a schedule that adds any. Raises LimitReached."""
+    standing = [*_list_skews(plane)]
+    last_run = {server.host: server.minor for server in _list_present(plane, API_SERVER)}
     for step, stage in list_stages(plane, schedule):
-        skews = [*_list_leaps(before, stage), *_list_skews(stage)]
+        skews = [*_list_leaps(last_run, stage), *[skew for skew in _list_skews(stage) if skew not in standing]]
         if skews:
-            prefix = f"after the step `{step}`, " if step else ""
-            return SkewCheck([skew._replace(cause=prefix + skew.cause) for skew in skews], coverage)
-        if step or len(list_minors(stage)) > 1:
-            coverage.checked = [VERSION_SKEW]
-            for reason in _list_unknown(stage):
-                coverage.outside.setdefault(VERSION_SKEW, reason)
-        before = stage
-    return SkewCheck([], coverage)
+            return [skew._replace(cause=f"after the step `{step}`, {skew.cause}") for skew in skews]
+        last_run |= {server.host: server.minor for server in _list_present(stage, API_SERVER)}
+    return []
 
 
 def list_minors(plane: Plane) -> list[int]:
@@ -65,7 +63,7 @@ def list_minors(plane: Plane) -> list[int]:
 def _list_unknown(plane: Plane) -> Iterator[str]:
     for component in VERSIONED:
         if hosts := [process.host for process in _list_present(plane, component) if process.minor is None]:
-            yield f"the version of {component} on {name_some(hosts)} is not in the input (write it in `versions`)"
+            yield f"the skew of {component} on {name_some(hosts)}, whose version is unknown (write it in `versions`)"
 
 
 def _list_skews(plane: Plane) -> Iterator[Skew]:
@@ -83,15 +81,15 @@ def _list_skews(plane: Plane) -> Iterator[Skew]:
                     yield _explain_client(component, minor, server_minor, pairs)
 
 
-def _list_leaps(before: Plane, after: Plane) -> Iterator[Skew]:
+def _list_leaps(last_run: Mapping[str, int | None], stage: Plane) -> Iterator[Skew]:
     """Yield the API servers that skip a minor version, which not even a single one may do."""
-    for old in before.list_processes(API_SERVER):
-        new = after.get(old.host, API_SERVER)
-        if new and new.minor and old.minor and new.minor > old.minor + 1:
+    for server in _list_present(stage, API_SERVER):
+        old = last_run.get(server.host)
+        if old and server.minor and abs(server.minor - old) > 1:
+            between = old + 1 if server.minor > old else old - 1
             yield Skew(
-                f"{API_SERVER} on {old.host} goes from 1.{old.minor} to 1.{new.minor}, "
-                "but the version skew policy lets it skip no minor version",
-                f"upgrade the cluster to 1.{old.minor + 1} first",
+                f"{API_SERVER} on {server.host} goes from 1.{old} to 1.{server.minor}, but it may skip no minor version",
+                f"bring the cluster to 1.{between} first",
             )
 
 
@@ -140,7 +138,7 @@ def _explain_client(component: str, minor: int, server_minor: int, pairs: list[t
     if minor > server_minor:
         return Skew(
             f"{reach}, but the version skew policy allows no {component} that is newer than its API server",
-            f"upgrade {API_SERVER} on {servers} before {component} on {clients}",
+            f"run {component} 1.{server_minor} on {clients} for as long as {API_SERVER} is 1.{server_minor} on {servers}",
         )
     lag = format_count(_get_allowed_lag(component, minor), "minor version")
     return Skew(

@@ -6,60 +6,55 @@ from collections.abc import Iterator
 from dataclasses import replace
 from math import inf
 
-from kubeproof.conformance.failover.faults import Fault, Schedule, list_steps
-from kubeproof.conformance.failover.growth import add_machines
+from kubeproof.conformance.failover.bounds import Bounds
+from kubeproof.conformance.failover.faults import Schedule, list_steps
+from kubeproof.conformance.failover.outcomes import list_outcomes
 from kubeproof.conformance.failover.plane import Plane
 from kubeproof.conformance.failover.records import Health, Process
 from kubeproof.conformance.failover.steps import Action, Step
 from kubeproof.conformance.failover.versions import parse_minor
 
 
-def list_stages(plane: Plane, schedule: Schedule) -> Iterator[tuple[Step | None, Plane]]:
-    """Yield a cluster as it is, and after each step of a schedule that changes a version.
+def changes_versions(schedule: Schedule) -> bool:
+    """Whether some step sets a version."""
+    return any(step.action is Action.SET_VERSION for step in list_steps(schedule))
 
-    In a stage, a process that a step has stopped, or not yet started, is unreachable.
+
+def list_stages(plane: Plane, schedule: Schedule) -> Iterator[tuple[Step, Plane]]:
+    """Yield the cluster after each step that can succeed, if a schedule changes any version. Raises LimitReached.
+
+    In a stage, a process that is stopped or not yet started is unreachable.
     """
-    yield None, plane
-    if not any(step.action is Action.SET_VERSION for step in list_steps(schedule)):
+    if not changes_versions(schedule):
         return
-    removed: set[str] = set()
-    for entry in sorted(schedule, key=lambda entry: entry.start):
-        step = entry.step
-        if step is None:
-            plane = replace(plane, processes=tuple(_suffer_fault(process, entry) for process in plane.processes))
-            continue
-        plane = add_machines(plane, [step])
-        plane = replace(plane, processes=tuple(_take_step(process, step) for process in plane.processes))
-        if step.action is Action.REMOVE_BACKEND:
-            removed.add(step.host)
-        elif step.action is Action.ADD_BACKEND:
-            removed.discard(step.host)
-        yield step, _remove_backends(plane, removed)
+    bounds = Bounds(plane, next(list_outcomes(plane, schedule)).schedule)
+    processes = bounds.plane.processes
+    for time, step in bounds.membership.steps:
+        processes = tuple(_set_version(process, step) for process in processes)
+        stage = replace(bounds.plane, processes=tuple(_mark_absent(bounds, process, time) for process in processes))
+        yield step, _detach_backends(bounds, stage, time)
 
 
-def _suffer_fault(process: Process, fault: Fault) -> Process:
-    """Take out a process that is lost permanently. One that returns has its old version, so it still counts."""
-    if fault.end == inf and fault.manner.ends_processes and fault.hits(process.host, process.component):
-        return replace(process, health=Health.UNREACHABLE)
+def _set_version(process: Process, step: Step) -> Process:
+    if step.action is Action.SET_VERSION and process.host == step.host and step.component in (None, process.component):
+        return replace(process, minor=parse_minor(step.value))
     return process
 
 
-def _take_step(process: Process, step: Step) -> Process:
-    if process.host != step.host or step.component not in (None, process.component):
-        return process
-    match step.action:
-        case Action.CREATE | Action.STOP:
+def _mark_absent(bounds: Bounds, process: Process, time: float) -> Process:
+    """Take out a process that only a step can bring back. One that returns by itself has no stage of its own, so it stays."""
+    ends = {inf, *[later for later, _ in bounds.membership.steps]}
+    for fault in bounds.list_faults(process.host, process.component):
+        if fault.manner.ends_processes and fault.start <= time < fault.end and fault.end in ends:
             return replace(process, health=Health.UNREACHABLE)
-        case Action.START:
-            return replace(process, health=Health.UP)
-        case Action.SET_VERSION:
-            return replace(process, minor=parse_minor(step.value))
     return process
 
 
-def _remove_backends(plane: Plane, hosts: set[str]) -> Plane:
-    for endpoint in (plane.endpoint, plane.node_endpoint):
+def _detach_backends(bounds: Bounds, stage: Plane, time: float) -> Plane:
+    def is_attached(host: str) -> bool:
+        return not any(period.start <= time < period.end for period in bounds.membership.list_detached(host))
+
+    for endpoint in (stage.endpoint, stage.node_endpoint):
         if endpoint.is_balancing:
-            backends = tuple(host for host in endpoint.backends if host not in hosts)
-            plane = plane.swap_endpoint(endpoint, replace(endpoint, backends=backends))
-    return plane
+            stage = stage.swap_endpoint(endpoint, replace(endpoint, backends=tuple(filter(is_attached, endpoint.backends))))
+    return stage

@@ -53,8 +53,10 @@ def parse_version(given: str | float | None, distribution: str | None = None) ->
 
 def parse_minor(given: str | float) -> int:
     """Return the minor number of a version. Raises ValueError."""
-    text = f"{given:.2f}" if isinstance(given, float) else given.strip()  # YAML drops a trailing zero.
-    found = re.fullmatch(r"[vV]?1\.(\d{1,3})(\.(\d+|x))?([-+][\w.+-]+)?", text)
+    text = str(given).strip()
+    if isinstance(given, float):
+        text = text.ljust(len("1.30"), "0")  # YAML drops a trailing zero.
+    found = re.fullmatch(r"[vV]?1\.(\d{1,2})(\.(\d+|x))?([-+][\w.+-]+)?", text)
     if not found:
         raise ValueError("expected a version of Kubernetes, such as 1.35 or v1.35.2")
     return int(found[1])

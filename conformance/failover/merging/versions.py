@@ -11,8 +11,7 @@ from kubeproof.conformance.systems.kubernetes.objects.sentences import join_with
 
 def find_oldest_server(facts: Facts) -> Value | None:
     """Return the oldest version in the control plane. A cluster can rely only on what that version has."""
-    found = [version for (_, component), version in facts.versions.items() if component in SERVING]
-    return min(found, key=lambda version: parse_minor(version.content), default=None)
+    return min(_list_servers(facts), key=lambda version: parse_minor(version.content), default=None)
 
 
 def merge_versions(inventory: Inventory, facts: Facts, stated: Tree, version: Version) -> Tree:
@@ -21,7 +20,8 @@ def merge_versions(inventory: Inventory, facts: Facts, stated: Tree, version: Ve
     minors = sorted({parse_minor(found.content) for found in facts.versions.values()})
     if len(minors) < 2:
         return dict(written)
-    if "release" in stated and version.minor not in minors:
+    of_servers = {parse_minor(found.content) for found in _list_servers(facts)}
+    if "release" in stated and len(of_servers) == 1 and version.minor not in of_servers:
         labels = join_with_and([f"1.{minor}" for minor in minors])
         facts.assumptions.append(f"the cluster runs {version.label}, as {stated['release'].source} says, instead of {labels}")
         return dict(written)
@@ -37,6 +37,10 @@ def merge_versions(inventory: Inventory, facts: Facts, stated: Tree, version: Ve
             elif parse_minor(found.content) != version.minor:
                 merged[keys[0]] = found
     return merged | dict(written)
+
+
+def _list_servers(facts: Facts) -> list[Value]:
+    return [version for (_, component), version in facts.versions.items() if component in SERVING]
 
 
 def _find_version(facts: Facts, host: str, component: str) -> Value | None:

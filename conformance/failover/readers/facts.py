@@ -158,7 +158,7 @@ class Facts:
 
     def add_version(self, version: Field, machine: str = "", components: Iterable[str] = ()) -> None:
         """Note the version of Kubernetes in a field, which may be an image. Without components, it is an installer's goal."""
-        found = re.search(r"(?:^v?|:v)(1\.\d{1,3}(\.\d+)?([-+](k3s|rke2r)\d+)?)", version.text)
+        found = re.search(r"(?:^v?|:v|:(?=1\.\d\d\.\d))(1\.\d{1,2}\b(\.\d+)?([-+](k3s|rke2r)\d+)?)", version.text)
         if not found:
             return
         value = Value(f"v{found[1].replace('-', '+')}", version.source)

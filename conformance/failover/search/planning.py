@@ -14,9 +14,8 @@ from kubeproof.conformance.failover.search import elections
 from kubeproof.conformance.failover.search import invariants as of_invariants
 from kubeproof.conformance.failover.search.control_plane import PlaneModel, translate_plane
 from kubeproof.conformance.failover.search.reading import ClusterFiles
-from kubeproof.conformance.failover.skew import VERSION_SKEW, check_skew
+from kubeproof.conformance.failover.skew import account_for_skew
 from kubeproof.conformance.run.decision import Account
-from kubeproof.conformance.run.findings import Finding
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.names import explain_unknown_value
@@ -86,9 +85,7 @@ def plan_searches(cluster: ClusterFiles, scenario: Scenario, stated: Collection[
     plan.account.gaps += [Gap(GapKind.UNREAD, f"not modelled: {text}") for text in modelled.gaps]
     plan.account.gaps += [Gap(GapKind.UNREAD, text) for name, text in cluster.gaps if name == "workloads"]
     if cluster.plane:
-        versions = check_skew(cluster.plane)
-        plan.account.extend(versions.coverage)
-        plan.account.findings += [Finding(VERSION_SKEW, f"{skew.cause}: {skew.fix}") for skew in versions.skews]
+        plan.account.extend(account_for_skew(cluster.plane))
     if cluster.left_out:
         plan.account.gaps.append(report_left_out(cluster.left_out))
     coordinated = [
