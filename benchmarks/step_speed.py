@@ -16,6 +16,7 @@ from statistics import median
 import msgspec
 
 import kubeproof
+from kubeproof.conformance.systems.kubernetes.model.failover.maintenance import ADMINISTRATOR
 from kubeproof.conformance.systems.kubernetes.model.failover.workloads import WORKLOADS
 
 OTHERS = ("raft-crash", "etcd-deposed-leader", "election-fencing", "two-phase-commit")
@@ -28,7 +29,8 @@ def walk(position: kubeproof.Position, steps: int, chance: random.Random) -> lis
     stepper = position.stepper
     times: list[float] = []
     while position.depth < steps and len(times) < 5 * steps:
-        choices = position.choices
+        # The steps of maintenance are cheap, and so many that the walk would take few others.
+        choices = [choice for choice in position.choices if choice.actor != ADMINISTRATOR]
         plain = [choice for choice in choices if not choice.is_fault and not choice.variant]
         address = position.back(5).address
         if choices:
