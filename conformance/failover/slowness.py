@@ -52,6 +52,7 @@ class Slowness:
         self._sync_s = max((fault.latency for fault in self._disks), default=0.0)
         self._round_trip_s = max((fault.latency for fault in self.faults if fault.manner is Manner.SLOW_LINK), default=0.0)
         self._elections = [member.timers.etcd_election for member in self._members]
+        self._heartbeats_s = 2 * max(member.timers.etcd_heartbeat for member in self._members)
         fast = [member for member in plane.list_running(ETCD) if member.host not in self._hosts]
         self._is_minority = self.is_alone and has_majority(len(fast), len(self._members))
         self.request_s = self._bound_request(is_member_slow=True)
@@ -72,7 +73,7 @@ class Slowness:
     @property
     def _silence_s(self) -> float:
         """The longest time between two messages of a peer, as a member counts it in whole heartbeats."""
-        return self._sync_s + self._round_trip_s + 2 * max(member.timers.etcd_heartbeat for member in self._members)
+        return self._sync_s + self._round_trip_s + self._heartbeats_s
 
     @property
     def _keeps_leader(self) -> bool:
@@ -165,7 +166,11 @@ class Slowness:
 
     def _explain_leader(self) -> tuple[bool | None, str]:
         if self._keeps_leader:
-            return True, "etcd keeps its leader" if self.is_alone else "the latency does not cost etcd its leader"
+            kept = "etcd keeps its leader" if self.is_alone else "the latency does not cost etcd its leader"
+            if len(self._members) > 1:
+                spike_s = min(self._elections) - self._heartbeats_s
+                kept += f", unless a single sync or round trip takes {format_seconds(spike_s)}"
+            return True, kept
         reason = f"heartbeats pause for up to {format_seconds(self._silence_s)}"
         reason += f", and its --election-timeout is {format_seconds(min(self._elections))}"
         if self._is_minority and any(

@@ -159,3 +159,10 @@ def test_no_simulation_without_pre_vote_exceeds_its_bound(tmp_path, seed):
     keys["flags"]["etcd"]["pre-vote"] = False
     story = [{"for": 12} | step for step in generate_story(random, read(tmp_path, **keys).plane)]
     assert list_excesses(read(tmp_path, story=story, **keys), seed) == [], (keys, story)
+
+
+@pytest.mark.parametrize(("latency", "is_kept"), [("790ms", True), ("800ms", False)])
+def test_the_spike_that_may_cost_the_leader_is_named(tmp_path, latency, is_kept):
+    result, _ = check(tmp_path, failures=[f"slow-disk {latency}"])
+    promise = "etcd keeps its leader, unless a single sync or round trip takes 0.8 s"
+    assert (promise in result.details.latency.sentences) is is_kept
