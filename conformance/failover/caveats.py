@@ -84,6 +84,8 @@ def list_assumptions(spec: ClusterSpec) -> Iterator[str]:
     if plane.version.label != plane.release:
         grace_period = format_seconds(plane.eviction_timers[0].controllers.node_monitor_grace_period)
         yield f"Kubernetes {plane.version.label} behaves as {plane.release}, with a node-monitor-grace-period of {grace_period}"
+    if plane.version.distribution != "kubeadm":
+        yield f"{plane.version.distribution} and its proxies work as designed: the bugs of its releases are not modelled"
     if plane.version.is_one_process:
         yield "no server of k3s exits because another machine fails, as long as etcd keeps its majority"
     if members == [DATASTORE]:
