@@ -210,7 +210,7 @@ RENAMED = {
         **{f"{name}Entry": f"{name}Options" for name in ("ApiServer", "Component", "Elector", "Failover", "Store")},
         **{name: f"conformance.commands.configuration:{name}" for name in ("FILE", "OWN_FILE", "TABLE", "read_project")},
     },
-    "conformance.failover.faults": {"Story": "Schedule", "read_story": "conformance.failover.procedures:read_procedure"},
+    "conformance.failover.faults": {"Story": "Schedule"},
     "conformance.failover.outages": {"Measure": "OutageBound", "bound_story": "bound_schedule", "list_blinded": "list_bimodal"},
     "conformance.nodes.random_walks": {
         "Ways": "RandomWalks",
