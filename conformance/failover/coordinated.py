@@ -22,7 +22,7 @@ from kubeproof.conformance.failover.servers import (
     bound_retransmission,
 )
 from kubeproof.conformance.failover.steps import Action
-from kubeproof.conformance.failover.versions import parse_version
+from kubeproof.conformance.failover.versions import parse_minor
 from kubeproof.conformance.systems.election.coordinated_time import GATE, GRANT_S, VOTE_S, compute_election_time, compute_expiry
 from kubeproof.conformance.systems.election.failover_time import ZERO, Timing, compute_step_down_time, compute_takeover_time
 from kubeproof.impl.control_plane.cluster import API_SERVER
@@ -90,7 +90,7 @@ class Candidate:
                 and step.host == self.process.host
                 and step.component in (None, self.process.component)
             ):
-                minor = parse_version(step.value).minor
+                minor = parse_minor(step.value)
         return minor
 
     def is_ended(self, time: float) -> bool:

@@ -99,7 +99,7 @@ def test_an_older_candidate_deposes_the_leader_when_it_returns(tmp_path):
     assert "can depose a healthy leader" in second.cause
 
 
-@pytest.mark.parametrize(("version", "outages"), [("1.33", 2), ("1.35", 1)])
+@pytest.mark.parametrize(("version", "outages"), [("1.33", 2), ("1.35", 1), ("1.99", 1)])
 def test_a_rollback_deposes_the_leader_and_an_upgrade_does_not(tmp_path, version, outages):
     story = [CRASH | {"for": 200}, {"at": 100, "set-version": f"{SCHEDULER} on cp-1", "to": version}]
     assert len(bound(read(tmp_path, flags=FLAGS, story=story)).periods) == outages
