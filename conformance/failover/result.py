@@ -153,13 +153,13 @@ class Checker:
         self._seeds = seeds
         self._limits = limits
         self._observations: dict[tuple[Schedule, Goal, int], Observation] = {}
-        self._bounds: dict[str, dict[str, OutageBound]] = {}
+        self._bounds: dict[tuple[str, Schedule], dict[str, OutageBound]] = {}
 
     def summarize_bounds(self, failure: Failure) -> FailoverDetails:
         """Return one row of the table with only its bounds, which `check` will reuse. Raises LimitReached."""
         self._limits.check()
         spec = self._spec
-        outages = self._bounds[failure.name] = bound_failure(spec, failure)
+        outages = self._bounds[failure.name, failure.schedule] = bound_failure(spec, failure)
         times = {name: _summarize(spec, outage, (), None) for name, outage in outages.items()}
         return FailoverDetails(
             failure=failure.name,
@@ -177,7 +177,7 @@ class Checker:
         """Return one row of the table. Raises LimitReached."""
         started = time.perf_counter()
         spec = self._spec
-        outages = self._bounds.pop(failure.name, None) or bound_failure(spec, failure)
+        outages = self._bounds.pop((failure.name, failure.schedule), None) or bound_failure(spec, failure)
         # Pairs are many, and their typical time depends on the gap between them anyway.
         seeds = self._seeds if len(failure.parts) == 1 else min(1, self._seeds)
         if failure.beside and any(map(may_fail, failure.schedule)):

@@ -304,3 +304,9 @@ def test_the_page_draws_the_voters_of_both_orders(tmp_path):
 def test_a_mistake_gets_one_line(tmp_path, steps, message):
     with pytest.raises(InvalidInput, match=message):
         read(tmp_path, procedures={"own": steps})
+
+
+def test_a_procedure_with_the_name_of_a_failure_leaves_that_its_verdict(tmp_path):
+    path = write(tmp_path, zones=make_zones(1), failures=["machine"], procedures={"lose cp-1": [{"restart": "cp-1"}]})
+    results = check_failover([path], Limits(), seeds=0, preview=lambda _: None)
+    assert [result.verdict for result in results] == ["violated", "holds"]
