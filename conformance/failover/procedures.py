@@ -225,7 +225,9 @@ class _Reader:
         if action is Action.CREATE:
             if target in self.plane.by_name or not re.fullmatch(r"\w[\w.-]*", target):
                 raise reject_key(keys, f"expected a name that no machine has, got {target!r}")
-            yield Step(action, target, value=self._find_node(given.like, (*keys[:-1], "like")))
+            like = self._find_node(given.like, (*keys[:-1], "like"))
+            yield Step(action, target, value=like)
+            yield from (upgrade._replace(host=target) for upgrade in self._list_upgrades(like))
             return
         if action.adds_member and " " not in target:
             self._find_node(target, keys)
@@ -245,6 +247,11 @@ class _Reader:
             if expected := self._find_lack(step) or self._find_defect(step):
                 raise reject_key(keys, f"expected {expected}, got {target!r}")
             yield step if action in (Action.STOP, Action.START, Action.SET_VERSION) else step._replace(component=None)
+
+    def _list_upgrades(self, host: str) -> list[Step]:
+        """Return the steps that have set versions on a machine until now."""
+        steps = Membership(self.plane, tuple(self.entries)).steps
+        return [step for time, step in steps if time <= self._now and step.action is Action.SET_VERSION and step.host == host]
 
     def _find_node(self, name: str | None, keys: Keys) -> str:
         """Return the machine of the control plane with some name, or else the first."""

@@ -200,3 +200,11 @@ def test_the_search_reports_a_skew(tmp_path):
     assert done.returncode == 1
     assert "next: correct that in your files" in done.stdout
     assert "is 1.36 on cp-1 and 1.34 on cp-2 and cp-3" in " ".join(done.stdout.split())
+
+
+@pytest.mark.parametrize(("join", "verdict"), [({}, Verdict.HOLDS), ({"to": "1.34"}, Verdict.VIOLATED)])
+def test_a_machine_that_is_created_after_an_upgrade_has_the_new_version(tmp_path, join, verdict):
+    upgrade = [{"set-version": target, "to": "1.35"} for target in ("control-plane", "workers")]
+    steps = [*upgrade, {"create": "new"}, {"run": "kubeadm-join on new", **join}]
+    [result] = check(tmp_path, failures=[], procedures={"own": steps})
+    assert result.details.properties[VERSION_SKEW] is verdict
