@@ -9,6 +9,7 @@ from typing import NamedTuple
 
 from kubeproof.conformance.failover.faults import Fault, Schedule, list_steps, plan_step
 from kubeproof.conformance.failover.growth import add_machines, list_free_names
+from kubeproof.conformance.failover.membership import Membership
 from kubeproof.conformance.failover.plane import Plane
 from kubeproof.conformance.failover.procedures import PAUSE_S, Procedure
 from kubeproof.conformance.failover.records import ETCD, Health
@@ -42,7 +43,7 @@ _Revised = tuple[str, list[_Line]] | None
 def list_revisions(plane: Plane, procedure: Procedure) -> Iterator[tuple[str, Procedure]]:
     """Yield other orders of a procedure, those with the fewest changes first."""
     plane = add_machines(plane, list_steps(procedure.entries))
-    changes = [_remove_dead_first, _add_as_learner, _add_first, _stop_server_first]
+    changes = [_remove_dead_first, _add_as_learner, _add_first, _stop_server_first, _keep_backend]
     if not all(entry.is_ordered for entry in procedure.entries):  # The order of a story is what it asks about.
         changes = [_add_as_learner]
     for chosen in (chosen for size in range(len(changes)) for chosen in combinations(changes, size + 1)):
@@ -166,3 +167,15 @@ def _stop_server_first(plane: Plane, lines: list[_Line]) -> _Revised:
         if line.action is Action.REMOVE_MEMBER and server and server.is_local:
             revised = _insert(revised, position, [_plan(Step(Action.STOP, line.host, API_SERVER), 0.0)], 2 * PAUSE_S)
     return None if revised == lines else ("stop kube-apiserver on a machine before its member is removed", revised)
+
+
+def _keep_backend(plane: Plane, lines: list[_Line]) -> _Revised:
+    """Omit the last removal from a balancer that ends without backends."""
+    entries = _join(lines)
+    membership = Membership(plane, entries)
+    is_empty = all(any(period.end == inf for period in membership.list_detached(host)) for host in plane.endpoint.backends)
+    removals = [position for position, line in enumerate(lines) if line.action is Action.REMOVE_BACKEND]
+    if not (is_empty and removals) or len(lines) == 1:
+        return None
+    last = removals[-1]
+    return f"keep {lines[last].host} in the balancer", _split(entries[:last] + entries[last + 1 :])

@@ -248,7 +248,9 @@ def test_a_machine_joins_with_its_version(tmp_path, name):
 def test_a_balancer_needs_a_backend(tmp_path):
     steps = [{"remove-backend": "control-plane"}, {"add-backend": "cp-1", "after": 20}]
     assert 20 < get_writes(run(tmp_path, steps)).worst < 30
-    assert get_writes(run(tmp_path, steps[:1])).worst is None
+    emptied = run(tmp_path, steps[:1])
+    assert get_writes(emptied).worst is None
+    assert emptied.details.excesses[0].fix == "keep cp-3 in the balancer"
 
 
 def test_a_controller_can_cut_itself_off(tmp_path):
