@@ -97,8 +97,8 @@ def split_gates(text: str) -> tuple[bool, str]:
     others = []
     for entry in filter(None, text.replace(" ", "").split(",")):
         name, _, value = entry.removeprefix("kube:").partition("=")
-        if name == GATE and value.lower() in ("true", "t", "1", "false", "f", "0"):
-            is_on = value.lower() in ("true", "t", "1")
+        if name == GATE and value.lower() in (*TRUE, *FALSE):
+            is_on = value.lower() in TRUE
         else:
             others.append(entry)
     return is_on, ",".join(others)
