@@ -109,6 +109,8 @@ def _end_fault(plane: Plane, fault: Fault, start: Fault, first: float) -> Iterat
     host = start.step.host
     component = start.step.component
     is_meant = fault.hits(host, component) if component else host in fault.hosts
+    if start.step.is_restart and fault.manner is not Manner.GRACEFUL:
+        is_meant = False
     is_accident = start.is_ordered and not fault.is_ordered and fault.start >= first
     if not is_meant or is_accident or fault.end < inf or not fault.manner.ends_processes:
         yield fault
@@ -177,7 +179,7 @@ class _Reader:
             self._add_steps(Action.STOP, targets, given, (*keys, verb), is_ordered=True)
             if given.length is not None:
                 self._due = self._now + read_seconds(given.length, (*keys, "for"))
-            self._add_steps(Action.START, targets, GivenStep(), (*keys, verb), is_ordered=True)
+            self._add_steps(Action.START, targets, GivenStep(restart=targets), (*keys, verb), is_ordered=True)
         elif verb not in VERBS or (verb == "stop" and self._is_maintenance and has_machines and not restarts):
             self._add_steps(Action(verb), targets, given, (*keys, verb), is_ordered=is_ordered)
         else:
@@ -216,10 +218,19 @@ class _Reader:
                 if any(own.creates and own.start > time and own.hosts[0] in (step.host, step.value) for own in self.entries):
                     raise reject_key(keys, "expected this step after the `create` of its machine")
                 planned = step._replace(needs_api=bool(given.needs), ignores_refusal=given.ignore_refusal)
+                if action is Action.START and (given.restart or self._has_stopped_component(step)):
+                    planned = planned._replace(is_restart=True)
                 self.entries.append(plan_step(planned, time)._replace(is_ordered=is_ordered))
                 self.plane = add_machines(self.plane, [step])
                 if len(self.entries) > STEPS_MAX:
                     raise reject_key(keys, f"expected at most {STEPS_MAX} steps, with those of each `run` and each machine")
+
+    def _has_stopped_component(self, start: Step) -> bool:
+        """Whether the last step on a machine, apart from those for other components, has stopped just this component."""
+        for step in reversed(list_steps(tuple(self.entries))):
+            if step.host == start.host and step.component in (None, start.component) and step.action is not Action.SET_VERSION:
+                return step.action is Action.STOP and step.component is not None
+        return False
 
     def _resolve(self, action: Action, target: str, given: GivenStep, keys: Keys) -> Iterator[Step]:
         if action is Action.CREATE:

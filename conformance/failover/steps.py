@@ -59,6 +59,8 @@ class Step(NamedTuple):
     """Whether the controller that takes it has to write through the endpoint first."""
     ignores_refusal: bool = False
     """Whether its procedure resumes without it if etcd never accepts it."""
+    is_restart: bool = False
+    """Whether this start only undoes a stop, and so repairs nothing that was lost."""
 
     def starts(self, component: str) -> bool:
         """Whether it starts a component on its machine."""

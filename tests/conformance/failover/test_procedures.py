@@ -312,3 +312,16 @@ def test_a_procedure_with_the_name_of_a_failure_leaves_that_its_verdict(tmp_path
     path = write(tmp_path, zones=make_zones(1), failures=["machine"], procedures={"lose cp-1": [{"restart": "cp-1"}]})
     results = check_failover([path], Limits(), seeds=0, preview=lambda _: None)
     assert [result.verdict for result in results] == ["violated", "holds"]
+
+
+@pytest.mark.parametrize(
+    ("step", "verdict"),
+    [
+        ({"restart": "cp-3"}, "violated"),
+        ({"run": "kubeadm-upgrade on cp-3"}, "violated"),
+        ({"start": "cp-3"}, "holds"),
+        ({"run": "kubeadm on cp-3"}, "holds"),
+    ],
+)
+def test_only_a_start_brings_back_a_lost_machine(tmp_path, step, verdict):
+    assert run(tmp_path, [{"lose": "cp-3"}, step, {"lose": "cp-1", "after": "2m"}]).verdict == verdict
