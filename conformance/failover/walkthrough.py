@@ -9,6 +9,7 @@ from kubeproof.conformance.failover.bounds import Bounds
 from kubeproof.conformance.failover.failures import Failure, revise
 from kubeproof.conformance.failover.faults import Fault, Manner, Schedule, list_steps
 from kubeproof.conformance.failover.growth import add_machines
+from kubeproof.conformance.failover.outages import MOMENT_S
 from kubeproof.conformance.failover.outcomes import Outcome, Refusal, list_outcomes
 from kubeproof.conformance.failover.periods import find_longest
 from kubeproof.conformance.failover.plane import Plane
@@ -19,8 +20,6 @@ from kubeproof.conformance.run.details.failover import ProcedureLayout, StepLayo
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
 from kubeproof.impl.control_plane.cluster import API_SERVER
-
-MOMENT_S = 0.01
 
 
 def walk_through(plane: Plane, failure: Failure, limits: Limits) -> ProcedureLayout | None:
