@@ -9,7 +9,7 @@ from kubeproof.conformance.explore.system import Model, System
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.coordinated.narration import describe, narrate
 from kubeproof.conformance.systems.coordinated.properties import HAZARDS, LEADER_RETURNS, ONE_LEADER, Properties
-from kubeproof.conformance.systems.coordinated.steps import BUDGET, FAULTS, Election
+from kubeproof.conformance.systems.coordinated.steps import ALL_FAULTS, BUDGET, FAULTS, Election
 from kubeproof.impl.election.coordinator import Coordinator
 from kubeproof.impl.election.options import Options
 
@@ -27,7 +27,7 @@ def model(
     component: str = "kube-scheduler",
     fixes: str = "",
 ) -> Model:
-    """Build the model, with the default durations in ticks. Without a `fault`, each fault is of any kind."""
+    """Build the model, with the default durations in ticks. Without a `fault`, each fault is of any kind in FAULTS."""
     options = Options(
         lease_duration=6,
         renew_deadline=4,
@@ -65,7 +65,7 @@ def model(
     )
 
 
-vars(model)["choices"] = {"fault": ("", *FAULTS), "component": tuple(RELEASES_LEASE), "fixes": ("", *FIXES)}
+vars(model)["choices"] = {"fault": ("", *ALL_FAULTS), "component": tuple(RELEASES_LEASE), "fixes": ("", *FIXES)}
 vars(model)["may_be_mixed"] = ("fault", "fixes")
 
 

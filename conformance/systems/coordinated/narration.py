@@ -16,6 +16,7 @@ _OF_CANDIDATES = {
     "stop": "{} exits after SIGTERM",
     "deadline": "{} misses its renew deadline, and exits",
     "lose_write": "{} reads the Lease, and its update is lost",
+    "lose_response": "{} renews the Lease, and the response is lost",
     "timeout": "the request of {} times out",
     "renew_candidacy": "{} renews its LeaseCandidate, as it does every five minutes",
     "lag": "the watch of {} lags, so that it receives no ping",

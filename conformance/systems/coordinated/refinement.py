@@ -12,7 +12,7 @@ from kubeproof.conformance.refinement.judge import Abstract, Call, Known, World
 from kubeproof.conformance.refinement.maps import First, Reading, RefinementMap
 from kubeproof.conformance.refinement.once import ContentInterner
 from kubeproof.conformance.systems.coordinated.state import IDLE, Candidate, State
-from kubeproof.conformance.systems.coordinated.steps import CURRENT, Election
+from kubeproof.conformance.systems.coordinated.steps import BUDGET, CURRENT, Election
 from kubeproof.impl.election.record import EMPTY_RECORD
 from kubeproof.impl.election.state import Phase
 from kubeproof.models import coordinated_election as spec
@@ -71,6 +71,8 @@ class _Mapping:
         for number, (old, new) in enumerate(zip(before.candidates, after.candidates, strict=False)):
             if event == Event("attempt", number) and new.elector.phase is Phase.RENEW_WAIT:
                 yield _call("renew", n=elements[new.name], offset=Fraction(-new.clock))
+            if event == Event("lose_response", number, BUDGET):
+                yield _call("renew_unanswered", n=elements[new.name], offset=Fraction(-new.clock))
             if old.is_running and not new.is_running:
                 yield _call("stop", n=elements[new.name])
                 if lease != before.lease:
@@ -118,7 +120,8 @@ def _call(action: str, **arguments: Any) -> Call:
 def _list_uncovered(model: Model) -> list[str]:
     if not isinstance(model.system, Election):
         return ["other systems than coordinated-election"]
-    return ["a clock that is behind (the fault skew)"] if "skew" in model.system.faults else []
+    # A skew violates a hypothesis. A search of it alone names the guard; any other search would fail for that known reason.
+    return ["a clock that is behind (the fault skew) among other faults"] if {"skew"} < {*model.system.faults} else []
 
 
 def _read(model: Model, taken: Iterable[Transition]) -> Reading:

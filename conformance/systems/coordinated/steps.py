@@ -21,11 +21,14 @@ from kubeproof.impl.election.state import ElectorState, Phase, Signal
 
 BUDGET = "faults"
 FAULTS = ("crash", "stop", "start", "rollback", "lose_write", "lag", "partition", "skew", "lose_grant", "controller_failover")
+"""The kinds of fault of a search that names none."""
+ALL_FAULTS = (*FAULTS, "lose_response")
 CURRENT = 1
 """The resource version of the Lease in each state. An elector that has read an earlier one has none."""
 _SIGNALS = {
     "attempt": Signal.RETRY,
     "lose_write": Signal.RETRY,
+    "lose_response": Signal.RETRY,
     "timeout": Signal.REQUEST_FAILED,
     "deadline": Signal.DEADLINE_EXCEEDED,
     "crash": Signal.CRASH,
@@ -133,6 +136,7 @@ class Election:
                 yield "stop", number
             if self._find_timer(state, candidate) == "attempt" and self._run_elector(candidate, state.lease, "attempt")[1]:
                 yield "lose_write", number
+                yield "lose_response", number
             if candidate.condition is Condition.HEALTHY:
                 # A lasting fault starts when it can first have an effect. For a standby, each is like a lag.
                 is_pinged = reconciled.candidates[number].candidacy.is_pinged
@@ -220,6 +224,8 @@ class Election:
                 served = lease.step(stored, request)
                 assert served is not None
                 stored, (answer,) = served
+                if event == "lose_response" and request.verb is Verb.UPDATE:
+                    break
                 elector = send(elector, answer)
             elif elector.phase is Phase.RELEASE:  # The system `election` has the hazards of a slow release.
                 elector = send(elector, Signal.REQUEST_FAILED)
