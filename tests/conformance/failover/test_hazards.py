@@ -8,7 +8,7 @@ import pytest
 from kubeproof.conformance.failover.result import check_failover
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.kubernetes.shrinking.survey import read_saved, search_briefly
-from kubeproof.impl.release import SUPPORTED, Behaviour, Release
+from kubeproof.impl.release import DEFAULT_RELEASE, SUPPORTED, Behaviour, Release
 from tests import commands
 from tests.conformance.failover.search.files import make_workload, write_objects
 from tests.sampling import sample
@@ -104,6 +104,8 @@ def test_the_usual_workloads_have_the_hazards_of_the_built_in_ones(release):
         ("CronJob", "concurrent_jobs"): LATE_WRITES | {"crash"},
         ("CronJob", "repeated_work"): LATE_WRITES if awaits_writes else LATE_WRITES | {"node"},
     }
+    if release is DEFAULT_RELEASE:  # `manifests` also asks about a paused leader, which leads to each of them.
+        expected = {key: faults and faults | {"pause"} for key, faults in expected.items()}
     assert {key: found.get(key) for key in expected} == expected
 
 
