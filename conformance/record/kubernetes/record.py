@@ -12,6 +12,7 @@ from __future__ import annotations
 import json
 import re
 import time
+from contextlib import nullcontext
 from pathlib import Path
 from random import SystemRandom
 from typing import Any, NamedTuple
@@ -105,6 +106,7 @@ class ScriptRunner:
 
     def _send(self, line: Line, path: str, headers: dict[str, str], body: Any) -> HttpResponse:
         method = line.step.method
+        is_write = method not in ("GET", "HEAD")
         if body is None:
             text = ""
         elif isinstance(body, str):
@@ -112,7 +114,7 @@ class ScriptRunner:
         else:
             text = json.dumps(body)
         headers = {"Accept": JSON} | ({"Content-Type": JSON} if text else {}) | headers
-        if method not in ("GET", "HEAD") and self._namespace not in f"{path} {text}":
+        if is_write and self._namespace not in f"{path} {text}":
             path += f"{'&' if '?' in path else '?'}dryRun=All"  # the object does not belong to this recording
         if FROM_CACHE.search(path):
             time.sleep(CATCH_UP_S)
@@ -121,9 +123,11 @@ class ScriptRunner:
         if line.step.open_:
             watch = self._watches[line.step.open_] = self.client.watch(path, headers)
             return HttpResponse(watch.code)
-        response = self.client.send(method, path, headers, text.encode() if text else None)
-        self._note_created(method, path, response)
-        if method not in ("GET", "HEAD") and FOR_ADMISSION.search(path):
+        # Only the response says what a write has created, so an interruption waits for it.
+        with defer_signals() if is_write else nullcontext():
+            response = self.client.send(method, path, headers, text.encode() if text else None)
+            self._note_created(method, path, response)
+        if is_write and FOR_ADMISSION.search(path):
             time.sleep(CATCH_UP_S)
         return response
 

@@ -13,6 +13,7 @@ from typing import Any
 import pytest
 
 from kubeproof.conformance.check import check_file
+from kubeproof.conformance.record.kubernetes.client import Client
 from kubeproof.conformance.record.kubernetes.numbering import Numbering
 from kubeproof.conformance.record.kubernetes.record import EVERYDAY, record
 from kubeproof.conformance.record.kubernetes.watches import PATHS
@@ -73,6 +74,23 @@ def test_an_interrupted_recording_deletes_what_it_has_created(server: Server, tm
         process.send_signal(signal.SIGTERM)
         process.communicate(timeout=TIMEOUT_S)
     assert (process.returncode, namespaces(server), out.exists()) == (130, before, False)
+
+
+def test_an_interruption_before_the_response_leaves_nothing(server, tmp_path, monkeypatch):
+    before = namespaces(server)
+    path = story(tmp_path / "story", {"method": "POST", "path": "/api/v1/namespaces", "body": {"metadata": {"name": "story"}}})
+    send = Client.send
+
+    def send_and_interrupt(client, method, *arguments):
+        response = send(client, method, *arguments)
+        if method == "POST":
+            signal.raise_signal(signal.SIGTERM)
+        return response
+
+    monkeypatch.setattr(Client, "send", send_and_interrupt)
+    with pytest.raises(KeyboardInterrupt):
+        record(str(server.kubeconfig), path, str(tmp_path / "out"))
+    assert namespaces(server) == before
 
 
 @pytest.mark.parametrize(
