@@ -11,12 +11,18 @@ pytestmark = pytest.mark.long
 
 BUGS = track_record.load_bugs()
 LARGE = """
-    backup-events-skipped backup-of-empty-store controller-only-pod-deleted election-no-fencing
-    election-stale-release-two-leaders etcd-served-before-ready node-unknown-containers raft-append-response-without-term
-    raft-auto-leave-repeated raft-commit-beyond-matched-prefix raft-commit-older-term-by-counting raft-compacted-prev-term-zero
-    raft-conf-change-applied-when-proposed raft-election-without-joint-quorum raft-joint-conf-state-lost
-    raft-read-index-before-own-commit raft-vote-erased-on-reset raft-vote-request-before-write scheduler-nomination-kept
-    scheduler-place-given-away store-checkpoint-lost store-lease-revoked-apart store-ranges-dropped
+    backup-bump-too-small backup-events-skipped backup-not-marked backup-of-empty-store controller-ignored-pods
+    controller-only-pod-deleted controller-past-readiness controller-released-pod election-no-fencing election-stale-release
+    election-stale-release-two-leaders etcd-served-before-ready etcd-two-snapshots node-unknown-containers
+    raft-append-response-without-term raft-auto-leave-only-by-proposer raft-auto-leave-repeated
+    raft-campaign-with-pending-snapshot raft-commit-beyond-matched-prefix raft-commit-older-term-by-counting
+    raft-compacted-prev-term-zero raft-conf-change-applied-when-proposed raft-election-without-joint-quorum
+    raft-entries-applied-over-snapshot raft-joint-conf-state-lost raft-last-entries-lost-at-restart raft-learner-refuses-votes
+    raft-lower-term-pre-vote-ignored raft-pre-vote-answered-with-own-term raft-read-index-before-own-commit
+    raft-second-change-admitted raft-snapshot-labelled-with-last-index raft-stale-leader-unanswered
+    raft-truncate-without-conflict raft-vote-erased-on-reset raft-vote-for-shorter-log raft-vote-request-before-write
+    scheduler-assumed-twice scheduler-nomination-kept scheduler-place-given-away store-checkpoint-lost store-lease-revoked-apart
+    store-lone-tombstone store-ranges-dropped store-second-change-compacted
 """
 """The controls of these are in the slow tier. A control visits all states, and a search with the bug ends at the violation."""
 DEEP = "raft-append-response-without-term raft-commit-older-term-by-counting raft-joint-conf-state-lost store-lease-revoked-apart"

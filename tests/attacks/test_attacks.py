@@ -20,6 +20,7 @@ from kubeproof.conformance.run.verdict import Verdict
 from tests.attacks import sabotage
 from tests.attacks.inputs import INPUTS, Addition, Input
 from tests.commands import run
+from tests.sampling import sample
 
 EXAMPLES = int(os.environ.get("KUBEPROOF_ATTACKS", "3"))
 SEED = int(os.environ.get("KUBEPROOF_ATTACK_SEED", "1"))
@@ -87,7 +88,7 @@ def list_attacks(target):
     return attacks
 
 
-@pytest.fixture(scope="module", params=INPUTS)
+@pytest.fixture(scope="module", params=sample(INPUTS, INPUTS.keys() - {"conform_apiserver", "conform_scheduler"}))
 def target(request, tmp_path_factory):
     folder = tmp_path_factory.mktemp(request.param)
     with ExitStack() as servers:

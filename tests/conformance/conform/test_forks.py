@@ -14,6 +14,7 @@ from kubeproof.conformance.operators.options import Options
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.rules.monitor import Monitor
+from tests.sampling import sample
 
 pytestmark = [pytest.mark.long, pytest.mark.xdist_group("processes")]
 
@@ -45,7 +46,7 @@ def check_fork(bug, name, plan, test):
     return check_component(plan, ComponentUnderTest(component, command), Options(replay=test, jobs=1), Limits())
 
 
-@pytest.mark.parametrize("bug", BUGS)
+@pytest.mark.parametrize("bug", sample(BUGS, ["ExceededSurge", "IgnoredBudget", "ResetVictim"]))
 def test_a_fork_with_a_bug_is_violated(bug):
     test, properties = BUGS[bug]
     result = check_fork(bug, *test)
@@ -62,7 +63,9 @@ def test_an_exception_in_a_rule_is_an_internal_error(monkeypatch):
         check_fork("Release", "scheduler", "binding", "no fault")
 
 
-@pytest.mark.parametrize("test", sorted({test for test, _ in BUGS.values()}), ids=lambda test: test[1])
+@pytest.mark.parametrize(
+    "test", sample(sorted({test for test, _ in BUGS.values()}), [ROLLOUT, BUGS["ResetVictim"][0]]), ids=lambda test: test[1]
+)
 def test_the_release_holds_behind_the_same_proxy(test):
     result = check_fork("Release", *test)
     assert result.verdict is Verdict.HOLDS, result.message

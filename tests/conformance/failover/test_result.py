@@ -20,6 +20,7 @@ from tests.conformance.failover.clusters import (
     tolerate,
     write,
 )
+from tests.sampling import sample
 from tests.timing import expire_after
 
 pytestmark = pytest.mark.long
@@ -128,7 +129,7 @@ def test_the_machines_of_a_fix_do_not_escape_a_story(tmp_path, target, fix):
     assert result.details.excesses[0].fix == fix
 
 
-@pytest.mark.parametrize("is_apart", [False, True])
+@pytest.mark.parametrize("is_apart", sample([False, True], [True]))
 def test_counting_spare_nodes_agrees_with_the_search(tmp_path, monkeypatch, is_apart):
     def list_all():
         requesting = {"containers": [{"name": "web", "image": "web", "resources": {"requests": {"cpu": "3"}}}]}

@@ -65,7 +65,7 @@ def deploy(cluster: Cluster, client: HTTPSConnection, work: Callable[[], None] =
     sample([(SCHEDULER,), (CONTROLLER_MANAGER,), (SCHEDULER, CONTROLLER_MANAGER)], [(SCHEDULER, CONTROLLER_MANAGER)]),
     ids="+".join,
 )
-@pytest.mark.parametrize("options", [(), ("--masters", "3")], ids=["alone", "masters"])
+@pytest.mark.parametrize("options", [pytest.param((), marks=pytest.mark.slow), ("--masters", "3")], ids=["alone", "masters"])
 def test_components_on_the_reference_api_server(options: tuple[str, ...], programs: tuple[str, ...], tmp_path: Path) -> None:
     for program in programs:
         find(program)

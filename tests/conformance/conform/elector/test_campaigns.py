@@ -104,7 +104,7 @@ def test_all_tests_together_report_one_mistake_once(traits):
     assert list_ids(run_planted(traits).details.violations) == [MISTAKES[traits][1]]
 
 
-@pytest.mark.parametrize("traits", sample(VARIATIONS, quick=["", "clears-first", "config-map"]))
+@pytest.mark.parametrize("traits", sample(VARIATIONS, quick=["clears-first"]))
 def test_an_elector_that_differs_from_client_go_holds(traits):
     result = run_planted(traits)
     assert result.verdict is Verdict.HOLDS
