@@ -1,0 +1,120 @@
+"""The command line of the benchmark."""
+
+from __future__ import annotations
+
+import re
+import sys
+from collections import Counter
+from collections.abc import Sequence
+from fnmatch import fnmatchcase
+from pathlib import Path
+
+import click
+
+from benchmarks.upstream_coverage import plans
+from benchmarks.upstream_coverage.counters import Case, Results
+from benchmarks.upstream_coverage.reasons import (
+    RUN,
+    Reason,
+    Row,
+    count_statements,
+    find_row,
+    find_tables,
+    format_table,
+    read_table,
+)
+from benchmarks.upstream_coverage.statements import Block, list_blocks
+from kubeproof.conformance.run.verdict import InvalidInput
+
+FOLDER = click.Path(exists=True, file_okay=False, path_type=Path)
+COLUMNS = ("package", "statements", "run, of all", "can change a write", "not modelled", "not reached", "run", "share")
+
+
+def list_cases() -> list[Case]:
+    """Return the cases of all programs."""
+    return [*plans.generate_cases()]
+
+
+@click.group()
+def main() -> None:
+    """Measure the statements of Kubernetes that have been compared with the reference."""
+
+
+@main.command()
+@click.argument("programs", type=FOLDER)
+@click.argument("folder", type=Path)
+@click.argument("patterns", nargs=-1)
+def run(programs: Path, folder: Path, patterns: Sequence[str]) -> None:
+    """Run the cases that have not been explained yet."""
+    results = Results(folder)
+    cases = [case for case in list_cases() if _is_selected(case.name, patterns)]
+    if not cases:
+        raise click.UsageError("no case matches")
+    for case in cases:
+        if not results.has(case):
+            try:
+                differences = results.measure(case, programs)
+            except InvalidInput as problem:
+                differences = [str(problem)]
+            print(f"{case.name}: {'not counted' if differences else 'explained'}", *differences, sep="\n    ", flush=True)
+    sys.exit(not all(map(results.has, cases)))
+
+
+@main.command()
+@click.argument("sources", type=FOLDER)
+@click.argument("folder", type=FOLDER)
+@click.argument("patterns", nargs=-1)
+@click.option("--source", is_flag=True, help="Print the statements that are not reached.")
+@click.option("--update", is_flag=True, help="Rewrite the tables of reasons.")
+def report(sources: Path, folder: Path, patterns: Sequence[str], *, source: bool, update: bool) -> None:
+    """Print the coverage of each package."""
+    results = Results(folder)
+    cases = list_cases()
+    profile = results.read_blocks(cases)
+    print(f"{sum(map(results.has, cases))} of {len(cases)} cases count\n\n| {' | '.join(COLUMNS)} |\n{'|---' * len(COLUMNS)}|")
+    total = Counter[str]()
+    all_blocks = []
+    for package, table in find_tables().items():
+        if not _is_selected(package, patterns):
+            continue
+        blocks = list_blocks(package, profile, sources)
+        rows = read_table(table)
+        counts = count_statements(blocks, rows)
+        _print_row(package.removeprefix("kubernetes/pkg/"), blocks, counts)
+        total += counts
+        all_blocks += blocks
+        if source:
+            _print_unreached(blocks, rows)
+        if update and blocks:
+            table.write_text(format_table(blocks, rows))
+    _print_row("all", all_blocks, total)
+
+
+def _is_selected(name: str, patterns: Sequence[str]) -> bool:
+    return not patterns or any(fnmatchcase(name, pattern) for pattern in patterns)
+
+
+def _print_row(name: str, blocks: Sequence[Block], counts: Counter[str]) -> None:
+    raw = _format_share(sum(block.statements for block in blocks if block.has_run), counts.total())
+    parts = [counts[Reason.NOT_MODELLED], counts[Reason.NOT_REACHED], counts[RUN]]
+    numbers = " | ".join(f"{number:,}" for number in (sum(parts), *parts))
+    print(f"| {name} | {counts.total():,} | {raw} | {numbers} | {_format_share(counts[RUN], sum(parts))} |")
+
+
+def _format_share(part: int, whole: int) -> str:
+    """Round down, so that no share seems to reach a target that it misses."""
+    return f"{1000 * part // whole / 10} %" if whole else "-"
+
+
+def _print_unreached(blocks: Sequence[Block], rows: Sequence[Row]) -> None:
+    heading = None
+    for block in blocks:
+        if block.effective and not block.has_run and find_row(block, rows).reason is Reason.NOT_REACHED:
+            if heading != (block.file, block.function):
+                heading = block.file, block.function
+                print(*heading)
+            print(f" {block.line}", " ".join(re.sub(r"//.*", "", block.text).split())[:120])
+
+
+if __name__ == "__main__":
+    main()

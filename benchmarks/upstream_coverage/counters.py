@@ -1,0 +1,89 @@
+"""Runs a case on instrumented programs, and keeps Go's coverage counters if the reference explains all its writes."""
+
+from __future__ import annotations
+
+import hashlib
+import os
+import signal
+import subprocess
+import time
+from collections.abc import Callable, Iterable, Sequence
+from pathlib import Path
+from tempfile import TemporaryDirectory
+from typing import NamedTuple
+from unittest.mock import patch
+
+from kubeproof.conformance.operators.harness.process import DEATH_S, ProcessTree
+
+SAVE = signal.SIGUSR1
+"""An instrumented program exits on this signal, and Go then writes its counters to GOCOVERDIR."""
+
+
+class Case(NamedTuple):
+    """A comparison with the programs on the PATH. `run` returns a sentence for each difference."""
+
+    name: str
+    run: Callable[[], Sequence[str]]
+    content: str = ""
+    """The counters are obsolete once this changes."""
+
+
+class Results:
+    """A folder that several processes may fill. It has blocks of statements, as the lines of Go's profiles name them."""
+
+    def __init__(self, folder: Path) -> None:
+        self._folder = folder
+
+    def has(self, case: Case) -> bool:
+        """Whether a case has been explained."""
+        return self._locate(case).exists()
+
+    def measure(self, case: Case, programs: Path) -> Sequence[str]:
+        """Run a case, and return its differences. It counts only without any."""
+        self._locate(case).unlink(missing_ok=True)
+        with TemporaryDirectory() as counters:
+            variables = {"GOCOVERDIR": counters, "PATH": f"{programs.resolve()}{os.pathsep}{os.environ['PATH']}"}
+            with patch.dict(os.environ, variables), patch.object(ProcessTree, "kill", _save_and_kill):
+                if differences := case.run():
+                    return differences
+            if not any(Path(counters).glob("covcounters.*")):
+                return ["no program has written counters"]
+            profile = Path(counters, "profile")
+            subprocess.run(["go", "tool", "covdata", "textfmt", "-i", counters, "-o", profile], check=True)
+            self.add(case, profile.read_text())
+        return []
+
+    def add(self, case: Case, profile: str) -> None:
+        """Keep the profile of an explained case."""
+        counts = [line.rsplit(" ", 1) for line in profile.splitlines()[1:]]
+        blocks = "\n".join(sorted(block for block, _ in counts))
+        _write(self._folder / "programs" / _digest(blocks), blocks)
+        _write(self._locate(case), "\n".join(block for block, count in counts if int(count)))
+
+    def read_blocks(self, cases: Iterable[Case]) -> dict[str, bool]:
+        """Return all blocks, and whether one of these cases has run them."""
+        run = {block for case in cases if self.has(case) for block in self._locate(case).read_text().splitlines()}
+        return {block: block in run for path in self._folder.glob("programs/*") for block in path.read_text().splitlines()}
+
+    def _locate(self, case: Case) -> Path:
+        return self._folder / "cases" / f"{case.name}.{_digest(case.content)}"
+
+
+def _save_and_kill(tree: ProcessTree, kill: Callable[[ProcessTree], None] = ProcessTree.kill) -> None:
+    """Let a program save its counters. The harness serves no request meanwhile, so to the cluster this is still a crash."""
+    tree.signal(SAVE)
+    tree.signal(signal.SIGCONT)
+    end = time.monotonic() + DEATH_S
+    while tree.exit_code is None and time.monotonic() < end:
+        time.sleep(0.01)
+    kill(tree)
+
+
+def _digest(text: str) -> str:
+    return hashlib.sha256(text.encode()).hexdigest()[:12]
+
+
+def _write(path: Path, text: str) -> None:
+    if not path.exists():
+        path.parent.mkdir(parents=True, exist_ok=True)
+        path.write_text(text)

@@ -1,0 +1,139 @@
+"""The cases that run in the harness of `kubeproof conform`: its plans, its request scripts, generated plans, and probes."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import closing
+from functools import partial
+from pathlib import Path
+
+from benchmarks.upstream_coverage.counters import Case
+from benchmarks.upstream_coverage.probes import Probe, load_probes, parse_probe
+from kubeproof.conformance.conform.campaign import ComponentUnderTest, make_operator
+from kubeproof.conformance.conform.components import COMPONENTS, Component, get_batching_s
+from kubeproof.conformance.conform.explanations import EXPLAINED, explain_record
+from kubeproof.conformance.conform.generated.grammar import Family, load_families
+from kubeproof.conformance.conform.generated.plan import GeneratedPlan
+from kubeproof.conformance.conform.generated.runner import Runner
+from kubeproof.conformance.conform.scripts import list_scripts, make_script_plan
+from kubeproof.conformance.conform.versions import has_reference
+from kubeproof.conformance.operators.harness.inputs import Fault, OperatorTest
+from kubeproof.conformance.operators.harness.preparation import prepare
+from kubeproof.conformance.operators.harness.record import Key, Record, RecordedWrite, State
+from kubeproof.conformance.operators.harness.runner import Harness
+from kubeproof.conformance.operators.options import Options
+from kubeproof.conformance.operators.plan import read_plan
+from kubeproof.impl.apiserver.strategy import Object
+from kubeproof.impl.release import Release
+
+RELEASE = Release.parse("1.34")
+PATIENCE_S = 3
+PLANS_PER_FAMILY = 5
+
+
+def generate_cases() -> Iterator[Case]:
+    """Yield all cases. Those that end in `+errors` repeat a plan, and each of its requests fails once."""
+    for component in COMPONENTS.values():
+        for name, path in component.find_plans().items():
+            yield from _generate_pair(f"plan/{name}", partial(_read_shipped, path), path.read_text())
+        for name in list_scripts(component):
+            yield Case(f"script/{component.name}/{name}", partial(_compare_script, name, component))
+    for family in load_families().values():
+        if not family.feature:
+            for seed in range(1, PLANS_PER_FAMILY + 1):
+                yield Case(f"generated/{family.name}/{seed}", partial(_compare_generated, family, seed))
+    for name, document in load_probes().items():
+        plain, with_errors = _generate_pair(f"probe/{name}", partial(parse_probe, name, document), repr(document))
+        yield plain
+        if document.get("errors"):
+            yield with_errors
+
+
+def run_probe(probe: Probe) -> Record:
+    """Run a probe on the program of the PATH."""
+    plan = probe.plan._replace(release=RELEASE)
+    operator = make_operator(plan, _choose_program(plan.replaces, probe.flags))
+    test = OperatorTest(probe.faults, patience_s=PATIENCE_S, timer_s=get_batching_s(plan.replaces))
+    with Harness(operator._replace(needs=probe.needs), prepare(operator)) as harness:
+        return harness.run(test, _RuleMonitor())
+
+
+def list_differences(record: Record) -> list[str]:
+    """Return why a run does not count. A write that the reference cannot decide is not explained."""
+    return _add_failures(*explain_record(record, RELEASE, (), is_modelled=True))
+
+
+def _generate_pair(name: str, make_probe: Callable[[], Probe], content: str) -> Iterator[Case]:
+    errors: list[Fault] = []
+
+    def compare() -> list[str]:
+        probe = make_probe()
+        if not has_reference(probe.plan.make_operator(())):
+            return ["the reference does not implement what this plan tests"]
+        record = run_probe(probe)
+        for fault, position in zip(probe.faults, record.reached, strict=True):
+            if position is None:
+                print(f"{name}: the fault `{fault}` did not happen")
+        for finding in record.rule_findings:
+            print(f"{name}: a rule finds: {finding.message}")
+        errors[:] = _generate_errors(record)
+        return list_differences(record)
+
+    def compare_with_errors() -> list[str]:
+        if not errors and (differences := compare()):
+            return differences
+        probe = make_probe()
+        return list_differences(run_probe(probe._replace(faults=(*probe.faults, *errors))))
+
+    yield Case(name, compare, content)
+    yield Case(f"{name}+errors", compare_with_errors, content)
+
+
+def _generate_errors(record: Record) -> Iterator[Fault]:
+    for write in record.writes:
+        if write.point:
+            yield Fault("reject", write.point.step, write.point)
+    for request in record.requests:
+        if request.point.verb == "get" and request.point.step and request.point.number == 1:
+            yield Fault("fail-read", request.point.step, request.point)
+
+
+def _read_shipped(path: Path) -> Probe:
+    return Probe(read_plan(str(path)))
+
+
+def _compare_script(name: str, component: Component) -> list[str]:
+    plan = make_script_plan(name, component)
+    assert plan
+    return list_differences(run_probe(Probe(plan)))
+
+
+def _compare_generated(family: Family, seed: int) -> list[str]:
+    with closing(Runner(_choose_program(family.replaces), Options(release=RELEASE))) as runner:
+        runner.is_modelled = True
+        run = runner.run(GeneratedPlan(seed, seed, family.name, family.nodes[seed % len(family.nodes)]), PATIENCE_S)
+    return _add_failures(run.record, run.differences)
+
+
+def _add_failures(record: Record, differences: Sequence[str]) -> list[str]:
+    found = [*differences, *(gap.reason for gap in record.gaps)]
+    if record.ending.reason != "completed":
+        found.append(record.ending.message)
+    elif EXPLAINED not in record.checked_rules:
+        found.append("no write was compared")
+    return found
+
+
+def _choose_program(replaces: Sequence[str], flags: Sequence[str] = ()) -> ComponentUnderTest:
+    component = next(component for component in COMPONENTS.values() if component.can_replace(replaces[0]))
+    return ComponentUnderTest(component, (component.executable, *flags))
+
+
+class _RuleMonitor:
+    """Has no invariants, so a step ends as soon as the component is idle and the rules are met."""
+
+    def violated(self, objects: Mapping[Key, Object], write: RecordedWrite) -> Sequence[str]:  # noqa: ARG002
+        return []
+
+    def expects(self, step: int, state: State) -> bool | None:  # noqa: ARG002
+        return True

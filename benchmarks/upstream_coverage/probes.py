@@ -1,0 +1,83 @@
+"""Reads probes/*.yaml. A *probe* is a plan with fixed faults, which aims at statements that nothing else runs.
+
+A file has `probes` by their names, the `defaults` of their keys, and `templates`: for a kind, the fields that each created object
+starts with. Other keys only hold anchors. Beyond the keys of a plan, a probe may have:
+
+- `flags` of the program, and `needs`: the only controllers of the reference that run with it.
+- `errors: true`, for a second case in which each request fails once.
+- Short steps, such as `{patch: Deployment web, spec: {replicas: 2}}`. A number in place of the name selects by age, from 0.
+- `faults` in a step. At a request they are `KIND VERB RESOURCE [NUMBER]`, such as `reject update jobs.batch/status 2`.
+  Otherwise they are `KIND [RESOURCE] [STEPS]`, such as `hold pods 2` or `expire`.
+"""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import NamedTuple, cast
+
+import yaml
+
+from kubeproof.conformance.operators.harness.inputs import ANY_NAME, AT_REQUESTS, AT_WRITES, Fault, FaultKind, Point
+from kubeproof.conformance.operators.plan import Plan, parse_plan
+from kubeproof.conformance.operators.plan.steps import MODIFIERS, WRITING
+from kubeproof.impl.apiserver.patches.merge import merged
+from kubeproof.impl.apiserver.registry.kinds import KINDS
+from kubeproof.impl.apiserver.strategy import Object
+
+FOLDER = Path(__file__).with_name("probes")
+API_VERSIONS = {kind.name: kind.api_version for kind in KINDS}
+
+
+class Probe(NamedTuple):
+    """A plan, and how it is run."""
+
+    plan: Plan
+    faults: tuple[Fault, ...] = ()
+    flags: tuple[str, ...] = ()
+    needs: tuple[str, ...] | None = None
+
+
+def load_probes() -> dict[str, Object]:
+    """Return the document of each FILE/NAME, with its defaults and without short steps."""
+    documents = {}
+    for path in sorted(FOLDER.glob("*.yaml")):
+        file = yaml.load(path.read_text(), getattr(yaml, "CSafeLoader", yaml.SafeLoader))
+        for name, probe in file["probes"].items():
+            steps = [_expand_step(step, file.get("templates", {})) for step in probe["steps"]]
+            documents[f"{path.stem}/{name}"] = file.get("defaults", {}) | probe | {"steps": steps}
+    return documents
+
+
+def parse_probe(name: str, document: Object) -> Probe:
+    """Check a document. Raises InvalidInput."""
+    steps = [dict(step) for step in document["steps"]]
+    faults = [_parse_fault(text, number) for number, step in enumerate(steps, 1) for text in step.pop("faults", ())]
+    plan = {key: value for key, value in document.items() if key not in ("flags", "needs", "errors")} | {"steps": steps}
+    needs = tuple(document["needs"]) if "needs" in document else None
+    return Probe(parse_plan(plan, name), tuple(faults), tuple(document.get("flags", ())), needs)
+
+
+def _expand_step(step: Object, templates: Object) -> Object:
+    verb = next((verb for verb in WRITING if isinstance(step.get(verb), str)), None)
+    if verb is None:
+        return step
+    kind, name = step[verb].split()
+    expanded = {key: value for key, value in step.items() if key in (*MODIFIERS, "faults")}
+    fields = {key: value for key, value in step.items() if key not in (verb, *expanded)}
+    if verb == "create":
+        fields = merged(templates.get(kind, {}), fields)
+    if name.isdecimal():
+        expanded["select"] = step.get("select", {}) | {"index": int(name)}
+    else:
+        fields["metadata"] = fields.get("metadata", {}) | {"name": name}
+    return expanded | {verb: {"apiVersion": API_VERSIONS.get(kind), "kind": kind} | fields}
+
+
+def _parse_fault(text: str, step: int) -> Fault:
+    words = text.split()
+    kind = cast(FaultKind, words.pop(0))
+    number = int(words.pop()) if words and words[-1].isdecimal() else 1
+    if kind in (*AT_WRITES, *AT_REQUESTS):
+        verb, resource = words
+        return Fault(kind, step, Point(step, verb, resource, ANY_NAME, number), span=2 if kind == "next-step" else 1)
+    return Fault(kind, step, resource="".join(words), span=number)
