@@ -6,18 +6,24 @@ starts with. Other keys only hold anchors. Beyond the keys of a plan, a probe ma
 - `flags` of the program, and `needs`: the only controllers of the reference that run with it.
 - `errors: true`, for a second case in which each request fails once.
 - Short steps, such as `{patch: Deployment web, spec: {replicas: 2}}`. A number in place of the name selects by age, from 0.
+- `uid: of KIND NAME` in a step, for the uid that the last such object was given.
+- `repeat: N` in a step, whose copies have their number for `$i`, and follow each other without a rest.
 - `faults` in a step. At a request they are `KIND VERB RESOURCE [NUMBER]`, such as `reject update jobs.batch/status 2`.
   Otherwise they are `KIND [RESOURCE] [STEPS]`, such as `hold pods 2` or `expire`.
 """
 
 from __future__ import annotations
 
+import json
+import re
+from collections.abc import Iterator
 from pathlib import Path
 from typing import NamedTuple, cast
 
 import yaml
 
-from kubeproof.conformance.operators.harness.inputs import ANY_NAME, AT_REQUESTS, AT_WRITES, Fault, FaultKind, Point
+from kubeproof.conformance.operators.harness.cluster import Cluster
+from kubeproof.conformance.operators.harness.inputs import ANY_NAME, AT_REQUESTS, AT_WRITES, Fault, FaultKind, Point, Step
 from kubeproof.conformance.operators.plan import Plan, parse_plan
 from kubeproof.conformance.operators.plan.steps import MODIFIERS, WRITING
 from kubeproof.impl.apiserver.patches.merge import merged
@@ -43,7 +49,7 @@ def load_probes() -> dict[str, Object]:
     for path in sorted(FOLDER.glob("*.yaml")):
         file = yaml.load(path.read_text(), getattr(yaml, "CSafeLoader", yaml.SafeLoader))
         for name, probe in file["probes"].items():
-            steps = [_expand_step(step, file.get("templates", {})) for step in probe["steps"]]
+            steps = [_expand_step(step, file.get("templates", {})) for given in probe["steps"] for step in _repeat(given)]
             documents[f"{path.stem}/{name}"] = file.get("defaults", {}) | probe | {"steps": steps}
     return documents
 
@@ -55,6 +61,20 @@ def parse_probe(name: str, document: Object) -> Probe:
     plan = {key: value for key, value in document.items() if key not in ("flags", "needs", "errors")} | {"steps": steps}
     needs = tuple(document["needs"]) if "needs" in document else None
     return Probe(parse_plan(plan, name), tuple(faults), tuple(document.get("flags", ())), needs)
+
+
+def fill_uids(step: Step, cluster: Cluster) -> Step:
+    """Return a step with the uids to which it refers."""
+    values = [*(write.old for write in cluster.writes if write.old), *cluster.objects.values()]
+    uids = {f"of {value['kind']} {value['metadata']['name']}": value["metadata"]["uid"] for value in values}
+    return step._replace(value=json.loads(re.sub(r'(?<=uid": ")of [^"]+', lambda found: uids[found[0]], json.dumps(step.value))))
+
+
+def _repeat(step: Object) -> Iterator[Object]:
+    count = step.get("repeat", 1)
+    text = json.dumps({key: value for key, value in step.items() if key != "repeat"})
+    for number in range(1, count + 1):
+        yield json.loads(text.replace("$i", str(number))) | ({"rest": False} if number < count else {})
 
 
 def _expand_step(step: Object, templates: Object) -> Object:
