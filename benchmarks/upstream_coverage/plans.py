@@ -6,9 +6,10 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import closing
 from functools import partial
 from pathlib import Path
+from unittest.mock import patch
 
 from benchmarks.upstream_coverage.counters import Case
-from benchmarks.upstream_coverage.probes import Probe, load_probes, parse_probe
+from benchmarks.upstream_coverage.probes import Probe, fill_uids, load_probes, parse_probe
 from kubeproof.conformance.conform.campaign import ComponentUnderTest, make_operator
 from kubeproof.conformance.conform.components import COMPONENTS, Component, get_batching_s
 from kubeproof.conformance.conform.explanations import EXPLAINED, explain_record
@@ -17,10 +18,12 @@ from kubeproof.conformance.conform.generated.plan import GeneratedPlan
 from kubeproof.conformance.conform.generated.runner import Runner
 from kubeproof.conformance.conform.scripts import list_scripts, make_script_plan
 from kubeproof.conformance.conform.versions import has_reference
+from kubeproof.conformance.operators.harness import play
 from kubeproof.conformance.operators.harness.inputs import Fault, OperatorTest
 from kubeproof.conformance.operators.harness.preparation import prepare
 from kubeproof.conformance.operators.harness.record import Key, Record, RecordedWrite, State
 from kubeproof.conformance.operators.harness.runner import Harness
+from kubeproof.conformance.operators.harness.steps import list_requests
 from kubeproof.conformance.operators.options import Options
 from kubeproof.conformance.operators.plan import read_plan
 from kubeproof.impl.apiserver.strategy import Object
@@ -54,7 +57,8 @@ def run_probe(probe: Probe) -> Record:
     plan = probe.plan._replace(release=RELEASE)
     operator = make_operator(plan, _choose_program(plan.replaces, probe.flags))
     test = OperatorTest(probe.faults, patience_s=PATIENCE_S, timer_s=get_batching_s(plan.replaces))
-    with Harness(operator._replace(needs=probe.needs), prepare(operator)) as harness:
+    filling = patch.object(play, "list_requests", lambda step, cluster: list_requests(fill_uids(step, cluster), cluster))
+    with filling, Harness(operator._replace(needs=probe.needs), prepare(operator)) as harness:
         return harness.run(test, _RuleMonitor())
 
 

@@ -74,7 +74,7 @@ def _repeat(step: Object) -> Iterator[Object]:
     count = step.get("repeat", 1)
     text = json.dumps({key: value for key, value in step.items() if key != "repeat"})
     for number in range(1, count + 1):
-        yield json.loads(text.replace("$i", str(number))) | ({"rest": False} if number < count else {})
+        yield json.loads(re.sub(r'"\$i"|\$i', str(number), text)) | ({"rest": False} if number < count else {})
 
 
 def _expand_step(step: Object, templates: Object) -> Object:

@@ -63,7 +63,7 @@ def count_statements(blocks: Sequence[Block], rows: Sequence[Row]) -> Counter[st
     counts = Counter[str]()
     for block in blocks:
         reason = find_row(block, rows).reason
-        counts[RUN if block.has_run and reason not in (Reason.NO_WRITE, Reason.GATE) else reason] += block.effective
+        counts[RUN if block.has_run and reason is Reason.NOT_REACHED else reason] += block.effective
         counts[Reason.NO_WRITE] += block.statements - block.effective
     return counts
 
