@@ -12,7 +12,8 @@ NAMES = (
     *("api", "admission", "scheduling", "filters", "conditional_binding"),
     *("replica_set", "surge", "rolling_update", "availability", "stateful_set", "job"),
     *("disruption", "volume_binding", "ownership"),
-    *("nodes", "kubelets", "cloud", "control_plane", "end_to_end"),
+    *("nodes", "taint_eviction", "kubelets", "cloud", "load_balancers"),
+    *("control_plane", "end_to_end"),
 )
 """The names, in the recommended reading order."""
 LINKS = (

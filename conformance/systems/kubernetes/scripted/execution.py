@@ -412,7 +412,7 @@ class Execution(Processes):
             self._record_step(CALL, f"the cloud completes {call}" if is_slow else f"{process} calls {call}", CLOUD, call)
             self._offer_crash(process, CLOUD)
         elif self._slow_calls and not isinstance(call, Read):
-            self._record_step("idle call", f"{process} calls {call}, which changes nothing")
+            self._record_step("idle call", f"{process} calls {call}, which changes nothing", cause=call)
         return result
 
     def _interleave_before_access(self, request: Request) -> None:
@@ -447,7 +447,7 @@ class Execution(Processes):
         """Return whether a call is slow, after all that happens in the meantime."""
         is_user_next = self._actions and isinstance(self._actions[0], Send | Change)
         sentence = f"{CLOUD_MANAGER} calls {call}, which takes long"
-        if not (is_user_next and self._pass_fault_point(CLOUD_MANAGER, CLOUD, {SLOW_CALL: sentence})):
+        if not (is_user_next and self._pass_fault_point(CLOUD_MANAGER, CLOUD, {SLOW_CALL: sentence}, call)):
             return False
         manager = self._running[CLOUD_MANAGER]
         assert isinstance(manager, ControllerManager)
@@ -469,7 +469,7 @@ class Execution(Processes):
         """Return whether a call times out. It has a fault point for each action before which it may be applied."""
         fault = {LATE_CALL: f"{CLOUD_MANAGER} calls {call}, which times out"}
         for left in range(len(self._actions), 0, -1):
-            if self._pass_fault_point(CLOUD_MANAGER, CLOUD, fault):
+            if self._pass_fault_point(CLOUD_MANAGER, CLOUD, fault, call):
                 self._late_calls.append(_LateCall(left, call, self._sender_cache))
                 return True
         return False

@@ -21,7 +21,7 @@ from typing import Any
 
 from kubeproof.conformance.explore.system import Event, Message, Model, Step, Transition
 from kubeproof.conformance.refinement.judge import Abstract, Call, Known, Values, World
-from kubeproof.conformance.refinement.maps import First, Reading, RefinementMap
+from kubeproof.conformance.refinement.maps import First, Progress, Reading, RefinementMap
 from kubeproof.conformance.systems.store.model.history import compute_history
 from kubeproof.conformance.systems.store.model.log import PROPOSALS
 from kubeproof.conformance.systems.store.model.member import CRASHES, REPLAY, Entry, Member
@@ -127,6 +127,7 @@ def read(model: Model, taken: Iterable[Transition]) -> Reading:
         mapped.abstract,
         lasting=partial(extend_positions, list_all_positions(model)),
         placed=renumber_positions,
+        progress=Progress(unneeded=frozenset({"numbers_remain", "stream_is_finite", "stall"})),
     )
 
 

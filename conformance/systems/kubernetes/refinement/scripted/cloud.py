@@ -16,7 +16,7 @@ from kubeproof.conformance.systems.kubernetes.refinement.abstraction import Abst
 from kubeproof.conformance.systems.kubernetes.refinement.scripted.steps import build_script_mapping
 from kubeproof.conformance.systems.kubernetes.rules.cloud import FINALIZER
 from kubeproof.conformance.systems.kubernetes.scripted.caches import SenderCache
-from kubeproof.conformance.systems.kubernetes.scripted.execution import CRASH, ERROR, Step
+from kubeproof.conformance.systems.kubernetes.scripted.execution import CALL, CRASH, ERROR, Step
 from kubeproof.impl.cloud import USER_AGENT
 from kubeproof.impl.cloud.calls import EnsureLoadBalancer, EnsureLoadBalancerDeleted
 from kubeproof.models import cloud as spec
@@ -65,7 +65,7 @@ class Balancers(Abstraction):
             self._leads = True
             yield "start", LEADER
         yield from super().follow(writes, step)
-        match step.cause:
+        match step.cause if step.name in (CALL, ERROR) else None:
             case EnsureLoadBalancer(service):
                 assert step.sender_cache is not None
                 self._cache = _describe_cache(step.sender_cache)

@@ -7,7 +7,7 @@ the mapped steps, and looks up each explored transition by its position.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import cache
 from itertools import zip_longest
 
@@ -25,18 +25,22 @@ from kubeproof.conformance.systems.kubernetes.refinement.abstraction import (
 )
 from kubeproof.conformance.systems.kubernetes.scripted.execution import CAUGHT_UP, ERROR, RETRIES_S, Fault, Step
 from kubeproof.conformance.systems.kubernetes.scripted.model import Executions, Position
+from kubeproof.conformance.systems.kubernetes.scripted.script import Script
 
 
-def build_script_mapping(mapping_class: type[Abstraction]) -> RefinementMap:
+def build_script_mapping(
+    mapping_class: type[Abstraction], list_unsupported: Callable[[Script], list[str]] = lambda _: []
+) -> RefinementMap:
     """Return the RefinementMap for a mapping class.
 
-    Its instances know in advance the writes of the execution without faults.
+    Its instances know in advance the writes of the execution without faults. `list_unsupported` names what it does not
+    cover, and writes do not reveal.
     """
 
     def leaves_out(model: Model) -> list[str]:
         if not isinstance(model.system, Executions):
             return ["other systems than scripted"]
-        return mapping_class(_list_faultless_writes(model.system)).list_uncovered()
+        return list_unsupported(model.system.script) or mapping_class(_list_faultless_writes(model.system)).list_uncovered()
 
     def read(model: Model, taken: Iterable[Transition]) -> Reading:
         executions = model.system

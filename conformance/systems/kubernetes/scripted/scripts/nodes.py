@@ -148,6 +148,30 @@ def outage() -> Script:
     return fixed.as_released(rules, controllers=[node_lifecycle(OPTIONS, AS_RELEASED), taint_eviction(AS_RELEASED)])
 
 
+def _create_pod_on_c(name: str, **limit: int) -> Send:
+    toleration = {"key": "node.kubernetes.io/unreachable", "operator": "Exists", "effect": "NoExecute"}
+    return pod(name, nodeName="c", tolerations=[toleration | limit])
+
+
+def lost_nodes() -> Script:
+    """Three of four nodes become unreachable, which stops evictions. Two return, and the third loses its intolerant pod."""
+    setup = ACCOUNT, _create_pod_on_c("web", tolerationSeconds=20), _create_pod_on_c("agent")
+    actions = [
+        *(_set_connection("abc", is_cut_off=True), Wait(100), _set_connection("a", is_cut_off=False), Wait(55)),
+        *(_set_connection("b", is_cut_off=False), Converge(20)),
+    ]
+    controllers = node_lifecycle(OPTIONS, AS_RELEASED), taint_eviction(AS_RELEASED)
+    return Script(FAILURE_RULES, setup, actions, controllers, kubelets="abcd", has_heartbeats=True, disturbed=["pods/status"])
+
+
+def ended_outage() -> Script:
+    """Both nodes become unreachable. One returns, and the other loses its pod. The controller has the fix of k/k#111385."""
+    setup = ACCOUNT, _create_pod_on_c("web", tolerationSeconds=20)
+    actions = _set_connection("ac", is_cut_off=True), Wait(80), _set_connection("a", is_cut_off=False), Converge(50)
+    controllers = node_lifecycle(OPTIONS, Bugs()), taint_eviction(AS_RELEASED)
+    return Script(FAILURE_RULES, setup, actions, controllers, kubelets="ac", has_heartbeats=True)
+
+
 def stranded_pods() -> Script:
     """Pods are left on a deleted node, on one that is out of service, and on one that the collector has not observed."""
     out = {"taints": [{"key": "node.kubernetes.io/out-of-service", "effect": "NoExecute"}]}
@@ -264,5 +288,5 @@ def reporting_nodes() -> Script:
 
 SCRIPTS = (
     *(silent_nodes, late_heartbeats, taints, stranded_pods, ended_pods, ranges, zones),
-    *(condition_walk, unseen_nodes, reporting_nodes, outage),
+    *(condition_walk, unseen_nodes, reporting_nodes, outage, lost_nodes, ended_outage),
 )

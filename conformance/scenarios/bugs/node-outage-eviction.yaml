@@ -1,0 +1,9 @@
+# As released: the last nodes become unreachable together. One is tainted nevertheless, and loses its pod.
+system: scripted
+options: {script: outage}
+forbid: [outage_evicts_nobody]
+expected: violated
+property: outage_evicts_nobody
+bug: {reference: "k/k#111385", control: {fixed: true}, refused_by: {taint_eviction: taint.not_paused}}
+distinct:
+  - {size: {}, states: 130}

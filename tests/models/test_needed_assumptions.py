@@ -1,0 +1,115 @@
+"""Load balancers, evictions and watches need what their theorems assume: without an assumption, a run misses the goal."""
+
+from dataclasses import replace
+
+import pytest
+
+from kubeproof.models import load_balancers, taint_eviction, watch
+from kubeproof.models.load_balancers import called, changed, created, joined
+from kubeproof.models.logic import Script, exists
+from kubeproof.models.logic.lassos import find_lasso
+from kubeproof.models.logic.obligations import all_names
+from kubeproof.models.logic.prover import Prover, Task
+from kubeproof.models.logic.unbounded import Status
+from kubeproof.models.taint_eviction import IDLE, scheduled, stranded
+
+pytestmark = pytest.mark.long
+
+THEOREMS = {
+    "balancers_converge": (load_balancers.spec, load_balancers.one),
+    "lost_pods_are_evicted": (taint_eviction.spec, taint_eviction.pair),
+    "events_are_delivered": (watch.watch, watch.small),
+}
+BLOCKED = ("watch_create", "stall", "apply")
+RUNS = {
+    "balancers_converge": {
+        "observe_service": (["change_service"], []),
+        "observe_nodes": ([*created, "change_nodes"], []),
+        "start_ensure": (changed, []),
+        "complete_ensure": (called, []),
+        "delete_balancer": ([*created, *changed], []),
+        "update_backends": ([*created, *joined], []),
+        "change_service": ([], [*created, *changed, "delete_balancer"]),
+        "change_nodes": (created, [*joined, "update_backends"] * 2),
+        "restart": (called, ["restart", "start_ensure"]),
+        "fail": (called, ["fail", "start_ensure"]),
+    },
+    "lost_pods_are_evicted": {
+        "resume": (["pause", *stranded], IDLE),
+        "time_passes": (scheduled, []),
+        "mark_unready": (stranded, IDLE),
+        "taint": (stranded, IDLE),
+        "observe": ([*stranded, "taint"], IDLE),
+        "evict": (scheduled, IDLE),
+        "untaint": (scheduled, [*IDLE, "untaint", "observe", "taint", "observe"]),
+        "a_node_is_ready": (["pause", "bind", "observe", "lose"], IDLE),
+        "lose": (stranded, [*IDLE, "lose"]),
+        "bind": (scheduled, [*IDLE, "evict", "bind", "observe"]),
+        "restart": (scheduled, [*IDLE, "restart", "observe"]),
+        "change_rate": (stranded, [*IDLE, "change_rate", "change_rate"]),
+    },
+    "events_are_delivered": {
+        "watch_create": (["apply"], []),
+        "sync": (["apply", "watch_create"], []),
+        "retry_victim": ([*BLOCKED, "make_room"], []),
+        "cancel_compacted": (["apply", "compact", "watch_create"], []),
+        "make_room": (BLOCKED, []),
+        "receive_events": (["watch_create", "apply"], []),
+        "receive_progress": (["watch_create", "send_progress", "apply"], []),
+        "stall": (BLOCKED, ["make_room", "stall"]),
+        "member_has_applied": (["watch_create"], []),
+        "stream_ends": (["apply"], ["watch_create", "stream_ends"]),
+        "restart": (["apply"], ["watch_create", "restart"]),
+    },
+}
+"""For each assumption, the stem and the cycle of a run that only it excludes."""
+WITHOUT_A_RUN = {
+    "numbers_remain": "it is true of the natural numbers",
+    "stream_is_finite": "it is true of each finite queue, since no response is empty",
+    "restore_snapshot": "each one raises a revision, so no finite cycle has one",
+}
+
+
+def omit(theorem, name):
+    given = theorem.assumptions
+    kept = {part: {key: each for key, each in getattr(given, part).items() if key != name} for part in ("fair", "calm", "stable")}
+    return replace(theorem, assumptions=replace(given, faults=tuple(each for each in given.faults if each != name), **kept))
+
+
+@pytest.mark.parametrize("name", THEOREMS)
+def test_each_assumption_has_a_run(name):
+    given = THEOREMS[name][0].theorems[name].assumptions
+    assert {*given.fair, *given.calm, *given.stable, *given.faults} - WITHOUT_A_RUN.keys() == RUNS[name].keys()
+
+
+@pytest.mark.parametrize(("name", "assumption"), [(name, each) for name, runs in RUNS.items() for each in runs])
+def test_a_run_misses_the_goal_without(name, assumption):
+    spec, sizes = THEOREMS[name]
+    stem, cycle = RUNS[name][assumption]
+    script = Script(stem, sizes, cycle=cycle)
+    assert find_lasso(spec, omit(spec.theorems[name], assumption), script, 60) is not None
+    assert find_lasso(spec, spec.theorems[name], script, 60) is None
+
+
+def prove(spec, claims):
+    prover = Prover({spec.name: spec}, {})
+    return {prover(Task(spec.name, name)).status for name in all_names(spec) if name.partition(": ")[2] in claims}
+
+
+def test_pods_are_evicted_although_the_release_taints_in_an_outage():
+    spec = taint_eviction.spec
+    released = replace(spec, actions=spec.actions | {"taint": spec.actions["taint"].without_guard("not_paused")})
+    assert prove(released, {*spec.theorems, *(each.name for each in spec.invariants())}) == {Status.PROVED}
+
+
+def test_no_response_is_empty():
+    """Together with the other invariants, this one would leave the decidable fragment."""
+    spec = replace(watch.watch, properties={}, theorems={})
+
+    @spec.invariant
+    def has_content(w: watch.Watcher, i: watch.Place):
+        is_filled = exists(watch.Revision, watch.Key, lambda r, k: watch.carries(w, i, r, k) | watch.progress_at(w, i, r))
+        is_pending = exists(watch.Revision, watch.Key, lambda r, k: watch.pending(w, r, k))
+        return (watch.on_stream(w, i) >> is_filled) & (watch.victim(w) >> is_pending)
+
+    assert prove(spec, {"has_content"}) == {Status.PROVED}
