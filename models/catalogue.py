@@ -11,8 +11,8 @@ NAMES = (
     *("raft", "membership", "reads", "lease_reads", "mvcc", "watch", "lease", "backup", "election", "coordinated_election"),
     *("api", "admission", "scheduling", "filters", "conditional_binding"),
     *("replica_set", "surge", "rolling_update", "availability", "stateful_set", "job"),
-    *("disruption", "volume_binding", "ownership"),
-    *("nodes", "taint_eviction", "kubelets", "cloud", "load_balancers"),
+    *("disruption", "volume_binding", "ownership", "endpoints", "accounts"),
+    *("nodes", "taint_eviction", "kubelets", "cloud", "load_balancers", "routes"),
     *("control_plane", "end_to_end"),
 )
 """The names, in the recommended reading order."""
@@ -38,6 +38,7 @@ LINKS = (
     "disruption_on_api",
     "volume_binding_on_api",
     "ownership_on_api",
+    "accounts_on_api",
     "nodes_on_api",
     "kubelets_on_api",
     "cloud_on_api",

@@ -21,3 +21,6 @@ FENCING_TOKENS = Hypothesis(
     unmet=True,
     guards=("election.resource_write.token_is_not_older", "control_plane.write.fencing_token"),
 )
+LISTS = Hypothesis(
+    "consistent_lists", "the informer never goes back: its lists are consistent", unmet=True, like=("api.view_never_goes_back",)
+)

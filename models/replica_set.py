@@ -14,13 +14,13 @@ from collections.abc import Callable
 from typing import Any
 
 from kubeproof.models.control_plane import NO_FENCING, ONE_WRITER
+from kubeproof.models.hypotheses import LISTS
 from kubeproof.models.logic import (
     ANY,
     ENABLED,
     Action,
     Element,
     Formula,
-    Hypothesis,
     Liveness,
     Release,
     Specification,
@@ -65,9 +65,6 @@ replica_set = Specification(
     ),
 )
 
-LISTS = Hypothesis(
-    "consistent_lists", "the informer never goes back: its lists are consistent", unmet=True, like=("api.view_never_goes_back",)
-)
 
 # ---- the store
 

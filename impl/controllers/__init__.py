@@ -80,7 +80,7 @@ def controllers(options: Options = DEFAULT, bugs: Bugs = AS_RELEASED, fixes: Fix
         fixes.apply(replica_set(bugs)),
         stateful_set(bugs, fixes, options.hashed),
         TTL_AFTER_FINISHED,
-        endpoint_slices(options),
+        endpoint_slices(options, bugs=bugs),
         ENDPOINTS_OF_SERVICES,
         ENDPOINT_SLICE_MIRRORING,
         NODE_CONDITIONS,

@@ -72,6 +72,11 @@ class Bugs:
         "reads",
         "While pods remain in a namespace that is being deleted, its conditions say that nothing remains.",
     )
+    ended_pods_published: bool = bug(
+        "k/k#109414, k/k#110255",
+        "safety",
+        "A pod that has ended stays in the EndpointSlices of its Service, although another pod may get its address.",
+    )
     unseen_accounts_missing: bool = bug(
         "k/k#21706, k/k#24809",
         "safety",

@@ -14,6 +14,7 @@ from kubeproof.impl.client.requests import ENDPOINT_SLICES, NODES, PODS, SERVICE
 from kubeproof.impl.client.view import Key, View, by_label, key_of
 from kubeproof.impl.controllers import services
 from kubeproof.impl.controllers.adoption import labels_of
+from kubeproof.impl.controllers.bugs import NO_BUGS, Bugs
 from kubeproof.impl.controllers.options import Options
 from kubeproof.impl.controllers.pods import is_deleted, is_ready, reference_to
 from kubeproof.impl.controllers.slices import MANAGED_BY, SERVICE_NAME, Group, planned, ports_key, written
@@ -34,6 +35,7 @@ def endpoint_slices(
     allocate: Allocate = lambda _pod: {},
     pick_slices: Pick = first,
     pick_families: Pick = first,
+    bugs: Bugs = NO_BUGS,
 ) -> Controller:
     """Return the controller for services that select pods.
 
@@ -46,7 +48,7 @@ def endpoint_slices(
         Watched(ENDPOINT_SLICES, _service_of_slice),
         Watched(NODES, no_keys),
     )
-    reconcile = partial(_reconcile, options.max_endpoints_per_slice, pick, pick_slices, pick_families, allocate)
+    reconcile = partial(_reconcile, options.max_endpoints_per_slice, pick, pick_slices, pick_families, allocate, bugs)
     return Controller("endpointslice-controller", watches, reconcile)
 
 
@@ -64,6 +66,7 @@ def _reconcile(
     pick_slices: Pick,
     pick_families: Pick,
     allocate: Allocate,
+    bugs: Bugs,
     view: View,
     known: frozenset[Key] | None,
     key: Key,
@@ -73,7 +76,7 @@ def _reconcile(
     service = view.get(SERVICES, key)
     if service is None or not services.selects_pods(service):
         return None
-    pods, is_complete = services.pods_of(view, service), True
+    pods, is_complete = services.pods_of(view, service, with_ended=bugs.ended_pods_published), True
     if not service["spec"].get("publishNotReadyAddresses"):
         placed = [pod for pod in pods if _node(view, pod)]
         is_complete = len(placed) == len(pods)

@@ -24,12 +24,12 @@ def is_headless(service: Object) -> bool:
     return service["spec"].get("clusterIP") in (None, "", "None")
 
 
-def pods_of(view: View, service: Object) -> list[Object]:
+def pods_of(view: View, service: Object, *, with_ended: bool = False) -> list[Object]:
     """The pods of a service that can have connections, in the order in which they have changed."""
     namespace, selector = service["metadata"]["namespace"], service["spec"]["selector"]
     candidates = min([view.select(PODS, by_label, (namespace, *each)) for each in selector.items()], key=len)
     pods = [each for each in candidates if selector.items() <= each["metadata"]["labels"].items()]
-    reachable = [each for each in pods if each["status"].get("podIP") and not has_ended(each)]
+    reachable = [each for each in pods if each["status"].get("podIP") and (with_ended or not has_ended(each))]
     return sorted(reachable, key=lambda each: int(each["metadata"]["resourceVersion"]))
 
 

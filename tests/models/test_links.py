@@ -447,7 +447,15 @@ def test_a_specification_of_objects_rests_on_the_whole_chain() -> None:
     assert {"durable_log", "undisturbed_removals"} <= {hypothesis.name for hypothesis in chain.list_hypotheses(kubelets)}
     assert "+-- hypothesis no_forced_deletion (unmet as released)" in "".join(chain.draw_graph(kubelets))
     assumes_it = [name for name in catalogue.NAMES if ATOMIC_WRITES in catalogue.load(name).hypotheses]
-    assert assumes_it == ["coordinated_election", "conditional_binding", "taint_eviction", "load_balancers", "control_plane"]
+    assert assumes_it == [
+        "coordinated_election",
+        "conditional_binding",
+        "endpoints",
+        "taint_eviction",
+        "load_balancers",
+        "routes",
+        "control_plane",
+    ]
 
 
 @pytest.mark.parametrize(

@@ -2,5 +2,6 @@
 system: scripted
 options: {script: accounts, delays: true, errors: true}
 expected: holds
+refines: [accounts]
 distinct:
   - {size: {}, states: 294}

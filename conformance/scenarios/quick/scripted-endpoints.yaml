@@ -2,5 +2,6 @@
 system: scripted
 options: {script: endpoints, delays: true}
 expected: holds
+refines: [endpoints]
 distinct:
   - {size: {}, states: 262}

@@ -2,5 +2,6 @@
 system: scripted
 options: {script: routes, delays: true, crashes: true, errors: true}
 expected: holds
+refines: [routes]
 distinct:
   - {size: {}, states: 193}

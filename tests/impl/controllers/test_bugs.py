@@ -13,6 +13,7 @@ from kubeproof.impl.client.bugs import Bugs as ClientBugs
 from kubeproof.impl.client.manager import ControllerManager
 from kubeproof.impl.client.requests import (
     CONFIG_MAPS,
+    ENDPOINT_SLICES,
     ENDPOINTS,
     LEASES,
     NODES,
@@ -20,6 +21,7 @@ from kubeproof.impl.client.requests import (
     PODS,
     SECRETS,
     SERVICE_ACCOUNTS,
+    SERVICES,
 )
 from kubeproof.impl.client.times import micro_timestamp
 from kubeproof.impl.client.view import Key, View
@@ -28,6 +30,7 @@ from kubeproof.impl.controllers.bugs import KNOWN_BUGS, NO_BUGS, Bugs
 from kubeproof.impl.controllers.daemon_set import DAEMON_SET
 from kubeproof.impl.controllers.deployment import deployment_controller
 from kubeproof.impl.controllers.disruption import disruption_controller
+from kubeproof.impl.controllers.endpoint_slice import endpoint_slices
 from kubeproof.impl.controllers.endpoints import ENDPOINTS_OF_SERVICES
 from kubeproof.impl.controllers.garbage_collector import garbage_collector
 from kubeproof.impl.controllers.namespace import namespace
@@ -291,6 +294,20 @@ def nodes_have_their_own_ranges(bugs: Bugs) -> bool:
         return bool(world.get("/api/v1/nodes/new")["spec"]["podCIDR"] != "10.0.0.0/24")
 
 
+def ended_pods_are_no_endpoints(bugs: Bugs) -> bool:
+    world = World(endpoint_slices(DEFAULT, bugs=bugs))
+    labels = {"app": "web"}
+    world.create("p", PODS.path("default"), metadata={"labels": labels}, spec={"containers": [{"name": "c", "image": "i"}]})
+    failed = {"status": {"phase": "Failed", "podIP": "10.0.0.1"}}
+    world.do("PATCH", f"{PODS.path('default', 'p')}/status", failed, **{"Content-Type": "application/merge-patch+json"})
+    world.create(
+        "web", SERVICES.path("default"), spec={"selector": labels, "ports": [{"port": 80}], "publishNotReadyAddresses": True}
+    )
+    world.pass_time(1)
+    (only,) = world.get(ENDPOINT_SLICES.path("default"))["items"]
+    return not only.get("endpoints")
+
+
 PROMISES: dict[str, Callable[[Bugs], bool]] = {
     "released_pods_deleted": released_pods_stay,
     "pod_events_ignored": deleted_pods_are_replaced,
@@ -303,6 +320,7 @@ PROMISES: dict[str, Callable[[Bugs], bool]] = {
     "unseen_owners_missing": objects_live_as_long_as_their_owner,
     "deletions_of_owners_only": objects_go_after_their_owner,
     "remaining_pods_denied": namespaces_show_what_holds_them,
+    "ended_pods_published": ended_pods_are_no_endpoints,
     "unseen_accounts_missing": accounts_keep_their_tokens,
     "unseen_renewals_missing": nodes_that_renew_are_alive,
     "pods_marked_once": pods_of_silent_nodes_are_not_ready,

@@ -14,7 +14,16 @@ from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
 from kubeproof.impl.client.manager import ControllerManager
 from kubeproof.impl.client.process import Running
-from kubeproof.impl.client.requests import DEPLOYMENTS, JOBS, LEASES, PERSISTENT_VOLUME_CLAIMS, PODS, REPLICA_SETS, SERVICES
+from kubeproof.impl.client.requests import (
+    DEPLOYMENTS,
+    JOBS,
+    LEASES,
+    NODES,
+    PERSISTENT_VOLUME_CLAIMS,
+    PODS,
+    REPLICA_SETS,
+    SERVICES,
+)
 from kubeproof.impl.scheduler.process import SchedulerProcess
 
 DEPLOYMENT_CONTROLLER = "deployment-controller"
@@ -25,6 +34,10 @@ DECISIONS = (
     ("POST", "pods/binding"),
     ("PUT", "jobs/status"),
     ("PUT", "nodes/status"),
+    ("PATCH", "nodes/status"),
+    ("POST", "endpointslices"),
+    ("PUT", "endpointslices"),
+    ("DELETE", "endpointslices"),
     ("PUT", "poddisruptionbudgets/status"),
 )
 """The requests for which a mapping needs the sender's cache, by method and resource."""
@@ -62,6 +75,7 @@ def read_sender_cache(process: Running | None, now: float, responses: Sequence[O
         view = process.view
         return SenderCache(
             view.all(PODS),
+            nodes=view.all(NODES),
             claims=view.all(PERSISTENT_VOLUME_CLAIMS),
             jobs=view.all(JOBS),
             leases=view.all(LEASES),

@@ -58,6 +58,7 @@ from kubeproof.impl.cloud import Cloud
 from kubeproof.impl.cloud.calls import Change as CloudChange
 from kubeproof.impl.cloud.calls import Read
 from kubeproof.impl.cloud.cloud import Refusal
+from kubeproof.impl.cloud.resources import Route
 from kubeproof.impl.node import Machine
 
 START = 1_767_225_600.0
@@ -111,6 +112,8 @@ class Step(NamedTuple):
     """During a turn of kube-controller-manager, this is from its start: a key that is being processed is still queued."""
     sender_cache: SenderCache | None = None
     """For one of the `DECISIONS` of a process, or its call to the cloud, what it has cached."""
+    routes: Sequence[Route] = ()
+    """The cloud's routes after the step."""
 
     @property
     def sentence(self) -> str:
@@ -529,8 +532,9 @@ class Execution(Processes):
         cached = self._cached_at_turn or read_cached(self._running.get(MANAGER), self.history)
         is_request = what.actor != "user" if isinstance(what, Write) else name in (ERROR, CALL)
         sender_cache = self._sender_cache if is_request else None
+        routes = self.history.cloud.state.resources.routes
         self.steps.append(
-            Step(name, what, objects, kept, frozenset(violated), now, cause, process, violation, cached, sender_cache)
+            Step(name, what, objects, kept, frozenset(violated), now, cause, process, violation, cached, sender_cache, routes)
         )
         if violated.keys() - {rule.id for rule in self._script.hazards}:
             raise _Violated

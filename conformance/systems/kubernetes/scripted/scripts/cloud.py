@@ -120,8 +120,8 @@ def late_balancers() -> Script:
     return Script([], [node("a")], actions, cloud_controllers=services.controllers, hazards=hazards)
 
 
-def _make_route_controllers(provider: Cloud) -> list[Controller]:
-    return [route_controller.controller(provider, 10, "10.0.0.0/16", AS_RELEASED)]
+def _make_route_controllers(provider: Cloud, bugs: Bugs = AS_RELEASED) -> list[Controller]:
+    return [route_controller.controller(provider, 10, "10.0.0.0/16", bugs)]
 
 
 def routes() -> Script:
@@ -309,6 +309,23 @@ def refused_routes() -> Script:
     return Script(rules, [], actions, cloud_controllers=_make_route_controllers)
 
 
+def unobserved_node() -> Script:
+    """A node joins, and gets its route from another leader while the controller's watch lags."""
+    actions = [
+        node("a", podCIDR="10.0.1.0/24"),
+        Delay(["nodes"]),
+        Fail("PATCH", "nodes/status"),  # After a write, the reference would wait for its watch.
+        node("b", podCIDR="10.0.2.0/24"),
+        Wait(10),
+        cloud_has("another leader creates a route", routes=(Route("10.0.1.0/24", "a", "a"), Route("10.0.2.0/24", "b", "b"))),
+        Wait(20),
+        delete(NODES, "a"),
+        Converge(20),
+    ]
+    fixed = Script([cloud.routes_stay], [], actions, cloud_controllers=partial(_make_route_controllers, bugs=NO_BUGS))
+    return fixed.as_released([cloud.routes_stay], cloud_controllers=_make_route_controllers)
+
+
 def joining_instances() -> Script:
     """Nodes with a user's taint and label join while the cloud refuses or lacks their instances. Then instances stop and go."""
     user_taint = {"key": "example.com/dedicated", "effect": "NoSchedule"}
@@ -381,5 +398,5 @@ def stranded_disks() -> Script:
 
 SCRIPTS = (
     *(balancers, slow_balancers, late_balancers, routes, instances, disks, provisioning),
-    *(refused_balancers, refused_routes, joining_instances, stranded_disks),
+    *(refused_balancers, refused_routes, unobserved_node, joining_instances, stranded_disks),
 )

@@ -199,12 +199,13 @@ def namespaces() -> Script:
     return fixed.as_released([ownership.remaining_objects_shown], controllers=[namespace_controller(AS_RELEASED), *others])
 
 
+def _create_token(name: str, account: str) -> Send:
+    metadata = {"annotations": {"kubernetes.io/service-account.name": account}}
+    return create(SECRETS, name, metadata=metadata, type="kubernetes.io/service-account-token")
+
+
 def accounts() -> Script:
     """Service accounts come and go with their tokens, and roles join and leave an aggregated one."""
-
-    def token(name: str, account: str) -> Send:
-        metadata = {"annotations": {"kubernetes.io/service-account.name": account}}
-        return create(SECRETS, name, metadata=metadata, type="kubernetes.io/service-account-token")
 
     def role(name: str, labels: Object) -> Send:
         return create(
@@ -214,15 +215,32 @@ def accounts() -> Script:
     bot = create(SERVICE_ACCOUNTS, "bot")
     setup = (
         ACCOUNT,
-        token("kept", "default"),
+        _create_token("kept", "default"),
         create(CLUSTER_ROLES, "all", aggregationRule={"clusterRoleSelectors": [{"matchLabels": WEB}]}),
     )
     actions = [
-        *(together(bot, token("first", "bot")), together(delete(SERVICE_ACCOUNTS, "bot"), bot, token("second", "bot"))),
+        *(
+            together(bot, _create_token("first", "bot")),
+            together(delete(SERVICE_ACCOUNTS, "bot"), bot, _create_token("second", "bot")),
+        ),
         *(together(role("pods", WEB), role("nodes", WEB), role("secrets", {})), delete(CLUSTER_ROLES, "nodes"), Converge(1)),
     ]
     rules = ownership.tokens_stay, ownership.roles_aggregate_what_they_select
     return Script(rules, setup, actions, [tokens(OPTIONS, AS_RELEASED), ROLE_AGGREGATION])
+
+
+def default_account() -> Script:
+    """A Secret is observed before its account, another one has no account, and the default account is deleted."""
+    actions = [
+        Delay(["serviceaccounts"]),
+        together(create(SERVICE_ACCOUNTS, "bot"), _create_token("early", "bot")),
+        Converge(1),
+        together(delete(SECRETS, "early"), _create_token("stray", "nobody")),
+        delete(SERVICE_ACCOUNTS, "default"),
+        Converge(1),
+    ]
+    setup = [_create_token("old", "default")]
+    return Script([ownership.tokens_stay], setup, actions, [SERVICE_ACCOUNT, tokens(OPTIONS, AS_RELEASED)])
 
 
 def collector_walk() -> Script:
@@ -359,5 +377,5 @@ def lookalikes() -> Script:
 
 SCRIPTS = (
     *(two_owners, propagation, strange_owners, deleted_workloads, reused_namespace),
-    *(namespaces, accounts, collector_walk, lingering_namespace, lookalikes, generations),
+    *(namespaces, accounts, default_account, collector_walk, lingering_namespace, lookalikes, generations),
 )

@@ -139,6 +139,24 @@ def endpoints() -> Script:
     )
 
 
+def unready_endpoints() -> Script:
+    """A Service starts to publish pods that are not ready. One of its pods fails, and then it selects others."""
+    service = create(SERVICES, "web", spec={"selector": WEB, "ports": [{"port": 80}]})
+    setup = [ACCOUNT, node("a"), service, create_pod_at("p", WEB, "10.0.0.1"), create_pod_at("q", WEB, "10.0.0.2")]
+    setup += [create_pod_at("db", {"app": "db"}, "10.0.0.3")]
+    actions = [
+        delete(PODS, "p"),
+        patch(SERVICES, "web", spec={"publishNotReadyAddresses": True}),
+        report("q", "False", "Failed"),
+        Converge(1),
+        patch(SERVICES, "web", spec={"selector": {"app": "db"}}),
+        Converge(1),
+    ]
+    return Script(
+        [readiness.endpoints_are_ready_pods], setup, actions, ENDPOINT_CONTROLLERS, disturbed=("services", "endpointslices")
+    )
+
+
 def lagging_budget() -> Script:
     """Pods of three workloads are evicted while the controller observes that late. Then a workload is replaced by a namesake."""
     workloads = {
@@ -206,4 +224,4 @@ def endpoint_walk() -> Script:
     return Script([what_is_foreign_stays, readiness.endpoints_are_ready_pods], setup, actions, ENDPOINT_CONTROLLERS)
 
 
-SCRIPTS = budget, budget_of_replicas, budget_of_deployment, endpoints, lagging_budget, endpoint_walk
+SCRIPTS = budget, budget_of_replicas, budget_of_deployment, endpoints, unready_endpoints, lagging_budget, endpoint_walk

@@ -150,6 +150,14 @@ def test_the_specification_rejects_the_mistake(rule: str, specification: str, re
             "cloud",
             "request_balancer.has_finalizer",
         ),
+        ("scripted-routes", row_of("routes_stay")[2:], "routes", "delete_route.is_for_pods"),
+        ("scripted-routes", row_of("available_networks_have_routes")[2:], "routes", "mark_available.has_routes"),
+        (
+            "scripted-unready-endpoints",
+            ("controllers/endpoint_slice.py", "(serving and not terminating)", "serving"),
+            "endpoints",
+            "listed_ready",
+        ),
         ("raft-clocks", ("raft/roles.py", "raft.election_elapsed = 0", "pass"), "lease_reads", "grant_vote.not_protected"),
         (
             "raft-read-lease",
@@ -164,6 +172,35 @@ def test_a_guard_rejects_the_mistake(
 ) -> None:
     plant(*mistake)
     assert reason in explore(scenario, (), Limits()).details["refines"][specification]["refused_by"]
+
+
+@pytest.mark.parametrize(
+    ("script", "mistake", "goal"),
+    [
+        (
+            "default-account",
+            ("controllers/service_account.py", "if is_active(", "if not is_active("),
+            "accounts.default_account_exists",
+        ),
+        (
+            "default-account",
+            ("controllers/tokens.py", 'if latest is None or latest["metadata"]["res', 'if latest or latest["metadata"]["res'),
+            "accounts.tokens_converge",
+        ),
+        ("routes", row_of("routes_lead_to_their_nodes")[2:], "routes.routes_converge"),
+        ("unready-endpoints", ("controllers/slices.py", "in pick(changed, len(changed))", "in ()"), "endpoints.slices_converge"),
+    ],
+)
+def test_a_controller_that_does_too_little_misses_its_goal(
+    script: str, mistake: Sequence[str], goal: str, plant: Plant, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    without_rules = SCRIPTS[script]()._replace(rules=[])
+    monkeypatch.setitem(SCRIPTS, script, lambda: without_rules)
+    scenario = load(f"scripted-{script}")
+    scenario.distinct = []
+    plant(*mistake)
+    result = explore_scenario(script, scenario, Limits())
+    assert (result.verdict, result.property) == (Verdict.VIOLATED, goal)
 
 
 def test_only_the_release_of_a_leader_that_still_works_is_rejected() -> None:

@@ -20,6 +20,7 @@ from tests.conformance.systems.kubernetes.simulation.seeds import run
 
 QUICK = "renewals_not_observed", "failed_creations_stay_counted"
 EXPLORED = {
+    "ended_pods_published": "controller-ended-endpoint",
     "evicted_pods_healthy": "controller-allowance-restored",
     "old_pods_not_awaited": "controller-early-recreation",
     "unavailable_rounded_up": "controller-only-pod-deleted",

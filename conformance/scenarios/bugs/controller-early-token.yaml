@@ -1,0 +1,9 @@
+# A Secret for a token is observed before its account, and is deleted without a lookup.
+system: scripted
+options: {script: default-account}
+bugs: [unseen_accounts_missing]
+expected: violated
+property: tokens_stay
+distinct:
+  - {size: {}, states: 5}
+bug: {refused_by: {accounts: look_up.not_found}}

@@ -1,0 +1,9 @@
+# A pod has failed, and its Service goes on publishing its address.
+system: scripted
+options: {script: unready-endpoints}
+bugs: [ended_pods_published]
+expected: violated
+property: endpoints_are_ready_pods
+distinct:
+  - {size: {}, states: 14}
+bug: {refused_by: {endpoints: publish.has_not_ended}}
