@@ -120,7 +120,17 @@ def _find_latest_revisions(workload: Object, history: History) -> set[str]:
 
 def _parse_ordinal(pod: Object) -> int:
     suffix = name(pod).rpartition("-")[2]
-    return int(suffix) if suffix.isdecimal() else -1
+    return int(suffix) if suffix.isdecimal() and int(suffix) < 2**31 else -1
+
+
+def list_stateful_sets(history: History) -> list[tuple[Object, list[Object]]]:
+    """Return each StatefulSet with its pods that have an ordinal, unless two share one, as `web-1` and `web-01` do."""
+    pairs = []
+    for stateful_set, pods in list_workloads(history, "statefulsets"):
+        numbered = [pod for pod in pods if _parse_ordinal(pod) >= 0]
+        if len({*map(_parse_ordinal, numbered)}) == len(numbered):
+            pairs.append((stateful_set, numbered))
+    return pairs
 
 
 def _get_desired_ordinals(stateful_set: Object) -> range:
@@ -375,7 +385,7 @@ def claims_are_retained(write: Write, history: History) -> Check:
 
 def _find_settled_sets(history: History) -> list[tuple[Object, list[Object]]]:
     """Return the StatefulSets whose pods are all available, each with its pods."""
-    pairs = list_workloads(history, "statefulsets")
+    pairs = list_stateful_sets(history)
     now = history.now - history.skew_s
     return [(stateful_set, pods) for stateful_set, pods in pairs if all(is_available(pod, stateful_set, now) for pod in pods)]
 
@@ -437,7 +447,7 @@ def broken_ordinals_are_repaired(history: History) -> Check:
                 )
         return True
 
-    return each_of(check(*pair) for pair in list_workloads(history, "statefulsets"))
+    return each_of(check(*pair) for pair in list_stateful_sets(history))
 
 
 @converged("statefulsets", "pods", CLAIMS, source=RETENTION)
@@ -691,6 +701,7 @@ def daemons_are_where_they_belong(history: History) -> Check:
         pods = [*filter(is_active, history.objects.list_controlled("pods", uid(daemon_set)))]
         # The controller looks only at nodes that exist. Pods that are bound to others wait for the pod garbage collector.
         pods = [pod for pod in pods if not node_of(pod) or history.objects.get("nodes", node_of(pod), "")]
+        pods = [*filter(get_target_node, pods)]  # It ignores an adopted pod that names no node (getNodesToDaemonPods).
         if misplaced := [name(pod) for pod in pods if not _may_stay(pod, daemon_set, history.objects)]:
             return Mismatch("pods only on nodes that suit it", ", ".join(misplaced), daemon_set, code="misplaced")
         # A node has one slot, or with maxSurge one for each revision.
@@ -718,6 +729,9 @@ def daemons_are_replaced(history: History) -> Check:
             return True
         latest = _find_latest_revisions(daemon_set, history)
         old = [pod for pod in pods if get_revision(pod) not in latest]
+        # The generation of the template also marks a pod as updated (IsPodUpdated).
+        generation = at(daemon_set, "metadata", "annotations", "deprecated.daemonset.template.generation")
+        old = [pod for pod in old if labels(pod).get("pod-template-generation", "") != generation]
         return expect(
             not old, "no pod of an old revision", ", ".join(map(name, old)), daemon_set, code="old-revision", related=old
         )

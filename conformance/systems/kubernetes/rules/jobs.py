@@ -29,6 +29,7 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import (
     items,
     name,
     namespace,
+    owners,
     parse_epoch_seconds,
     uid,
 )
@@ -355,11 +356,12 @@ def running_pods_of_jobs_stay(write: Write, history: History) -> Check:
         uid(pod): pod for pod in history.list_controlled_versions("pods", owner) if is_active(pod) and uid(pod) not in deleted
     }
     index = _read_number(write.value, INDEX)
+    lacks_index = not (at(write.value, "metadata", "annotations", INDEX) or "").isdecimal()
     for job in versions:
         progress = _compute_most_progress(history, job, without=write.new)
         completions = job["spec"].get("completions", inf)
         is_spare = _is_indexed(job) and (
-            index >= completions or any(_read_number(pod, INDEX) == index for pod in remaining.values())
+            lacks_index or index >= completions or any(_read_number(pod, INDEX) == index for pod in remaining.values())
         )
         is_surplus = len(remaining) >= min(job["spec"].get("parallelism", 1), completions - progress.succeeded)
         if (is_untracked and (is_spare or is_surplus)) or progress.find_ends(history.now + history.skew_s):
@@ -445,6 +447,8 @@ def jobs_report_their_pods(history: History) -> Iterator[Check]:
         )
 
     for pod in history.objects.all("pods"):
+        if any(owner.get("controller") and owner["kind"] != "Job" for owner in owners(pod)):
+            continue  # The finalizer is left to that controller (handleSingleOrphanPod).
         has_lost_job = is_deleted(pod) and history.objects.get_by_uid("jobs", controller(pod)) is None
         if TRACKING in finalizers(pod) and (has_lost_job or not controller(pod)):
             yield Mismatch("no tracking finalizer without a Job", "one", pod, code="finalizer-without-job")

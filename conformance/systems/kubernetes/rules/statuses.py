@@ -101,7 +101,7 @@ def stateful_sets_report_their_pods(history: History) -> Check:
             results.append(_check_current_revision(stateful_set))
         return each_of(results)
 
-    return each_of(check(*pair) for pair in replicas.list_workloads(history, "statefulsets"))
+    return each_of(check(*pair) for pair in identities.list_stateful_sets(history))
 
 
 @on("statefulsets", by=identities.STATEFUL_SET_CONTROLLER, when=UPDATES, needs=CONFORM, source=identities.PAGE)
