@@ -30,9 +30,10 @@ from kubeproof.impl.client.view import Key, View, by_node, key_of
 from kubeproof.impl.controllers.adoption import candidates, claim, claimer_keys, labels_of
 from kubeproof.impl.controllers.batches import create_slowly
 from kubeproof.impl.controllers.daemon_pods import Fit, Placement, by_target, is_updated, new_pod
+from kubeproof.impl.controllers.daemon_revisions import repair_history
 from kubeproof.impl.controllers.daemon_update import Changes, Daemons, replace_outdated, surge_of
 from kubeproof.impl.controllers.pods import available_in_s, is_deleted, is_ready, phase
-from kubeproof.impl.controllers.revisions import REVISION_LABEL, forget, history_of, latest_revision
+from kubeproof.impl.controllers.revisions import REVISION_LABEL, forget, latest_revision
 from kubeproof.impl.controllers.statuses import force_status
 from kubeproof.impl.controllers.template_hash import Hashed, TemplateHash, keep, template_hash
 from kubeproof.impl.controllers.ties import Pick, first
@@ -78,13 +79,13 @@ def _reconcile(
     daemon_set = view.get(DAEMON_SETS, key)
     if daemon_set is None or is_deleted(daemon_set):
         return None
-    history = yield from history_of(view, daemon_set, DAEMON_SETS)
+    history = yield from repair_history(view, daemon_set, pick)
     new_hash = partial(hasher, hashed(daemon_set["spec"]["template"]), daemon_set["status"].get("collisionCount"))
     latest = yield from latest_revision(daemon_set, history, REVISION_LABEL, new_hash)
     if latest is None:
         yield from _count_collision(daemon_set)
         return Next(memory, has_failed=True)
-    hash_ = latest["metadata"]["labels"][REVISION_LABEL]
+    hash_ = labels_of(latest).get(REVISION_LABEL, "")
     found = yield from claim(view.release, daemon_set, DAEMON_SETS, PODS, candidates(view, PODS, daemon_set))
     placement = Placement(daemon_set)
     fits = {node["metadata"]["name"]: placement.fit(node) for node in view.all(NODES)}

@@ -40,6 +40,7 @@ def by_loss(pods: Iterable[Object], neighbours: Iterable[Object], now: float) ->
             _compare_state(one, other)
             or _cost(one) - _cost(other)
             or crowds[other["spec"].get("nodeName", "")] - crowds[one["spec"].get("nodeName", "")]
+            or _has_ready_time(one) - _has_ready_time(other)
             or _compare_age(one, other, ready_since(one), ready_since(other), now)
             or _restarts(other) - _restarts(one)
             or _compare_age(one, other, _created(one), _created(other), now)
@@ -65,13 +66,18 @@ def by_progress(pods: Iterable[Object]) -> list[Object]:
     """The pods of a Job, those first that have done the least. Neither costs nor nodes count, and ages are compared exactly."""
 
     def rank(pod: Object) -> tuple[object, ...]:
-        return *_state(pod), -(ready_since(pod) or 0), -_restarts(pod), -_created(pod)
+        return *_state(pod), _has_ready_time(pod), -(ready_since(pod) or 0), -_restarts(pod), -_created(pod)
 
     return sorted(pods, key=rank)
 
 
 def _state(pod: Object) -> tuple[bool, int, bool]:
     return bool(pod["spec"].get("nodeName")), PHASES.index(phase(pod)) if phase(pod) in PHASES else 0, is_ready(pod)
+
+
+def _has_ready_time(pod: Object) -> bool:
+    """Whether a pod says since when it is ready. One that does not counts as the most recent (afterOrZero)."""
+    return bool(ready_since(pod))
 
 
 def _compare_state(one: Object, other: Object) -> int:

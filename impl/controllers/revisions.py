@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable, Generator, Iterable, Sequence
 
 from kubeproof.impl.apiserver.messages import Request, Response
+from kubeproof.impl.apiserver.registry import pod_template
+from kubeproof.impl.apiserver.schema import NotDecodable, decode, encode
 from kubeproof.impl.client.controller import Failed, sent
 from kubeproof.impl.client.requests import (
     CONTROLLER_REVISIONS,
@@ -42,6 +44,19 @@ def data_of(owner: Object) -> Object:
 def template_in(revision: Object) -> Object:
     """The template that a revision keeps."""
     return {name: each for name, each in revision["data"]["spec"]["template"].items() if name != "$patch"}
+
+
+def decode_revision(revision: Object) -> Object:
+    """Return the revision of a StatefulSet with its template decoded and defaulted, if that is possible (ApplyRevision).
+
+    An older release has written it without later defaults, and up to 1.33 with `creationTimestamp: null`.
+    """
+    try:
+        value, _ = decode(revision["data"], "apps/v1", "StatefulSet")
+    except NotDecodable:
+        return revision
+    pod_template.default(value["spec"]["template"])
+    return revision | {"data": data_of(encode(value | {"apiVersion": "apps/v1", "kind": "StatefulSet"}))}
 
 
 def latest_revision(

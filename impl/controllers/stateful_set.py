@@ -14,7 +14,7 @@ at once, in the releases that have that field (impl/release.py).
 from __future__ import annotations
 
 import re
-from collections.abc import Generator
+from collections.abc import Collection, Generator
 from functools import partial
 from typing import NamedTuple
 
@@ -37,13 +37,23 @@ from kubeproof.impl.controllers.bugs import Bugs
 from kubeproof.impl.controllers.fixes import NO_FIXES, Fixes
 from kubeproof.impl.controllers.limits import pods_of_limit
 from kubeproof.impl.controllers.pods import available_in_s, has_ended, is_available, is_deleted, is_ready, phase, pod_of
-from kubeproof.impl.controllers.revisions import REVISION_LABEL, data_of, forget, history_of, latest_revision, template_in
+from kubeproof.impl.controllers.revisions import (
+    REVISION_LABEL,
+    data_of,
+    decode_revision,
+    forget,
+    history_of,
+    latest_revision,
+    template_in,
+)
 from kubeproof.impl.controllers.template_hash import Hashed, keep, revision_hash
 from kubeproof.impl.controllers.volume_claims import belong_to_former_pod, claim_names, create_claims, own_claims, with_claims
 from kubeproof.impl.release import Behaviour, Release
 
 HASH_LABEL = "controller.kubernetes.io/hash"
 NAME_LABEL, ORDINAL_LABEL = "statefulset.kubernetes.io/pod-name", "apps.kubernetes.io/pod-index"
+NO_ORDINAL = -1
+ORDINAL_MAX = 2**31 - 1
 COMPARED = (
     "replicas",
     "currentReplicas",
@@ -101,27 +111,30 @@ class Situation(NamedTuple):
         return phase(pod) == "Running" and is_available(pod, self.stateful_set["spec"].get("minReadySeconds", 0), self.now)
 
 
-def stateful_set(bugs: Bugs, fixes: Fixes = NO_FIXES, hashed: Hashed = keep) -> Controller:
-    """The controller for all StatefulSets."""
+def stateful_set(bugs: Bugs, fixes: Fixes = NO_FIXES, hashed: Hashed = keep, *, is_semantic: bool = True) -> Controller:
+    """The controller for all StatefulSets. `is_semantic` is the feature gate StatefulSetSemanticRevisionComparison."""
     watches = (
         Watched(STATEFUL_SETS),
         Watched(PODS, claimer_keys("StatefulSet", STATEFUL_SETS)),
         Watched(CONTROLLER_REVISIONS, no_keys),
         Watched(PERSISTENT_VOLUME_CLAIMS, no_keys),
     )
-    reconcile = partial(_reconcile, bugs, fixes, hashed)
+    reconcile = partial(_reconcile, bugs, fixes, hashed, is_semantic=is_semantic)
     consistent_in = (STATEFUL_SETS, PODS, PERSISTENT_VOLUME_CLAIMS)
     return fixes.apply(Controller("statefulset-controller", watches, reconcile, expects=(), consistent_in=consistent_in))
 
 
-def _reconcile(bugs: Bugs, fixes: Fixes, hashed: Hashed, view: View, _memory: None, key: Key, now: float) -> Step:
+def _reconcile(
+    bugs: Bugs, fixes: Fixes, hashed: Hashed, view: View, _memory: None, key: Key, now: float, *, is_semantic: bool
+) -> Step:
     stateful_set = view.get(STATEFUL_SETS, key)
     if stateful_set is None:
         return None
     history = yield from history_of(view, stateful_set, STATEFUL_SETS)
     found = yield from claim(view.release, stateful_set, STATEFUL_SETS, PODS, candidates(view, PODS, stateful_set), _is_member)
     pods = {ordinal_of(pod): pod for pod in found}
-    latest, collisions = yield from _find_latest(stateful_set, history, hashed)
+    pods.pop(NO_ORDINAL, None)
+    latest, collisions = yield from _find_latest(stateful_set, history, hashed, is_semantic=is_semantic)
     name = stateful_set["status"].get("currentRevision")
     current = next((each for each in history if each["metadata"]["name"] == name), latest)
     situation = Situation(stateful_set, current, latest, pods, now, view.release)
@@ -132,7 +145,9 @@ def _reconcile(bugs: Bugs, fixes: Fixes, hashed: Hashed, view: View, _memory: No
             replaced = yield from _advance(bugs, fixes, view, situation)
         except Failed:
             has_failed = True
-    status = _status(situation, replaced) | {"collisionCount": collisions}
+    # Only a StatefulSet that is being deleted counts the pods without an ordinal (updateStatefulSet).
+    counted = found if is_deleted(stateful_set) else pods.values()
+    status = _status(situation, counted, replaced) | {"collisionCount": collisions}
     if _is_inconsistent(stateful_set["status"], status):
         response = yield from _write_status(view, stateful_set, status)
         has_failed |= response.code >= 400
@@ -155,12 +170,18 @@ def _write_status(view: View, stateful_set: Object, status: Object) -> Generator
         stateful_set = cached
 
 
-def _find_latest(stateful_set: Object, history: list[Object], hashed: Hashed) -> Generator[Request, Response, tuple[Object, int]]:
+def _find_latest(
+    stateful_set: Object, history: list[Object], hashed: Hashed, *, is_semantic: bool
+) -> Generator[Request, Response, tuple[Object, int]]:
     """Return the revision of the template, and the collision count that gives it a free name (CreateControllerRevision)."""
     collisions = stateful_set["status"].get("collisionCount", 0)
+    data = data_of(stateful_set)
+    is_new = all(revision["data"] != data for revision in reversed(history))
+    if is_semantic and is_new and history and (last := decode_revision(history[-1]))["data"] == data:
+        return last, collisions  # setMatchesLatestExistingRevision
     first_hash = ""
     while True:
-        new_hash = partial(revision_hash, hashed(data_of(stateful_set)), collisions)
+        new_hash = partial(revision_hash, hashed(data), collisions)
         if latest := (yield from latest_revision(stateful_set, history, HASH_LABEL, new_hash, first_hash)):
             return latest, collisions
         first_hash = first_hash or new_hash()
@@ -277,7 +298,7 @@ def _new_pod(situation: Situation, ordinal: int) -> Object:
     # Without rollingUpdate, Kubernetes goes by the status (pkg/controller/statefulset, newVersionedStatefulSetPod).
     partition = (strategy.get("rollingUpdate") or {}).get("partition", stateful_set["status"].get("currentReplicas", 0))
     is_old = strategy["type"] == "RollingUpdate" and ordinal in situation.ordinals[:partition]
-    revision = situation.current if is_old else situation.latest
+    revision = decode_revision(situation.current) if is_old else situation.latest
     pod = pod_of(template_in(revision), stateful_set)
     name = f"{stateful_set['metadata']['name']}-{ordinal}"
     labels = labels_of(pod) | _identity(stateful_set, ordinal) | {REVISION_LABEL: revision["metadata"]["name"]}
@@ -289,23 +310,27 @@ def _new_pod(situation: Situation, ordinal: int) -> Object:
 def _restore_identity(view: View, stateful_set: Object, ordinal: int, pod: Object) -> Work:
     """Give a pod the labels of its name, and its claims their owner. The API server rejects a change of its volumes.
 
-    UpdateStatefulPod also writes the pod if only a claim was wrong.
+    UpdateStatefulPod also writes the pod if only a claim was wrong. It writes a pod `web-01` as `web-1`, which always fails.
     """
     volumes = {each["name"]: each.get("persistentVolumeClaim", {}).get("claimName") for each in pod["spec"].get("volumes") or ()}
     has_claims = claim_names(stateful_set, ordinal).items() <= volumes.items()
     if not has_claims:
         yield from create_claims(view, stateful_set, ordinal)
     has_changed = yield from own_claims(view, stateful_set, ordinal, pod, is_surplus=False)
-    is_intact = labels_of(pod).get(NAME_LABEL) == pod["metadata"]["name"] and has_claims
+    identity = _identity(stateful_set, ordinal)
+    metadata = pod["metadata"]
+    has_identity = labels_of(pod).get(NAME_LABEL) == metadata["name"] == identity[NAME_LABEL]
+    is_intact = has_identity and has_claims
     if is_intact and not has_changed:
         return
-    metadata = pod["metadata"] | {"labels": labels_of(pod) | _identity(stateful_set, ordinal)}
+    if not has_identity:
+        metadata = metadata | {"name": identity[NAME_LABEL], "labels": labels_of(pod) | identity}
     changed = {
         **pod,
         "metadata": metadata,
         "spec": pod["spec"] if has_claims else with_claims(pod["spec"], stateful_set, ordinal),
     }
-    response = yield replace(PODS.path(*key_of(pod)), changed)
+    response = yield replace(PODS.path(*key_of(changed)), changed)
     # The update of a pod that was just adopted conflicts. Its retry finds nothing left to do.
     is_harmless = response.code == 409 and is_intact and view.release.has(Behaviour.ADOPTED_AS_CACHED)
     if response.code >= 400 and not is_harmless:
@@ -317,22 +342,23 @@ def _identity(stateful_set: Object, ordinal: int) -> dict[str, str]:
 
 
 def ordinal_of(pod: Object) -> int:
-    """The number at the end of a pod's name, -1 if there is none."""
+    """The number at the end of a pod's name, or NO_ORDINAL if there is none that fits 32 bits (getParentNameAndOrdinal)."""
     found = re.fullmatch(r".*-([0-9]+)", pod["metadata"]["name"])
-    return int(found[1]) if found else -1
+    return int(found[1]) if found and int(found[1]) <= ORDINAL_MAX else NO_ORDINAL
 
 
 def _is_member(stateful_set: Object, pod: Object) -> bool:
     """Whether a pod matches the selector and has a name of the StatefulSet."""
-    return selects(stateful_set, pod) and pod["metadata"]["name"] == f"{stateful_set['metadata']['name']}-{ordinal_of(pod)}"
+    parent, _, number = pod["metadata"]["name"].rpartition("-")
+    return selects(stateful_set, pod) and parent == stateful_set["metadata"]["name"] and number.isdecimal()
 
 
-def _status(situation: Situation, replaced: int) -> Object:
+def _status(situation: Situation, pods: Collection[Object], replaced: int) -> Object:
     """Terminating pods count as replicas, but no longer for a revision.
 
     The pods that this step has `replaced` are subtracted from the current revision, whichever they had (updateStatefulSet).
     """
-    stateful_set, pods = situation.stateful_set, situation.pods.values()
+    stateful_set = situation.stateful_set
     current, latest = situation.current["metadata"]["name"], situation.latest["metadata"]["name"]
     revisions = [labels_of(pod).get(REVISION_LABEL) for pod in pods if not is_deleted(pod)]
     ready = sum(phase(pod) == "Running" and is_ready(pod) for pod in pods)

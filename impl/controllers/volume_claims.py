@@ -10,6 +10,7 @@ from kubeproof.impl.client.requests import PERSISTENT_VOLUME_CLAIMS, Object, cre
 from kubeproof.impl.client.view import View, key_of
 from kubeproof.impl.controllers.pods import is_deleted, reference_to
 
+API_VERSIONS = {"Pod": "v1", "StatefulSet": "apps/v1"}
 ALSO_COPIED = ("generateName", "finalizers", "ownerReferences")
 """A claim is a copy of its whole template, unlike a pod (getPersistentVolumeClaims)."""
 
@@ -90,13 +91,15 @@ def _with_owner(claim: Object, stateful_set: Object, pod: Object, owner: Object 
         elif same["metadata"]["uid"] != each["uid"]:
             return claim
     wanted = [reference_to(owner)] if owner and not any(each.get("controller") for each in others) else []
-    if others + wanted == references:
+    # Neither the order of the references nor blockOwnerDeletion matters (isClaimOwnerUpToDate).
+    present = [(each["uid"], each.get("controller")) for each in references if each not in others]
+    if present == [(each["uid"], True) for each in wanted]:
         return claim
     return claim | {"metadata": claim["metadata"] | {"ownerReferences": others + wanted}}
 
 
 def _names(reference: Object, kind: str, name: str) -> bool:
-    return (reference["kind"], reference["name"]) == (kind, name)
+    return (reference["apiVersion"], reference["kind"], reference["name"]) == (API_VERSIONS[kind], kind, name)
 
 
 def _claims(view: View, stateful_set: Object, ordinal: int) -> list[Object]:

@@ -34,6 +34,7 @@ from kubeproof.impl.client.requests import (
     Object,
 )
 from kubeproof.impl.client.view import Key, by_controller, key_of
+from kubeproof.impl.controllers import adoption
 from kubeproof.impl.controllers.bugs import AS_RELEASED
 from kubeproof.impl.controllers.daemon_pods import target_of
 from kubeproof.impl.controllers.daemon_set import DAEMON_SET, DELAY_MAX_S, Memory, Stage, daemon_set
@@ -49,6 +50,8 @@ from kubeproof.impl.controllers.stateful_set import stateful_set
 from kubeproof.impl.controllers.template_hash import template_hash
 
 STATEFUL_SET = stateful_set(AS_RELEASED)
+UNCOUNTED_MAX = 500
+"""A sync of a Job counts so many pods at most (MaxUncountedPods)."""
 MANY_FAILURES = 7
 """So many give a Job its longest backoff. No log shows how many the controller remembers."""
 
@@ -63,12 +66,19 @@ class State(Enum):
     """It delays new pods because earlier ones have failed."""
 
 
+def _list_first_sync(attempt: Attempt) -> list[Call]:
+    """Return the logged writes before the next one of the status, which ends a sync."""
+    return [*takewhile(lambda call: call.subresource != "status", attempt.calls)]
+
+
 def _pick_logged(attempt: Attempt, candidates: Sequence[Any], count: int) -> Sequence[Any]:
-    """Of equally good pods or names of nodes, take those that the logged sync has deleted or has created pods for."""
+    """Of equally good objects or names of nodes, take those that the logged sync has deleted or has created pods for."""
     ranks: dict[str, int] = {}
-    for call in takewhile(lambda call: call.subresource != "status", attempt.calls):
+    for call in _list_first_sync(attempt):
         if call.resource == PODS and not call.subresource:
             ranks.setdefault(target_of(call.body) if call.method == "POST" else call.key.name, len(ranks))
+        elif call.resource == CONTROLLER_REVISIONS and call.method == "DELETE":
+            ranks.setdefault(call.key.name, len(ranks))
 
     def rank(candidate: str | Object) -> int:
         return ranks.get(candidate if isinstance(candidate, str) else candidate["metadata"]["name"], len(ranks))
@@ -132,6 +142,17 @@ def _start_deployment(attempt: Attempt) -> Steps:
     return attempt.reconcile(deployment_controller(hasher=partial(_read_hash, attempt)))
 
 
+def _start_stateful_set(attempt: Attempt) -> Steps:
+    if owner := attempt.view.get(STATEFUL_SETS, attempt.key):
+        names = [pod["metadata"]["name"].rpartition("-") for pod in adoption.candidates(attempt.view, PODS, owner)]
+        ordinals = [number.lstrip("0") for parent, _, number in names if parent == attempt.key.name]
+        if len(ordinals) > len({*ordinals}):
+            attempt.view.note_lack("the reference does not model a StatefulSet with two pods of the same ordinal")
+    # The first patch releases of 1.34 still create a revision if the latest one differs only in its encoding.
+    creates_revision = any(call.method == "POST" and call.resource == CONTROLLER_REVISIONS for call in _list_first_sync(attempt))
+    return attempt.reconcile(stateful_set(AS_RELEASED, is_semantic=False) if creates_revision else STATEFUL_SET)
+
+
 def _start_daemon_set(attempt: Attempt) -> Steps:
     controller = daemon_set(partial(_pick_logged, attempt), hasher=partial(_read_hash, attempt), stage=attempt.variant)
     return attempt.reconcile(controller, _recall_backoffs(attempt))
@@ -146,9 +167,7 @@ def _recall_backoffs(attempt: Attempt) -> Memory | None:
     failed = [pod for pod in attempt.view.select(PODS, by_controller, uid) if phase(pod) == "Failed"]
     if not failed or not (attempt.calls or _has_replaced_failure(attempt, uid)):
         return None
-    deleted = {
-        call.key for call in takewhile(lambda call: call.subresource != "status", attempt.calls) if call.method == "DELETE"
-    }
+    deleted = {call.key for call in _list_first_sync(attempt) if call.method == "DELETE"}
     nodes = {*map(target_of, failed)} - {target_of(pod) for pod in failed if key_of(pod) in deleted}
     backoffs = [NodeBackoff(node, attempt.now, DELAY_MAX_S) for node in sorted(nodes)]
     return Memory(owner["metadata"]["generation"], tuple(backoffs))
@@ -167,12 +186,24 @@ def _has_replaced_failure(attempt: Attempt, uid: str) -> bool:
 
 def _start_job(attempt: Attempt) -> Steps:
     state = attempt.variant
+    if isinstance(attempt.key, Key) and _has_several_batches(attempt):
+        attempt.view.note_lack("the reference does not model a Job that counts its pods in batches")
     if not attempt.calls and (job := attempt.view.get(JOBS, attempt.key)) and job["status"].get("failed"):
         state = State.BACKING_OFF  # That takes up to ten minutes, so no pod is overdue.
     patched = {call.key for call in attempt.earlier if call.method == "PATCH" and call.is_accepted and _untracks(call)}
     untracked = frozenset(patched - {call.key for call in attempt.calls if call.method == "PATCH"})
     controller = job_controller(partial(_pick_logged, attempt), Expectations(state is State.EXPECTING, untracked))
     return attempt.reconcile(controller, Backoff(MANY_FAILURES, attempt.now) if state is State.BACKING_OFF else None)
+
+
+def _has_several_batches(attempt: Attempt) -> bool:
+    job = attempt.view.get(JOBS, attempt.key)
+    pods = attempt.view.select(PODS, by_controller, job["metadata"]["uid"]) if job else []
+    if len(pods) < UNCOUNTED_MAX:
+        return False
+    # The pods of a Job that fails count as failed while they are deleted.
+    deletions = sum(call.method == "DELETE" for call in _list_first_sync(attempt))
+    return deletions + sum(is_tracked(pod) and (has_ended(pod) or is_deleted(pod)) for pod in pods) >= UNCOUNTED_MAX
 
 
 def _untracks(patch: Call) -> bool:
@@ -187,6 +218,9 @@ def _find_job_keys(call: Call, store: Store) -> Iterator[Hashable]:
 
 def _find_stateful_set_keys(call: Call, store: Store) -> Iterator[Key]:
     yield from find_owner_keys("StatefulSet", call, store)
+    if call.resource == PODS and call.method == "PUT":
+        # The update of a pod `web-01` goes to `web-1`, which need not exist.
+        yield Key(call.key.namespace, call.key.name.rpartition("-")[0])
     if call.resource == PERSISTENT_VOLUME_CLAIMS:
         # A claim is called TEMPLATE-SET-ORDINAL, and both names may have hyphens.
         claim = call.key.name or at(call.body, "metadata", "name") or ""  # Only its body names one that was rejected.
@@ -216,7 +250,7 @@ OF_WORKLOADS = (
     ),
     Subject(
         STATEFUL_SET.name,
-        lambda attempt: attempt.reconcile(STATEFUL_SET),
+        _start_stateful_set,
         _find_stateful_set_keys,
         rereads=(STATEFUL_SETS, PERSISTENT_VOLUME_CLAIMS),
         digests={PERSISTENT_VOLUME_CLAIMS: lambda claim: (claim["metadata"].get("ownerReferences"), is_deleted(claim))},

@@ -88,6 +88,7 @@ def adoptions() -> Script:
         "metadata": {"labels": WEB},
         "spec": {"containers": [{"name": "main", "image": "app:1"}], "restartPolicy": "Never"},
     }
+    other = {"containers": [{"name": "main", "image": "app:4"}], "nodeName": "a"}
     creations = {resource: workload(resource) for resource in (DEPLOYMENTS, DAEMON_SETS)}
     creations[STATEFUL_SETS] = workload(STATEFUL_SETS, podManagementPolicy="Parallel")
     creations[REPLICATION_CONTROLLERS] = workload(REPLICATION_CONTROLLERS, selector=WEB)
@@ -102,6 +103,11 @@ def adoptions() -> Script:
         if resource in (STATEFUL_SETS, DAEMON_SETS):
             actions += [Delay(["controllerrevisions"]), new_image(resource, "app:2"), Converge(1)]
             actions += [new_image(resource, "app:3"), new_image(resource, "app:2")]
+        if resource == DAEMON_SETS:
+            # It adopts a duplicate of its revision while its pod is outdated.
+            spec = {"updateStrategy": {"type": "OnDelete"}, "template": {"metadata": {"labels": WEB}, "spec": other}}
+            actions += [patch(resource, "web", spec=spec), workload(resource, "twin", **spec), Wait(2)]
+            actions += [delete(resource, "twin", propagationPolicy="Orphan"), Wait(2)]
         actions += [delete(resource, "web", propagationPolicy="Background"), Wait(2)]
     return Script((), [node("a")], actions, all_controllers())
 

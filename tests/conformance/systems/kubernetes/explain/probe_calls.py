@@ -1,0 +1,37 @@
+"""Stores the calls of a probe of benchmarks/upstream_coverage in probed/, and reads them.
+
+`python -m tests.conformance.systems.kubernetes.explain.probe_calls FILE/NAME...` records with Kubernetes 1.34 from the PATH.
+"""
+
+import gzip
+import sys
+from dataclasses import replace
+from pathlib import Path
+
+import msgspec
+
+from kubeproof.conformance.systems.kubernetes.explain.calls import Call
+from kubeproof.conformance.systems.kubernetes.explain.journal import list_calls
+
+FOLDER = Path(__file__).with_name("probed")
+
+
+def locate(name: str) -> Path:
+    return FOLDER / f"{name.replace('/', '.')}.json.gz"
+
+
+def read_calls(name: str) -> list[Call]:
+    return msgspec.json.decode(gzip.decompress(locate(name).read_bytes()), type=list[Call])
+
+
+def write_calls(name: str, calls: list[Call]) -> None:
+    kept = [replace(call, stalls=None) for call in calls if call.key.namespace == "default" or call.resource.plural == "nodes"]
+    locate(name).write_bytes(gzip.compress(msgspec.json.encode(kept), mtime=0))
+
+
+if __name__ == "__main__":
+    from benchmarks.upstream_coverage.plans import RELEASE, run_probe
+    from benchmarks.upstream_coverage.probes import load_probes, parse_probe
+
+    for probe in sys.argv[1:]:
+        write_calls(probe, list_calls(run_probe(parse_probe(probe, load_probes()[probe])).journal, RELEASE))
