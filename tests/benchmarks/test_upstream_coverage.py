@@ -1,0 +1,98 @@
+"""The accounting of benchmarks/upstream_coverage. Nothing here needs an instrumented program."""
+
+import shutil
+
+import pytest
+
+from benchmarks.upstream_coverage.counters import Case, Results
+from benchmarks.upstream_coverage.plans import list_differences, run_probe
+from benchmarks.upstream_coverage.probes import load_probes, parse_probe
+from benchmarks.upstream_coverage.reasons import RUN, Reason, Row, count_statements, find_tables, format_table, read_table
+from benchmarks.upstream_coverage.statements import list_blocks
+from kubeproof.conformance.conform.versions import read_minor
+
+SOURCE = """\
+func (c *Controller) sync() error {
+	logger.Info("syncing")
+	if err := c.list(); err != nil {
+		return err
+	}
+	return c.write()
+}
+"""
+PROFILE = """\
+mode: atomic
+k8s.io/widgets/sync.go:1.35,3.33 2 4
+k8s.io/widgets/sync.go:3.33,5.3 1 0
+k8s.io/widgets/sync.go:6.2,6.18 1 4
+k8s.io/widgets/metrics/metrics.go:1.1,2.1 9 1
+"""
+CASE = Case("probe/widget", list, "steps")
+
+
+@pytest.fixture
+def results(tmp_path):
+    results = Results(tmp_path / "results")
+    results.add(CASE, PROFILE)
+    return results
+
+
+@pytest.fixture
+def blocks(tmp_path, results):
+    module = tmp_path / "k8s.io" / "widgets@v0.34.3"
+    module.mkdir(parents=True)
+    (module / "sync.go").write_text(SOURCE)
+    return list_blocks("widgets", results.read_blocks([CASE]), tmp_path)
+
+
+@pytest.mark.parametrize(
+    ("lines", "reason", "expected"),
+    [
+        ("6", Reason.NO_WRITE, {RUN: 2, Reason.NO_WRITE: 1, Reason.NOT_REACHED: 1}),
+        ("3", Reason.NO_WRITE, {RUN: 2, Reason.NO_WRITE: 2}),
+        ("3", Reason.NOT_MODELLED, {RUN: 2, Reason.NO_WRITE: 1, Reason.NOT_MODELLED: 1}),
+        ("*", Reason.NO_WRITE, {Reason.NO_WRITE: 4}),
+    ],
+)
+def test_each_statement_is_counted_once(blocks, lines, reason, expected):
+    assert +count_statements(blocks, [Row("sync.go", "Controller.sync", lines, reason)]) == expected
+
+
+def test_a_table_loses_what_has_run_and_gains_what_has_not(blocks):
+    table = format_table(blocks, [Row("sync.go", "Controller.sync", "6", Reason.GATE)])
+    assert table.splitlines()[1:] == ["sync.go\tController.sync\t3\tnot reached"]
+
+
+def test_a_case_with_a_difference_does_not_count(tmp_path, results):
+    assert results.measure(CASE._replace(run=lambda: ["a write differs"]), tmp_path) == ["a write differs"]
+    assert not any(results.read_blocks([CASE]).values())
+
+
+def test_a_changed_case_does_not_count(results):
+    assert any(results.read_blocks([CASE]).values())
+    assert not any(results.read_blocks([CASE._replace(content="other steps")]).values())
+
+
+def test_whatever_leaves_the_denominator_has_a_note():
+    rows = [row for table in find_tables().values() for row in read_table(table)]
+    assert rows
+    assert [row for row in rows if row.reason in (Reason.NO_WRITE, Reason.GATE) and not row.note] == []
+
+
+@pytest.mark.long
+def test_all_probes_are_plans():
+    for name, document in load_probes().items():
+        assert parse_probe(name, document).plan.replaces
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "name",
+    ["statefulset/huge-ordinal", "daemonset/unlabelled-revision", "daemonset/placement", "job/indexes", "job/foreign-pods"],
+)
+def test_no_rule_accuses_the_release(name):
+    if not shutil.which("kube-controller-manager") or read_minor(("kube-controller-manager",)) != 34:
+        pytest.skip("needs kube-controller-manager 1.34")
+    record = run_probe(parse_probe(name, load_probes()[name]))
+    assert [finding.message for finding in record.rule_findings] == []
+    assert list_differences(record) == []
