@@ -1077,7 +1077,7 @@ watch.never(
 # ---- guards that are redundant for safety
 
 for guard, because in {
-    "restart.stored": "a member that has applied more has the same history",
+    "restart.stored": "a member that has applied more has the same history; only liveness needs it",
     "retry_victim.has_room": "a watcher with a full channel waits; an unbounded queue would be safe",
     "send_progress.has_room": "a watcher with a full channel waits; an unbounded queue would be safe",
     "cancel_compacted.has_room": "a watcher with a full channel waits; an unbounded queue would be safe",

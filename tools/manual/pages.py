@@ -25,6 +25,7 @@ from tools.manual import (
     language,
     operators,
     packages,
+    parts,
     python,
     raft,
     releases,
@@ -56,6 +57,7 @@ def _gap(gap: Gap) -> tuple[str, str, str]:
 
 
 TABLES: dict[str, dict[str, Callable[[], str]]] = {
+    "systems.md": {"parts": parts.render},
     "reference/kubernetes-logs.md": {
         "properties": partial(
             table,
