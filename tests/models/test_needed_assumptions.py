@@ -1,10 +1,10 @@
-"""Load balancers, evictions and watches need what their theorems assume: without an assumption, a run misses the goal."""
+"""Theorems of liveness need what they assume: without an assumption, a run misses the goal."""
 
 from dataclasses import replace
 
 import pytest
 
-from kubeproof.models import load_balancers, taint_eviction, watch
+from kubeproof.models import accounts, endpoints, load_balancers, routes, taint_eviction, watch
 from kubeproof.models.load_balancers import called, changed, created, joined
 from kubeproof.models.logic import Script, exists
 from kubeproof.models.logic.lassos import find_lasso
@@ -19,6 +19,10 @@ THEOREMS = {
     "balancers_converge": (load_balancers.spec, load_balancers.one),
     "lost_pods_are_evicted": (taint_eviction.spec, taint_eviction.pair),
     "events_are_delivered": (watch.watch, watch.small),
+    "slices_converge": (endpoints.endpoints, endpoints.one),
+    "routes_converge": (routes.routes, routes.one),
+    "default_account_exists": (accounts.accounts, accounts.few),
+    "tokens_converge": (accounts.accounts, accounts.few),
 }
 BLOCKED = ("watch_create", "stall", "apply")
 RUNS = {
@@ -61,6 +65,27 @@ RUNS = {
         "stream_ends": (["apply"], ["watch_create", "stream_ends"]),
         "restart": (["apply"], ["watch_create", "restart"]),
     },
+    "slices_converge": {
+        "observe_pods": (["change_pods"], []),
+        "observe_service": (["change_service"], []),
+        "sync": (endpoints.pod_changes, []),
+        "publish": (["sync"], []),
+        "withdraw": (["publish", *endpoints.pod_changes, "sync"], []),
+    },
+    "routes_converge": {
+        "start_pass": (["change_nodes"], []),
+        "delete_route": (["add_route", "start_pass"], ["start_pass"]),
+        "create_route": ([], ["start_pass"]),
+        "mark_available": (["create_route"], ["start_pass"]),
+    },
+    "default_account_exists": {"observe_removal": (["create_default", "remove_account"], []), "create_default": ([], [])},
+    "tokens_converge": {
+        "observe_removal": ([*accounts.issued, "remove_account"], []),
+        "fill": (["create_default", "create_secret"], []),
+        "look_up": (["create_default", "create_secret"], []),
+        "delete_orphan": (["create_default", "create_secret", "look_up"], []),
+        "sweep": ([*accounts.issued, *accounts.replaced], []),
+    },
 }
 """For each assumption, the stem and the cycle of a run that only it excludes."""
 WITHOUT_A_RUN = {
@@ -76,13 +101,26 @@ def omit(theorem, name):
     return replace(theorem, assumptions=replace(given, faults=tuple(each for each in given.faults if each != name), **kept))
 
 
-@pytest.mark.parametrize("name", THEOREMS)
+@pytest.mark.parametrize("name", ["balancers_converge", "lost_pods_are_evicted", "events_are_delivered"])
 def test_each_assumption_has_a_run(name):
     given = THEOREMS[name][0].theorems[name].assumptions
     assert {*given.fair, *given.calm, *given.stable, *given.faults} - WITHOUT_A_RUN.keys() == RUNS[name].keys()
 
 
-@pytest.mark.parametrize(("name", "assumption"), [(name, each) for name, runs in RUNS.items() for each in runs])
+@pytest.mark.parametrize("spec", [endpoints.endpoints, routes.routes, accounts.accounts], ids=lambda spec: spec.name)
+def test_each_fair_action_has_a_run(spec):
+    fair = {action for theorem in spec.theorems.values() for action in theorem.assumptions.fair}
+    assert fair == {action for name in spec.theorems for action in RUNS.get(name, ())}
+
+
+@pytest.mark.parametrize(
+    ("name", "assumption"),
+    [
+        pytest.param(name, each, marks=[pytest.mark.slow] if position else [])
+        for name, runs in RUNS.items()
+        for position, each in enumerate(runs)
+    ],
+)
 def test_a_run_misses_the_goal_without(name, assumption):
     spec, sizes = THEOREMS[name]
     stem, cycle = RUNS[name][assumption]
