@@ -8,6 +8,7 @@ import pytest
 from kubeproof.conformance import catalogue
 from kubeproof.conformance.scenarios.scenario import FULL, QUICK, list_shipped, load
 from kubeproof.conformance.systems.kubernetes.explain.subjects import SUBJECTS
+from kubeproof.conformance.systems.kubernetes.scripted.model import Executions
 from kubeproof.conformance.systems.kubernetes.scripted.scripts import SCRIPTS
 from kubeproof.impl.cloud import Cloud
 from kubeproof.impl.controllers import all_controllers
@@ -27,7 +28,7 @@ def list_names(controllers):
 
 @cache
 def list_crashed(name):
-    """Return the controllers that crash in a script, or the specifications that another scenario refines under a failover."""
+    """Return the controllers that write and crash in a script, or the specifications that another failover refines."""
     scenario = load(name)
     settings = scenario.size | scenario.options
     faults = settings.get("fault", "crash" if scenario.system == "failover" else "").split(",")
@@ -39,7 +40,8 @@ def list_crashed(name):
         return {*scenario.refines}
     script = SCRIPTS[settings["script"]]()
     controllers = [*script.controllers, *(script.cloud_controllers(Cloud()) if script.cloud_controllers else ())]
-    return list_names(controllers) or ({"kubelets"} if script.kubelets else set())
+    actors = {step.what.actor for step in Executions(script, frozenset(), 0).execute(()) if not isinstance(step.what, str)}
+    return list_names(each for each in controllers if each.name in actors) or ({"kubelets"} if script.kubelets else set())
 
 
 def test_each_specification_has_a_part():

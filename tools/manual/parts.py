@@ -17,7 +17,9 @@ class Missing(NamedTuple):
 
 NO_SPECIFICATION = Missing("It has no specification. [Rules](reference/properties.md#kubernetes) check its writes in scripts.")
 NO_THEOREM = Missing("Its specifications say which steps are allowed, and have no fairness that makes it take one.")
-NO_CRASH = Missing("No shipped scenario crashes it. `--set crashes=true` adds crashes to any scenario `scripted-...`.")
+NO_CRASH = Missing(
+    "No shipped scenario crashes it while it writes. `--set crashes=true` adds crashes to any scenario `scripted-...`."
+)
 NO_CONTAINERS = Missing("A real kubelet needs a container runtime, so no test runs one, and `check` does not explain its writes.")
 
 
@@ -51,7 +53,7 @@ PARTS = (
     Part("Raft", "raft", "raft membership reads lease_reads", "raft-crash", f"{REAL}raft/*", traces="raft"),
     Part("etcd's store", "store", "mvcc lease backup", "store-crash", f"{REAL}etcd/a*", traces="etcd"),
     Part("etcd's watches", "store", "watch", "watch-restart", f"{REAL}etcd/w*", traces="etcd"),
-    Part("API server", "apiserver", "api admission end_to_end", "failover-job", f"{REAL}apiserver/*"),
+    Part("API server, with its watch cache", "apiserver", "api admission end_to_end", "failover-job", f"{REAL}apiserver/*"),
     Part(
         "leader election",
         "election",
@@ -156,11 +158,13 @@ PARTS = (
         "EndpointSlices",
         "controllers/endpoint_slice.py",
         "endpoints",
-        NO_CRASH,
+        "scripted-unready-endpoints",
         f"{RECORDED}endpoints-*",
         "endpointslice-controller",
     ),
-    Part("Endpoints", "controllers/endpoints.py", "", NO_CRASH, f"{PLANS}endpoints.yaml", "endpoint-controller"),
+    Part(
+        "Endpoints", "controllers/endpoints.py", "", "scripted-unready-endpoints", f"{PLANS}endpoints.yaml", "endpoint-controller"
+    ),
     Part(
         "mirrored slices",
         "controllers/endpoint_slice_mirroring.py",
@@ -181,7 +185,7 @@ PARTS = (
         "volume protection",
         "controllers/volume_protection.py",
         "",
-        "scripted-two-claims",
+        NO_CRASH,
         f"{PLANS}volume-protection.yaml",
         "pvc-protection-controller pv-protection-controller",
     ),
