@@ -71,6 +71,7 @@ TIMELY = Hypothesis(
     unmet=True,
     guards=("load_balancers.complete_ensure.is_awaited",),
 )
+PROVIDED = Hypothesis("balancers_provided", "the provider implements load balancers, and never responds ImplementedElsewhere")
 HANDLED = Hypothesis(
     "balancer_changes_handled",
     "no user removes the finalizer, and the last change of the eligible nodes is one that starts a sync",
@@ -236,7 +237,7 @@ live.settles(
         "update_backends": lambda s: (s == it) & ~queued(s) & ~ensuring(s) & ~is_right,
     },
     source="Kubernetes, Services of type LoadBalancer; KEP-980; KEP-3458",
-    assumes=(SERIALIZED, TIMELY, HANDLED, FINALIZERS, ONE_WRITER),
+    assumes=(SERIALIZED, TIMELY, HANDLED, PROVIDED, FINALIZERS, ONE_WRITER),
 )
 
 # ---- pictures

@@ -70,6 +70,11 @@ RATES = Hypothesis(
     "usable_eviction_rates",
     "no eviction rate is set to 0, or to 1, which the controller fails to restore after a stop (kubernetes#104639)",
 )
+COUNTED = Hypothesis("ready_node_counts", "a node that stays ready lacks the label node.kubernetes.io/exclude-disruption")
+TOLERATIONS = Hypothesis(
+    "uniform_tolerations",
+    "a pod's tolerations do not change, and treat unreachable and not-ready alike; its node has no other taint NoExecute",
+)
 PAUSES = Hypothesis(
     "outage_stops_taints",
     "the rate of zero, which the controller sets while no node is ready, lets no taint pass",
@@ -231,7 +236,7 @@ def no_pod_is_forgotten(p: Pod) -> Formula:
 # ---- promised properties
 
 
-@spec.step(source=SOURCE)
+@spec.step(source=SOURCE, assumes=(TOLERATIONS,))
 def tolerant_pod_stays(p: Pod, after: Callable[[Any], Any]) -> Formula:
     """No eviction is meant for a pod that tolerates the taint without a limit."""
     return (bound(p) & tolerates(p)) >> after(bound(p))
@@ -301,7 +306,7 @@ live.settles(
         "evict": lambda p: (p == it) & is_stranded & timer(p) & ~is_waiting,
     },
     source=SOURCE,
-    assumes=(RETRIED, RATES),
+    assumes=(RETRIED, RATES, COUNTED, TOLERATIONS),
 )
 
 # ---- pictures

@@ -7,6 +7,8 @@ that script, for example because it evicts on a stale cache.
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 from kubeproof.conformance.systems.kubernetes.objects.fields import ZONE
 from kubeproof.conformance.systems.kubernetes.objects.history import Flags, History
 from kubeproof.conformance.systems.kubernetes.rules import nodes
@@ -168,7 +170,7 @@ def ended_outage() -> Script:
     """Both nodes become unreachable. One returns, and the other loses its pod. The controller has the fix of k/k#111385."""
     setup = ACCOUNT, _create_pod_on_c("web", tolerationSeconds=20)
     actions = _set_connection("ac", is_cut_off=True), Wait(80), _set_connection("a", is_cut_off=False), Converge(50)
-    controllers = node_lifecycle(OPTIONS, Bugs()), taint_eviction(AS_RELEASED)
+    controllers = node_lifecycle(OPTIONS, replace(AS_RELEASED, outage_leaves_taint=False)), taint_eviction(AS_RELEASED)
     return Script(FAILURE_RULES, setup, actions, controllers, kubelets="ac", has_heartbeats=True)
 
 
