@@ -442,6 +442,18 @@ class Behaviour(Enum):
         is_in_mix=True,
         gates=("NodeDeclaredFeatures",),
     )
+    PORTWORX_ALWAYS_COUNTED = Row(
+        Release.V1_36,
+        "In-tree Portworx volumes count against the limit of their driver, even if the CSINode does not list them as migrated.",
+        "pkg/scheduler/framework/plugins/nodevolumelimits/utils.go",
+        is_in_mix=True,
+    )
+    DELETED_NOMINEES_REQUEUE = Row(
+        Release.V1_36,
+        "The deletion of a pod that is only nominated for a node retries the pods whose spread or anti-affinity has counted it.",
+        "pkg/scheduler/framework/plugins/{interpodaffinity,podtopologyspread}/plugin.go",
+        is_in_mix=True,
+    )
     REPELLED_PODS_REQUEUED = Row(
         Release.V1_36,
         "A pod that another pod's anti-affinity rejects is retried when that pod is deleted, or when its own labels change.",

@@ -28,7 +28,7 @@ from kubeproof.impl.controllers.options import Options
 from kubeproof.impl.controllers.pods import is_deleted
 from kubeproof.impl.controllers.volumes import best_match, fits, is_for
 from kubeproof.impl.release import Behaviour
-from kubeproof.impl.scheduler.plugins.node_volume_limits import DRIVERS
+from kubeproof.impl.scheduler.plugins.csi_migration import DRIVERS
 
 BY_CONTROLLER, COMPLETED = "pv.kubernetes.io/bound-by-controller", "pv.kubernetes.io/bind-completed"
 """The controller has chosen the other side; the claim names its volume."""
@@ -37,8 +37,6 @@ PROVISIONERS = ("volume.beta.kubernetes.io/storage-provisioner", "volume.kuberne
 SELECTED_NODE = "volume.kubernetes.io/selected-node"
 DEFAULT_CLASSES = ("storageclass.kubernetes.io/is-default-class", "storageclass.beta.kubernetes.io/is-default-class")
 BUILT_IN = "kubernetes.io/"
-MIGRATED = DRIVERS | {"kubernetes.io/azure-file": "file.csi.azure.com", "kubernetes.io/vsphere-volume": "csi.vsphere.vmware.com"}
-"""The CSI drivers that have replaced built-in provisioners (k8s.io/csi-translation-lib)."""
 DELETABLE = "/tmp/"
 """Where volumes are whose data this controller deletes itself."""
 
@@ -133,7 +131,7 @@ def _sync_pending(view: View, claim: Object) -> Work:
 def _find_driver(class_: Object) -> str:
     """Return the external provisioner of a class, or "" if it has none (provisionClaimOperationExternal)."""
     provisioner: str = class_["provisioner"]
-    return MIGRATED.get(provisioner, "") if provisioner.startswith(BUILT_IN) else provisioner
+    return DRIVERS.get(provisioner, "") if provisioner.startswith(BUILT_IN) else provisioner
 
 
 def _sync_bound(view: View, claim: Object) -> Work:

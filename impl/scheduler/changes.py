@@ -5,7 +5,7 @@ from __future__ import annotations
 from functools import partial
 from typing import Any
 
-from kubeproof.impl.release import MIXED, Release
+from kubeproof.impl.release import MIXED, Behaviour, Release
 from kubeproof.impl.scheduler.framework import Change, ObjectInfo, Plugin, PodInfo
 from kubeproof.impl.scheduler.plugins.inter_pod_affinity import InterPodAffinity
 
@@ -18,6 +18,7 @@ SPECIFIC_ABOUT_TAINTS = (
     "DefaultPreemption",
 )
 """Plugins whose own hint decides also after a change of taints."""
+ABOUT_NEIGHBOURS = ("InterPodAffinity", "PodTopologySpread")
 
 
 def matters(change: Change) -> bool:
@@ -33,9 +34,15 @@ def may_help(plugin: Plugin, pod: PodInfo, change: Change, release: Release = MI
 
     Changed taints help in any case, as a new node becomes ready by them (pkg/scheduler/scheduler.go, buildQueueingHintMap).
     """
-    # Only this plugin's hints differ between releases. Those of custom plugins take no such argument.
+    if plugin.name in ABOUT_NEIGHBOURS and _deletes_unbound_pod(change) and not release.has(Behaviour.DELETED_NOMINEES_REQUEUE):
+        return False
+    # Only this plugin's hints differ further between releases. Those of custom plugins take no such argument.
     hint = partial(plugin.queueing_hint, release=release) if type(plugin) is InterPodAffinity else plugin.queueing_hint
     return (plugin.name not in SPECIFIC_ABOUT_TAINTS and _has_new_taints(change)) or hint(pod, change)
+
+
+def _deletes_unbound_pod(change: Change) -> bool:
+    return change.new is None and isinstance(change.old, PodInfo) and not change.old.node_name
 
 
 def _has_new_taints(change: Change) -> bool:

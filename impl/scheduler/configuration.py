@@ -144,7 +144,8 @@ def _unprepared(
     missing = tuple([each for each in used if implements(each, point) and each not in prepared])
     for name in [each.name for each in missing if each.name in needing]:
         raise InvalidConfiguration(f"{setting.place}: expected {name}, too, which fails without it")
-    return missing
+    # NodeAffinity prepares nothing for its filter. It would omit nodes that the release then leaves to all filters.
+    return tuple([each for each in missing if (each.name, point) != ("NodeAffinity", "pre_filter")])
 
 
 def _plugin_set(setting: Setting, registry: Collection[str]) -> PluginSet:

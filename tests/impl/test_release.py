@@ -39,8 +39,10 @@ from kubeproof.impl.controllers.taint_eviction import taint_eviction
 from kubeproof.impl.election import Options, Signal
 from kubeproof.impl.release import GATED_FIELDS, KNOWN, MIXED, RELEASED_BUGS, SUPPORTED, Behaviour, Release
 from kubeproof.impl.scheduler import Scheduler
+from kubeproof.impl.scheduler.changes import may_help
 from kubeproof.impl.scheduler.configuration import DEFAULT
-from kubeproof.impl.scheduler.framework import PodInfo, Snapshot, schedule
+from kubeproof.impl.scheduler.framework import Change, PodInfo, Snapshot, schedule
+from kubeproof.impl.scheduler.plugins.pod_topology_spread import PodTopologySpread
 from kubeproof.impl.sim.world import World
 from tests.conformance.systems.kubernetes.manifests.test_stoppages import has_surplus_pod
 from tests.impl.cloud.test_as_released import remove_a_service_without_its_finalizer, report_as_network_plugin
@@ -706,6 +708,15 @@ def delete_a_repelling_pod(release):
     return is_retried(release, make_pod("web"), make_pod("db", ["web"], nodeName="a"))
 
 
+@experiment(Behaviour.DELETED_NOMINEES_REQUEUE, having=True, lacking=False)
+def delete_a_nominated_pod_of_a_spread(release):
+    selector = {"matchLabels": {"app": "db"}}
+    spread = {"maxSkew": 1, "topologyKey": "zone", "whenUnsatisfiable": "DoNotSchedule", "labelSelector": selector}
+    waiting = PodInfo(make_pod("web", topologySpreadConstraints=[spread]))
+    nominee = PodInfo(make_pod("db") | {"status": {"nominatedNodeName": "a"}})
+    return may_help(PodTopologySpread(), waiting, Change("pods", nominee, None), release)
+
+
 @experiment(Behaviour.ANY_ANTI_AFFINITY_TERM_REQUEUES, having=True, lacking=False)
 def delete_one_of_two_avoided_apps(release):
     return is_retried(release, make_pod("web", ["db", "cache"]), make_pod("db", nodeName="a"))
@@ -877,6 +888,14 @@ def collect_a_pod(release):
     while request.method != "DELETE":
         request = step.send(cluster.send(request))
     return {*json.loads(request.body)["preconditions"]}
+
+
+@experiment(Behaviour.PORTWORX_ALWAYS_COUNTED, having=False, lacking=True)
+def place_a_portworx_volume_beyond_the_limit(release):
+    limits = {"metadata": {"name": "a"}, "spec": {"drivers": [{"name": "pxd.portworx.com", "allocatable": {"count": 0}}]}}
+    pod = make_pod("db", volumes=[{"name": "data", "portworxVolume": {"volumeID": "disk"}}])
+    snapshot = Snapshot.of_lists({"nodes": [make_node("a")], "csinodes": [limits]})
+    return bool(schedule(DEFAULT.with_release(release).profiles[0], PodInfo(pod), snapshot).node)
 
 
 @experiment(Behaviour.SIDECAR_HOST_PORTS_COUNTED, having=False, lacking=True)

@@ -84,6 +84,8 @@ def schedule(
         if status is None:
             return nothing._replace(node=node.name, feasible=(node,), totals=(0,))
         tried[node.name] = status
+        if names is not None:  # The release has one set for both, so this plugin is also blamed for the omitted nodes.
+            state.restricted_by |= {status.plugin}
     feasible, rejected, next_start = _filter(state, names, start)
     rejected |= {name: status for name, status in tried.items() if names is not None and name not in names}
     found = nothing._replace(feasible=feasible, rejected=rejected, next_start=next_start)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 
+from kubeproof.impl.release import Behaviour, Release
 from kubeproof.impl.scheduler.framework import (
     SKIP,
     Change,
@@ -20,17 +21,9 @@ from kubeproof.impl.scheduler.framework import (
 )
 from kubeproof.impl.scheduler.framework.infos import Object
 from kubeproof.impl.scheduler.plugins.claims import all_claim_names, claim, claim_names, no_claim, storage_class
+from kubeproof.impl.scheduler.plugins.csi_migration import MIGRATIONS, PORTWORX, Migration, find_migration, list_migrated_plugins
 
 REJECTION = unschedulable("node(s) exceed max volume count")
-MIGRATED = {
-    "awsElasticBlockStore": ("kubernetes.io/aws-ebs", "ebs.csi.aws.com", "volumeID"),
-    "azureDisk": ("kubernetes.io/azure-disk", "disk.csi.azure.com", "diskURI"),
-    "cinder": ("kubernetes.io/cinder", "cinder.csi.openstack.org", "volumeID"),
-    "gcePersistentDisk": ("kubernetes.io/gce-pd", "pd.csi.storage.gke.io", "pdName"),
-    "portworxVolume": ("kubernetes.io/portworx-volume", "pxd.portworx.com", "volumeID"),
-}
-"""Sources that CSI drivers have taken over: their provisioner, the driver, and the field that identifies a volume."""
-DRIVERS = {provisioner: driver for provisioner, driver, _ in MIGRATED.values()}
 Volume = tuple[str, str]
 """A driver and its name for a volume."""
 
@@ -50,8 +43,8 @@ class NodeVolumeLimits(Plugin):
                 return new is None and isinstance(old, PodInfo) and old.takes_room and _has_volumes(old)
             case "persistentvolumeclaims":
                 return old is None and new is not None and new.namespace == pod.namespace and new.name in all_claim_names(pod)
-            case "volumeattachments":
-                return new is None and bool(claim_names(pod))
+            case "volumeattachments" if old and new is None:
+                return bool(claim_names(pod)) or old.spec.get("attacher") in _list_inline_drivers(pod)
         return False
 
     def pre_filter(self, state: CycleState) -> Status | None:
@@ -62,11 +55,13 @@ class NodeVolumeLimits(Plugin):
         for name in all_claim_names(pod):
             if claim(snapshot, pod.namespace, name) is None:
                 return unresolvable(f"looking up PVC {pod.namespace}/{name}: {no_claim(name)}")
-        limits = _limits(snapshot.get("csinodes", node.name))
+        csi_node = snapshot.get("csinodes", node.name)
+        limits = _limits(csi_node)
         if not limits:
             return None
-        there = set().union(*[_volumes(snapshot, other) for other in node.pods])
-        wanted = Counter([driver for driver, _ in _volumes(snapshot, pod) - there])
+        counted = _list_counted(csi_node, state.profile.release)
+        there = set().union(*[_volumes(snapshot, other, counted) for other in node.pods])
+        wanted = Counter([driver for driver, _ in _volumes(snapshot, pod, counted) - there])
         in_use = Counter([driver for driver, _ in there | _attached(snapshot, node.name)])
         return (
             REJECTION
@@ -76,7 +71,7 @@ class NodeVolumeLimits(Plugin):
 
 
 def _has_volumes(pod: PodInfo) -> bool:
-    return bool(all_claim_names(pod)) or any(MIGRATED.keys() & volume.keys() for volume in pod.spec.get("volumes") or ())
+    return bool(all_claim_names(pod) or _list_inline_drivers(pod))
 
 
 def _limits(csi_node: ObjectInfo | None) -> dict[str, int]:
@@ -86,31 +81,38 @@ def _limits(csi_node: ObjectInfo | None) -> dict[str, int]:
     return {name: count for name, count in counts.items() if count is not None}
 
 
-def _volumes(snapshot: Snapshot, pod: PodInfo) -> set[Volume]:
+def _list_counted(csi_node: ObjectInfo | None, release: Release) -> list[Migration]:
+    """Return the in-tree plugins whose volumes count against the limits of their drivers (isCSIMigrationOn)."""
+    has_portworx = release.has(Behaviour.PORTWORX_ALWAYS_COUNTED) or PORTWORX.plugin in list_migrated_plugins(csi_node)
+    return [each for each in MIGRATIONS if each.id_field and (each is not PORTWORX or has_portworx)]
+
+
+def _list_inline_drivers(pod: PodInfo) -> list[str]:
+    return [migration.driver for volume in pod.spec.get("volumes") or () if (migration := find_migration(volume))]
+
+
+def _volumes(snapshot: Snapshot, pod: PodInfo, counted: list[Migration]) -> set[Volume]:
     """The volumes of a pod that drivers attach to its node."""
     claims = [claim(snapshot, pod.namespace, name) for name in all_claim_names(pod)]
-    volumes = [_of_claim(snapshot, each) for each in claims if each]
-    volumes += [_migrated(each) for each in pod.spec.get("volumes") or ()]
+    volumes = [_of_claim(snapshot, each, counted) for each in claims if each]
+    volumes += [_migrated(each, counted) for each in pod.spec.get("volumes") or ()]
     return {each for each in volumes if each}
 
 
-def _of_claim(snapshot: Snapshot, claim: ObjectInfo) -> Volume | None:
+def _of_claim(snapshot: Snapshot, claim: ObjectInfo, counted: list[Migration]) -> Volume | None:
     """The volume of a claim. One that is still to be made is known by the claim."""
     volume = snapshot.get("persistentvolumes", claim.spec.get("volumeName") or "")
     if volume:
-        return _of_volume(volume)
+        source = volume.spec.get("csi")
+        return (source["driver"], source["volumeHandle"]) if source else _migrated(volume.spec, counted)
     found = storage_class(snapshot, claim)
     provisioner = found.object["provisioner"] if found else ""
-    return (DRIVERS.get(provisioner, provisioner), f"{claim.namespace}/{claim.name}") if provisioner else None
+    driver = next((each.driver for each in counted if each.plugin == provisioner), provisioner)
+    return (driver, f"{claim.namespace}/{claim.name}") if driver else None
 
 
-def _of_volume(volume: ObjectInfo) -> Volume | None:
-    source = volume.spec.get("csi")
-    return (source["driver"], source["volumeHandle"]) if source else _migrated(volume.spec)
-
-
-def _migrated(sources: Object) -> Volume | None:
-    return next(((driver, sources[name][field]) for name, (_, driver, field) in MIGRATED.items() if sources.get(name)), None)
+def _migrated(sources: Object, counted: list[Migration]) -> Volume | None:
+    return next(((each.driver, each.read_handle(sources)) for each in counted if sources.get(each.source)), None)
 
 
 def _attached(snapshot: Snapshot, node: str) -> set[Volume]:

@@ -34,11 +34,13 @@ from kubeproof.impl.scheduler.plugins.claims import (
     no_claim,
     storage_class,
 )
+from kubeproof.impl.scheduler.plugins.csi_migration import list_migrated_plugins, translate_for_node
 from kubeproof.impl.scheduler.plugins.volume_matching import find, is_near, volume_limit
 
 NOT_NEAR = "node(s) didn't match PersistentVolume's node affinity"
 NO_VOLUME = "node(s) unavailable due to one or more pvc(s) bound to non-existent pv(s)"
 BOUND_BY_SCHEDULER = {"pv.kubernetes.io/bound-by-controller": "yes"}
+WAIT = Status(Code.WAIT)
 VOLUMES = Resource("/api/v1", "persistentvolumes")
 CLAIMS = Resource("/api/v1", "persistentvolumeclaims")
 
@@ -76,7 +78,10 @@ class VolumeBinding(Plugin):
             case "storageclasses":
                 return old is None or old.object.get("allowedTopologies") != new.object.get("allowedTopologies")
             case "csinodes":
-                return old is None
+                return old is None or list_migrated_plugins(old) != list_migrated_plugins(new)
+            case "csidrivers" if old and old.spec.get("storageCapacity") and not new.spec.get("storageCapacity"):
+                # The release looks only at inline volumes, although capacity matters only for claims.
+                return any((volume.get("csi") or {}).get("driver") == new.name for volume in pod.spec.get("volumes") or ())
             case "csistoragecapacities":
                 return old is None or volume_limit(new) > volume_limit(old)
         return False
@@ -126,21 +131,56 @@ class VolumeBinding(Plugin):
             path = (VOLUMES if resource == "persistentvolumes" else CLAIMS).path(info.namespace, info.name)
             stored = yield replace(path, dict(info.object))
             if stored.code != 200:
-                return Status(Code.ERROR, (f"binding volumes: {stored.body['message']}",))
+                return _fail(stored.body["message"])
         return None
 
     def pre_bound(self, snapshot: Snapshot, pod: PodInfo, node: str, reserved: Reserved) -> Status | None:
-        """Wait until a controller has bound all claims. It takes the node from a claim if there is no volume for it."""
-        for name in all_claim_names(pod) if reserved else ():
-            found = claim(snapshot, pod.namespace, name)
-            if found is None:
-                return Status(Code.ERROR, (f"binding volumes: {no_claim(name)}",))
-            if not is_bound(found):
-                is_reserved = any(info.key == found.key for _, info in reserved)
-                if is_reserved and found.annotations.get(SELECTED_NODE) != node:
-                    return Status(Code.ERROR, (f'binding volumes: provisioning failed for PVC "{name}"',))
-                return Status(Code.WAIT)
+        """Wait until a controller has bound all claims, to volumes that the node can still reach (checkBindings)."""
+        if reserved and node not in snapshot.nodes:
+            return _fail(f'failed to get node "{node}": node "{node}" not found')
+        for resource, info in reserved:
+            check = _check_binding if resource == "persistentvolumes" else _check_provisioning
+            if status := check(snapshot, info, snapshot.nodes[node]):
+                return status
         return None
+
+
+def _check_binding(snapshot: Snapshot, reserved: ObjectInfo, node: NodeInfo) -> Status | None:
+    reference = reserved.spec["claimRef"]
+    volume = snapshot.get("persistentvolumes", reserved.name)
+    found = claim(snapshot, reference["namespace"], reference["name"])
+    if volume is None:
+        return _fail(f'persistentvolume "{reserved.name}" not found')
+    if found is None:
+        return _fail(no_claim(reference["name"]))
+    if failure := _check_affinity(snapshot, volume, node):
+        return failure
+    if not (volume.spec.get("claimRef") or {}).get("uid"):
+        return _fail(f'ClaimRef got reset for pv "{volume.name}"')
+    return None if is_bound(found) else WAIT
+
+
+def _check_provisioning(snapshot: Snapshot, reserved: ObjectInfo, node: NodeInfo) -> Status | None:
+    """A provisioner takes the node from a claim if it cannot create a volume there."""
+    found = claim(snapshot, reserved.namespace, reserved.name)
+    if found is None:
+        return _fail(no_claim(reserved.name))
+    if found.annotations.get(SELECTED_NODE) != node.name:
+        return _fail(f'provisioning failed for PVC "{found.name}"')
+    volume = snapshot.get("persistentvolumes", found.spec.get("volumeName") or "")
+    if volume is None:
+        return WAIT
+    return _check_affinity(snapshot, volume, node) or (None if is_bound(found) else WAIT)
+
+
+def _check_affinity(snapshot: Snapshot, volume: ObjectInfo, node: NodeInfo) -> Status | None:
+    if is_near(translate_for_node(snapshot, volume, node.name), node):
+        return None
+    return _fail(f'pv "{volume.name}" node affinity doesn\'t match node "{node.name}": no matching NodeSelectorTerms')
+
+
+def _fail(problem: str) -> Status:
+    return Status(Code.ERROR, (f"binding volumes: {problem}",))
 
 
 def has_unusable_claim(snapshot: Snapshot, pod: PodInfo) -> bool:
@@ -177,13 +217,15 @@ def _why_not_near(snapshot: Snapshot, claims: tuple[ObjectInfo, ...], node: Node
         volume = snapshot.get("persistentvolumes", each.spec["volumeName"])
         if volume is None:
             return NO_VOLUME
-        if not is_near(volume, node):
+        if not is_near(translate_for_node(snapshot, volume, node.name), node):
             return NOT_NEAR
     return None
 
 
 def _bound_to(volume: ObjectInfo, claim: ObjectInfo) -> ObjectInfo:
     """The volume as it is when it belongs to the claim."""
+    if claim.uid and (volume.spec.get("claimRef") or {}).get("uid") == claim.uid:
+        return volume
     metadata = claim.object["metadata"]
     reference = {"apiVersion": "v1", "kind": "PersistentVolumeClaim", "namespace": claim.namespace, "name": claim.name}
     reference |= {name: metadata[name] for name in ("uid", "resourceVersion") if name in metadata}

@@ -20,6 +20,11 @@ def case(r):
     cluster["poddisruptionbudgets"] = [
         budget | {"metadata": {"name": f"b{n}", **budget["metadata"]}} for n, budget in enumerate(some(r, _budget))
     ]
+    return {"cluster": cluster, "pod": new, "changes": list_changes(r, cluster, new)}
+
+
+def list_changes(r, cluster, new):
+    """Return changes of the pod to place, and of objects in the cluster."""
     here = [pod for pod in cluster["pods"] if pod["spec"].get("nodeName") and pod["status"]["phase"] == "Running"]
     changes = [{"resource": "pods", "old": new, "new": _changed(r, new)}]
     changes += [_change(r, "nodes", r.choice(cluster["nodes"]), _changed_node) for _ in range(3)]
@@ -27,7 +32,7 @@ def case(r):
     for kind in ("persistentvolumes", "persistentvolumeclaims", "csinodes", "csistoragecapacities"):
         if kind in cluster:
             changes.append(_change(r, kind, r.choice(cluster[kind]), _relabelled))
-    return {"cluster": cluster, "pod": new, "changes": changes}
+    return changes
 
 
 def _prepare(r, pod, number):

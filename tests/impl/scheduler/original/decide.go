@@ -5,10 +5,12 @@ import (
 	"errors"
 	"math"
 	"sort"
+	"time"
 
 	v1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
 	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/util/sets"
 	utilfeature "k8s.io/apiserver/pkg/util/feature"
 	"k8s.io/client-go/kubernetes/fake"
 	"k8s.io/client-go/tools/events"
@@ -16,6 +18,7 @@ import (
 	fwk "k8s.io/kube-scheduler/framework"
 	"k8s.io/kubernetes/pkg/scheduler"
 	"k8s.io/kubernetes/pkg/scheduler/apis/config"
+	"k8s.io/kubernetes/pkg/scheduler/apis/config/scheme"
 	"k8s.io/kubernetes/pkg/scheduler/backend/cache"
 	"k8s.io/kubernetes/pkg/scheduler/framework"
 	"k8s.io/kubernetes/pkg/scheduler/framework/plugins/defaultpreemption"
@@ -35,7 +38,7 @@ type Candidate struct {
 	Violations int64    `json:"violations"`
 }
 
-// Answer has either a node or a message. Scores are those of all feasible nodes, Chosen is the node of the best candidate.
+// Answer has either a node or a message. Scores are those of all feasible nodes.
 type Answer struct {
 	ID         int                         `json:"id"`
 	Node       string                      `json:"node"`
@@ -44,8 +47,10 @@ type Answer struct {
 	Refused    map[string]Status           `json:"refused"`
 	Scores     map[string]map[string]int64 `json:"scores"`
 	Candidates []Candidate                 `json:"candidates"`
-	Chosen     string                      `json:"chosen"`
 	Hints      []map[string]bool           `json:"hints"`
+	IsGated    bool                        `json:"is_gated"`
+	Nomination *string                     `json:"nomination"` // nil if the pod keeps the one that it has
+	Binding    *Binding                    `json:"binding"`
 }
 
 func decide(given Case) Answer {
@@ -56,27 +61,37 @@ func decide(given Case) Answer {
 	plugins := sched.Profiles[v1.DefaultSchedulerName]
 	snapshot := plugins.SnapshotSharedLister().(*cache.Snapshot)
 	must(sched.Cache.UpdateSnapshot(klog.FromContext(ctx), snapshot))
-	info, err := framework.NewPodInfo(pod)
-	must(err)
 
 	answer := Answer{ID: given.ID}
+	for _, plugin := range plugins.PreEnqueuePlugins() {
+		if status := plugin.PreEnqueue(ctx, pod); !status.IsSuccess() {
+			answer.IsGated, answer.Message, answer.RejectedBy = true, status.Message(), []string{plugin.Name()}
+		}
+	}
 	state := framework.NewCycleState()
-	result, err := sched.SchedulePod(ctx, plugins, state, &framework.QueuedPodInfo{PodInfo: info})
-	var unfit *framework.FitError
-	if errors.As(err, &unfit) {
-		_, status := plugins.RunPostFilterPlugins(ctx, state, pod, unfit.Diagnosis.NodeToStatus)
-		unfit.Diagnosis.PostFilterMsg = status.Message()
-		answer.RejectedBy = unfit.Diagnosis.UnschedulablePlugins.UnsortedList()
-		sort.Strings(answer.RejectedBy)
-		answer.Candidates, answer.Chosen = candidates(ctx, plugins, given, pod, state, snapshot, unfit)
+	if !answer.IsGated {
+		result, err := schedulePod(ctx, sched, plugins, state, pod)
+		answer.Node = result.SuggestedHost
+		answer.Refused, answer.Scores = judge(ctx, plugins, pod, snapshot)
+		var unfit *framework.FitError
+		if errors.As(err, &unfit) {
+			answer.RejectedBy = sets.List(unfit.Diagnosis.UnschedulablePlugins)
+			answer.Candidates = candidates(ctx, plugins, given, pod, state, snapshot, unfit)
+			found, status := plugins.RunPostFilterPlugins(ctx, state, pod, unfit.Diagnosis.NodeToStatus)
+			unfit.Diagnosis.PostFilterMsg = status.Message()
+			if found != nil && found.Mode() == overridesNomination {
+				answer.Nomination = &found.NominatedNodeName
+			}
+		}
+		if err != nil {
+			answer.Message = err.Error()
+		}
 	}
-	if err != nil {
-		answer.Message = err.Error()
-	}
-	answer.Node = result.SuggestedHost
-	answer.Refused, answer.Scores = judge(ctx, plugins, pod, snapshot)
 	for _, change := range given.Changes {
-		answer.Hints = append(answer.Hints, hints(ctx, plugins, pod, change))
+		answer.Hints = append(answer.Hints, hints(ctx, plugins, pod, answer.RejectedBy, change))
+	}
+	if given.Meanwhile != nil && answer.Node != "" {
+		answer.Binding = bindVolumes(ctx, plugins, state, pod, answer.Node, given.Meanwhile)
 	}
 	return answer
 }
@@ -94,14 +109,25 @@ func start(ctx context.Context, given Case, pod *v1.Pod) *scheduler.Scheduler {
 	client := fake.NewSimpleClientset(others...)
 	informers := scheduler.NewInformerFactory(client, 0)
 	recorder := profile.NewRecorderFactory(events.NewBroadcaster(&events.EventSinkImpl{Interface: client.EventsV1()}))
-	sched, err := scheduler.New(ctx, client, informers, nil, recorder)
+	var options []scheduler.Option
+	if given.Configuration != nil {
+		decoded, _, err := scheme.Codecs.UniversalDecoder().Decode(given.Configuration, nil, nil)
+		must(err)
+		options = append(options, scheduler.WithProfiles(decoded.(*config.KubeSchedulerConfiguration).Profiles...))
+	}
+	sched, err := scheduler.New(ctx, client, informers, nil, recorder, options...)
 	must(err)
 	informers.Start(ctx.Done())
 	informers.WaitForCacheSync(ctx.Done())
 	must(sched.WaitForHandlersSync(ctx))
+	if len(given.Cluster["persistentvolumeclaims"]) > 0 {
+		time.Sleep(time.Second) // The caches of VolumeBinding follow the informers, and offer nothing to wait for.
+	}
 	pods, logger := informers.Core().V1().Pods().Informer().GetStore(), klog.FromContext(ctx)
 	for _, value := range given.Cluster["nodes"] {
-		sched.Cache.AddNode(logger, object("nodes", value).(*v1.Node))
+		node := object("nodes", value).(*v1.Node)
+		must(informers.Core().V1().Nodes().Informer().GetStore().Add(node))
+		sched.Cache.AddNode(logger, node)
 	}
 	must(pods.Add(pod))
 	for _, value := range given.Cluster["pods"] {
@@ -113,7 +139,7 @@ func start(ctx context.Context, given Case, pod *v1.Pod) *scheduler.Scheduler {
 		if other.Spec.NodeName != "" {
 			must(sched.Cache.AddPod(logger, other))
 		} else if other.Status.NominatedNodeName != "" {
-			sched.SchedulingQueue.Add(ctx, other)
+			enqueue(ctx, sched, other)
 		}
 	}
 	return sched
@@ -157,15 +183,15 @@ func judge(ctx context.Context, plugins framework.Framework, pod *v1.Pod, snapsh
 	return refused, scores
 }
 
-// candidates returns all nodes on which preemption helps, and the one that it chooses.
-func candidates(ctx context.Context, plugins framework.Framework, given Case, pod *v1.Pod, state fwk.CycleState, snapshot *cache.Snapshot, unfit *framework.FitError) ([]Candidate, string) {
+// candidates returns all nodes on which preemption helps.
+func candidates(ctx context.Context, plugins framework.Framework, given Case, pod *v1.Pod, state fwk.CycleState, snapshot *cache.Snapshot, unfit *framework.FitError) []Candidate {
 	args := &config.DefaultPreemptionArgs{MinCandidateNodesPercentage: 100, MinCandidateNodesAbsolute: 100}
 	preemption, err := defaultpreemption.New(ctx, args, plugins, feature.NewSchedulerFeaturesFromGates(utilfeature.DefaultFeatureGate))
 	must(err)
 	nodes, err := unfit.Diagnosis.NodeToStatus.NodesForStatusCode(snapshot.NodeInfos(), fwk.Unschedulable)
 	must(err)
 	if len(nodes) == 0 || unfit.Diagnosis.PreFilterMsg != "" {
-		return nil, ""
+		return nil
 	}
 	var budgets []*policyv1.PodDisruptionBudget
 	for _, value := range given.Cluster["poddisruptionbudgets"] {
@@ -173,9 +199,6 @@ func candidates(ctx context.Context, plugins framework.Framework, given Case, po
 	}
 	found, _, err := preemption.Evaluator.DryRunPreemption(ctx, state, pod, nodes, budgets, 0, math.MaxInt16)
 	must(err)
-	if len(found) == 0 {
-		return nil, ""
-	}
 	var shown []Candidate
 	for _, each := range found {
 		next := Candidate{each.Name(), nil, each.Victims().NumPDBViolations}
@@ -184,5 +207,5 @@ func candidates(ctx context.Context, plugins framework.Framework, given Case, po
 		}
 		shown = append(shown, next)
 	}
-	return shown, preemption.Evaluator.SelectCandidate(ctx, found).Name()
+	return shown
 }

@@ -21,11 +21,12 @@ type Change struct {
 var resources = map[string]fwk.EventResource{
 	"nodes": fwk.Node, "persistentvolumes": fwk.PersistentVolume, "persistentvolumeclaims": fwk.PersistentVolumeClaim,
 	"storageclasses": fwk.StorageClass, "csinodes": fwk.CSINode, "csidrivers": fwk.CSIDriver, "csistoragecapacities": fwk.CSIStorageCapacity,
+	"volumeattachments": fwk.VolumeAttachment,
 }
 var taintsChanged = fwk.ClusterEvent{Resource: fwk.Node, ActionType: fwk.UpdateNodeTaint}
 
-// hints returns for each plugin whether it wants to see the pod again after a change (scheduler.go, buildQueueingHintMap).
-func hints(ctx context.Context, plugins framework.Framework, pod *v1.Pod, change Change) map[string]bool {
+// hints returns whether each plugin that has rejected the pod retries it after a change (scheduler.go, buildQueueingHintMap).
+func hints(ctx context.Context, plugins framework.Framework, pod *v1.Pod, rejecting []string, change Change) map[string]bool {
 	var before, after any
 	if older := object(change.Resource, change.Old); older != nil {
 		before = older
@@ -36,6 +37,9 @@ func hints(ctx context.Context, plugins framework.Framework, pod *v1.Pod, change
 	happened := eventsOf(change.Resource, before, after)
 	answers := map[string]bool{}
 	for _, plugin := range plugins.EnqueueExtensions() {
+		if !slices.Contains(rejecting, plugin.Name()) {
+			continue
+		}
 		registered, err := plugin.EventsToRegister(ctx)
 		must(err)
 		answers[plugin.Name()] = false

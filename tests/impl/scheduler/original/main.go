@@ -17,13 +17,17 @@ import (
 	"k8s.io/klog/v2"
 )
 
-const workers = 8 // a case waits for informers most of the time
+const workers = 32 // a case waits for informers most of the time
 
 type Case struct {
 	ID      int                          `json:"id"`
 	Cluster map[string][]json.RawMessage `json:"cluster"`
 	Pod     json.RawMessage              `json:"pod"`
 	Changes []Change                     `json:"changes"`
+	// A KubeSchedulerConfiguration, unless it is the default.
+	Configuration json.RawMessage `json:"configuration"`
+	// If given, the pod's volumes are bound, and these changes happen while the scheduler waits for that.
+	Meanwhile []Change `json:"meanwhile"`
 }
 
 func main() {
@@ -32,11 +36,13 @@ func main() {
 	cases, answers := make(chan Case), make(chan Answer)
 	var group sync.WaitGroup
 	for range workers {
-		group.Go(func() {
+		group.Add(1)
+		go func() {
+			defer group.Done()
 			for each := range cases {
 				answers <- decide(each)
 			}
-		})
+		}()
 	}
 	go func() {
 		decoder := json.NewDecoder(bufio.NewReader(os.Stdin))
@@ -66,6 +72,7 @@ func object(resource string, value json.RawMessage) runtime.Object {
 		"poddisruptionbudgets": &policyv1.PodDisruptionBudget{}, "persistentvolumes": &v1.PersistentVolume{},
 		"persistentvolumeclaims": &v1.PersistentVolumeClaim{}, "storageclasses": &storagev1.StorageClass{}, "csinodes": &storagev1.CSINode{},
 		"csidrivers": &storagev1.CSIDriver{}, "csistoragecapacities": &storagev1.CSIStorageCapacity{},
+		"volumeattachments": &storagev1.VolumeAttachment{},
 	}[resource]
 	must(json.Unmarshal(value, found))
 	if pod, ok := found.(*v1.Pod); ok {

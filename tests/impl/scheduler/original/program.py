@@ -14,9 +14,14 @@ VERSION = "1.36.3"
 HERE = Path(__file__).parent
 
 
+def list_sources(version: str) -> list[Path]:
+    """Return the files of the program for a version of Kubernetes."""
+    return [*HERE.glob("*.go"), HERE / "releases" / f"{version.rpartition('.')[0]}.go"]
+
+
 def build(folder: Path) -> Path:
     """Build the program in a folder. Raises CalledProcessError if a module cannot be downloaded."""
-    for source in HERE.glob("*.go"):
+    for source in list_sources(VERSION):
         shutil.copy(source, folder)
     module = f"k8s.io/kubernetes v{VERSION}"
     (folder / "go.mod").write_text(f"module original\n\ngo 1.26\n\nrequire {module}\n")
