@@ -424,6 +424,15 @@ def skew_is_kept(pod: Object, node: Object, cache: SchedulerCache) -> Check:
 
 # ---- volumes
 
+REGION = "topology.kubernetes.io/region"
+BETA_REGION = "failure-domain.beta.kubernetes.io/region"
+BETA_ZONE = "failure-domain.beta.kubernetes.io/zone"
+CSI_ZONES = {
+    "awsElasticBlockStore": "topology.ebs.csi.aws.com/zone",
+    "cinder": "topology.cinder.csi.openstack.org/zone",
+    "gcePersistentDisk": "topology.gke.io/zone",
+}
+
 
 def _find_volumes(pods: Iterable[Object], objects: Objects) -> list[Object]:
     used = [objects.get(CLAIMS, claim, namespace(pod)) for pod in pods for claim in list_claim_names(pod)]
@@ -443,7 +452,15 @@ def _reaches(node: Object, volume: Object) -> bool:
 
 
 def _has_affinity(node: Object, volume: Object) -> bool:
-    return matches_node_terms(node, at(volume, "spec", "nodeAffinity", "required"))
+    """Whether a node matches the affinity of a volume. For an in-tree disk, the labels of its CSI driver may stand in."""
+    required = at(volume, "spec", "nodeAffinity", "required")
+    own = labels(node)
+    for source, label in CSI_ZONES.items():
+        if at(volume, "spec", source) and label in own:
+            aliases = {ZONE: own[label], BETA_ZONE: own[label]} | ({BETA_REGION: own[REGION]} if REGION in own else {})
+            if matches_node_terms({"metadata": {"name": name(node), "labels": {**own, **aliases}}}, required):
+                return True
+    return matches_node_terms(node, required)
 
 
 def _waits_for_consumer(volume: Object, objects: Objects) -> bool:

@@ -125,13 +125,30 @@ def bind_in_another_zone(fits):
     logs.write("admin", "nodes", "/far", metadata={"labels": {ZONE: "one"}})
     logs.write("admin", "storageclasses", "/disk", volumeBindingMode="WaitForFirstConsumer" if fits else "Immediate")
     logs.write("admin", "persistentvolumes", "/data", metadata={"labels": {ZONE: "two"}}, spec={"storageClassName": "disk"})
+    return bind_with_volume(logs, "far")
+
+
+def bind_with_volume(logs, node):
     bound = {"annotations": {"pv.kubernetes.io/bind-completed": "yes"}}
     logs.write("admin", "persistentvolumeclaims", "team/data", metadata=bound, spec={"volumeName": "data"})
     logs.now += 100
     volume = {"name": "data", "persistentVolumeClaim": {"claimName": "data"}}
     logs.write("admin", "pods", "team/db", spec=controllers.SPEC | {"volumes": [volume]}, status={})
-    logs.bind(controllers.BINDER, "team/db", "far")
+    logs.bind(controllers.BINDER, "team/db", node)
     return controllers.check(controllers.ended(logs), rules=[volumes_are_usable])
+
+
+@pytest.mark.parametrize(
+    ("source", "zone", "verdict"),
+    [("awsElasticBlockStore", "one", "holds"), ("awsElasticBlockStore", "two", "violated"), ("cinder", "one", "violated")],
+)
+def test_an_in_tree_disk_is_reached_by_the_zone_label_of_its_driver(source, zone, verdict):
+    logs = controllers.cluster("a")
+    logs.write("admin", "nodes", "/b", metadata={"labels": {"topology.ebs.csi.aws.com/zone": zone}})
+    term = {"matchExpressions": [{"key": "failure-domain.beta.kubernetes.io/zone", "operator": "In", "values": ["one"]}]}
+    spec = {source: {"volumeID": "vol-1"}, "nodeAffinity": {"required": {"nodeSelectorTerms": [term]}}}
+    logs.write("admin", "persistentvolumes", "/data", spec=spec)
+    assert bind_with_volume(logs, "b").verdict == verdict
 
 
 def exceed_quota(age_s=2, counted=1, admitted="c"):
