@@ -239,7 +239,22 @@ def _list_nominations(decision: Decision) -> list[str]:
 
 def _evict(attempt: Attempt, victim: PodInfo) -> Steps:
     if preemptor := _find_earlier_preemptor(attempt, victim) or _find_preemptor(attempt, victim):
-        yield from _send(Eviction(preemptor, victim.node_name, (victim,), release=attempt.view.release), attempt)
+        cached = _find_assumed_version(attempt, victim)
+        yield from _send(Eviction(preemptor, victim.node_name, (cached,), release=attempt.view.release), attempt)
+
+
+def _find_assumed_version(attempt: Attempt, victim: PodInfo) -> PodInfo:
+    """While a pod waits for its volumes, the scheduler ignores its updates. It then reports the generation of its decision."""
+    logged = _find_condition(attempt.calls[0].body, "DisruptionTarget").get("observedGeneration")
+    if victim.node_name or logged in (None, at(victim.object, "metadata", "generation")):
+        return victim
+    earlier = [
+        version.value for version in attempt.view.store.list_versions(PODS, Key(*victim.key)) if version.began < attempt.now
+    ]
+    for pod in map(PodInfo, filter(None, earlier)):
+        if pod.uid == victim.uid and _is_queued(pod) and at(pod.object, "metadata", "generation") == logged:
+            return pod
+    return victim
 
 
 def _find_earlier_preemptor(attempt: Attempt, victim: PodInfo) -> PodInfo | None:

@@ -7,7 +7,7 @@ import pytest
 from kubeproof.conformance.systems.kubernetes.explain.accounts import Difference, Status
 from kubeproof.conformance.systems.kubernetes.explain.calls import Call, Settings
 from kubeproof.conformance.systems.kubernetes.explain.engine import explain_writes
-from kubeproof.impl.client.requests import NODES, POD_DISRUPTION_BUDGETS, PODS
+from kubeproof.impl.client.requests import NODES, PERSISTENT_VOLUME_CLAIMS, POD_DISRUPTION_BUDGETS, PODS
 from kubeproof.impl.client.times import timestamp
 from kubeproof.impl.client.view import Key, key_of
 from kubeproof.impl.release import Release
@@ -199,6 +199,48 @@ def test_a_late_start_excuses_no_binding_to_a_small_or_silent_node(node, live_no
     [deviation] = explain_writes(log.calls, Settings(live_nodes=live_nodes)).deviations
     assert deviation.status is status
     assert bool(deviation.gap) == (node == "unseen")
+
+
+@pytest.mark.parametrize(("generation", "is_explained"), [(1, True), (3, False)])
+def test_a_victim_that_waits_for_its_volume_has_the_generation_of_its_decision(generation, is_explained):
+    log = Log()
+    log.add_node("a", 1)
+    claim = {"namespace": "n", "name": "data", "annotations": {"volume.kubernetes.io/selected-node": "a"}}
+    log.create(PERSISTENT_VOLUME_CLAIMS, "PersistentVolumeClaim", claim, spec={})
+    log.add_pod("db", 1, volumes=[{"name": "data", "persistentVolumeClaim": {"claimName": "data"}}])
+    pod = log.calls[-1].response
+    pod["metadata"]["generation"] = 1
+    updated = pod | {"metadata": pod["metadata"] | {"generation": 2, "resourceVersion": "35"}}
+    log.add("", "PUT", PODS, key_of(pod), "", updated, updated)
+    log.add_pod("urgent", 1, priority=10)
+    log.report("db", PREEMPTED | {"observedGeneration": generation})
+    assert (log.explain() == []) == is_explained
+
+
+def test_a_pod_with_devices_is_undecided():
+    log = Log()
+    log.add_node("a", 1)
+    log.add_pod("training", 1, resourceClaims=[{"name": "gpu", "resourceClaimName": "gpu"}])
+    log.bind("training", "a")
+    assert [deviation.status for deviation in log.explain()] == [Status.UNDECIDED]
+
+
+def test_an_error_that_the_reference_lacks_is_no_deviation():
+    log = Log()
+    log.add_node("a", 1)
+    log.add_pod("db", 1, volumes=[{"name": "data", "awsElasticBlockStore": {"volumeID": "aws://zone/malformed"}}])
+    log.report("db", UNSCHEDULABLE | {"reason": "SchedulerError"})
+    assert log.explain() == []
+
+
+def test_an_extender_may_reject_a_pod_that_fits():
+    log = Log()
+    log.add_node("a", 1)
+    log.add_pod("web", 1)
+    log.report("web", UNSCHEDULABLE)
+    log.add_node("b", 0)
+    (deviation,) = log.explain()
+    assert "extenders" in deviation.gap.reason
 
 
 def test_another_profile_may_have_other_plugins():

@@ -119,6 +119,17 @@ def test_the_facts_of_any_provider_are_explained(check, has_responses):
     assert all(result.details.writes[controller].explained for controller in CONTROLLERS)
 
 
+@pytest.mark.long
+def test_a_load_balancer_that_is_implemented_elsewhere_needs_no_status(check):
+    cluster = CloudCluster()
+    cluster.create(SERVICES, "elsewhere", type="LoadBalancer", ports=[{"port": 80}])
+    cluster.write(SERVICE, patch_service("elsewhere", metadata={"finalizers": [FINALIZER]}))
+    cluster.run_for(600)
+    cluster.audit(patch_service("elsewhere", status=INGRESS))
+    result = check(cluster.events)
+    assert (result.verdict, result.details.unexplained_writes) == (Verdict.HOLDS, [])
+
+
 WRONG = {
     "ready node deleted": (NODE, delete_by_name(NODES.path("", "a"))),
     "ready node shut down": (NODE, patch_node("a", spec={"taints": [SHUTDOWN_TAINT]})),
