@@ -11,7 +11,8 @@ from pathlib import Path
 
 import click
 
-from benchmarks.upstream_coverage import plans
+from benchmarks.upstream_coverage import decisions, plans
+from benchmarks.upstream_coverage.cloud import recording
 from benchmarks.upstream_coverage.counters import Case, Results
 from benchmarks.upstream_coverage.reasons import (
     RUN,
@@ -23,7 +24,7 @@ from benchmarks.upstream_coverage.reasons import (
     format_table,
     read_table,
 )
-from benchmarks.upstream_coverage.statements import Block, list_blocks
+from benchmarks.upstream_coverage.statements import Block, list_compared_blocks
 from kubeproof.conformance.run.verdict import InvalidInput
 
 FOLDER = click.Path(exists=True, file_okay=False, path_type=Path)
@@ -32,7 +33,7 @@ COLUMNS = ("package", "statements", "run, of all", "can change a write", "not mo
 
 def list_cases() -> list[Case]:
     """Return the cases of all programs."""
-    return [*plans.generate_cases()]
+    return [*plans.generate_cases(), *decisions.generate_cases(), *recording.generate_cases()]
 
 
 @click.group()
@@ -70,14 +71,17 @@ def report(sources: Path, folder: Path, patterns: Sequence[str], *, source: bool
     """Print the coverage of each package."""
     results = Results(folder)
     cases = list_cases()
-    profile = results.read_blocks(cases)
+    profiles = {
+        uncompared: results.read_blocks(case for case in cases if case.uncompared == uncompared)
+        for uncompared in {case.uncompared for case in cases}
+    }
     print(f"{sum(map(results.has, cases))} of {len(cases)} cases count\n\n| {' | '.join(COLUMNS)} |\n{'|---' * len(COLUMNS)}|")
     total = Counter[str]()
     all_blocks = []
     for package, table in find_tables().items():
         if not _is_selected(package, patterns):
             continue
-        blocks = list_blocks(package, profile, sources)
+        blocks = list_compared_blocks(package, profiles, sources)
         rows = read_table(table)
         counts = count_statements(blocks, rows)
         _print_row(package.removeprefix("kubernetes/pkg/"), blocks, counts)

@@ -17,6 +17,10 @@ from kubeproof.conformance.operators.harness.process import DEATH_S, ProcessTree
 
 SAVE = signal.SIGUSR1
 """An instrumented program exits on this signal, and Go then writes its counters to GOCOVERDIR."""
+SCORES_AND_HINTS = (
+    r"/scheduler/.*([Ss]cor|_alloca|imagelocality|PreferNoSchedule|Preferred|prioritize|selectHost|isSchedulableAfter)"
+)
+"""Any node that passes the filters explains a binding, and a needless retry leaves no write."""
 
 
 class Case(NamedTuple):
@@ -26,6 +30,8 @@ class Case(NamedTuple):
     run: Callable[[], Sequence[str]]
     content: str = ""
     """The counters are obsolete once this changes."""
+    uncompared: str = SCORES_AND_HINTS
+    """A pattern for `PATH FUNCTION`. These functions do not count, since the case would not notice another result."""
 
 
 class Results:

@@ -30,6 +30,17 @@ class Block(NamedTuple):
     text: str
 
 
+def list_compared_blocks(package: str, profiles: Mapping[str, Mapping[str, bool]], sources: Path) -> list[Block]:
+    """Merge profiles. The key of each is the pattern of the functions that do not count in it."""
+    merged = []
+    for versions in zip(*(list_blocks(package, profile, sources) for profile in profiles.values()), strict=True):
+        block = versions[0]
+        name = f"{package}/{block.file} {block.function}"
+        has_run = any(each.has_run and not re.search(pattern, name) for pattern, each in zip(profiles, versions, strict=True))
+        merged.append(block._replace(has_run=has_run))
+    return merged
+
+
 def list_blocks(package: str, blocks: Mapping[str, bool], sources: Path) -> list[Block]:
     """Return the blocks of a package below k8s.io, without those of its subpackages."""
     module, _, folder = package.partition("/")
@@ -46,7 +57,7 @@ def list_blocks(package: str, blocks: Mapping[str, bool], sources: Path) -> list
             text = "\n".join([*lines[first - 1 : last - 1], lines[last - 1][: end - 1]])
             effective = max(0, statements - len(REPORTING.findall(text[start - 1 :])))
             found.append(Block(parts[1], first, function, statements, effective, has_run, text))
-    return sorted(found)
+    return sorted(found, key=lambda block: (block.file, block.line))
 
 
 @cache

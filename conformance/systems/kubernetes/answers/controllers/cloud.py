@@ -48,7 +48,13 @@ def _parse_route(given: Object) -> Route:
     return Route(given["CIDR"], given.get("Node", ""), given.get("Name", ""), given.get("Blackhole", False))
 
 
-def _encode_route(route: Route) -> Object:
+def encode_balancers(resources: Resources) -> Object:
+    """Return the load balancers in the format of recordings."""
+    return {balancer.service: {"Nodes": [*balancer.nodes], "Ports": [*balancer.ports]} for balancer in resources.balancers}
+
+
+def encode_route(route: Route) -> Object:
+    """Return a route in the format of recordings."""
     return {"Name": route.name, "Node": route.node, "CIDR": route.cidr} | ({"Blackhole": True} if route.is_blackhole else {})
 
 
@@ -72,18 +78,16 @@ def find_cloud_differences(cloud: Cloud, calls: Any, recorded_resources: Any) ->
     The recorded resources are a list of routes or a mapping of load balancers. Equal calls count once, because the number of
     retries depends on the time that has passed.
     """
-    expected = _deduplicate([_encode_call(call) for call in cloud.changes])
+    expected = _deduplicate([encode_call(call) for call in cloud.changes])
     if calls is not None and expected != (recorded_calls := _deduplicate([_normalize_call(call) for call in calls])):
         yield "cloud calls", expected, recorded_calls
     resources = cloud.state.resources
     if isinstance(recorded_resources, list):
-        routes = _deduplicate([*map(_encode_route, resources.routes)])
+        routes = _deduplicate([*map(encode_route, resources.routes)])
         if routes != _deduplicate(recorded_resources):
             yield "routes", routes, _deduplicate(recorded_resources)
     elif recorded_resources is not None:
-        balancers = {
-            balancer.service: {"Nodes": [*balancer.nodes], "Ports": [*balancer.ports]} for balancer in resources.balancers
-        }
+        balancers = encode_balancers(resources)
         if balancers != recorded_resources:
             yield "load balancers", balancers, recorded_resources
 
@@ -101,7 +105,7 @@ def _normalize_call(call: Object) -> Object:
     return call | {"args": {"Nodes": (call.get("args") or {}).get("Nodes")}}
 
 
-def _encode_call(call: Change) -> Object:
+def encode_call(call: Change) -> Object:
     """Return a call of the reference in the format of recordings."""
     names = {"cidr": "CIDR", "nodes": "Nodes", "ports": "Ports"}
     fields = {name: getattr(call, name) for name in call.__slots__}

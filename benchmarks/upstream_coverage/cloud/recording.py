@@ -1,0 +1,79 @@
+"""Records a request script on the real manager, and replays it on the reference.
+
+After each step, the nodes, the Services, the routes and load balancers, and the set of calls that change those must agree.
+"""
+
+from __future__ import annotations
+
+import json
+import time
+from collections.abc import Iterator
+from contextlib import ExitStack
+from functools import partial
+from pathlib import Path
+from tempfile import NamedTemporaryFile
+
+import yaml
+
+import kubeproof
+from benchmarks.upstream_coverage.cloud.cluster import PATHS, CloudCluster
+from benchmarks.upstream_coverage.counters import Case
+from kubeproof.conformance.systems.kubernetes.answers.controllers.cloud import encode_balancers, encode_call, encode_route
+from kubeproof.conformance.systems.kubernetes.answers.controllers.names import Names
+from kubeproof.impl.client.requests import Object
+from kubeproof.impl.cloud import nodes
+
+SCRIPTS = Path(__file__).with_name("scripts.yaml")
+HEADER = {"format": "kubernetes-answers", "version": 1, "of": "controllers", "controller": "cloud", "cloud": True}
+
+
+def generate_cases() -> Iterator[Case]:
+    """Yield a case for each script."""
+    for name, script in yaml.safe_load(SCRIPTS.read_text())["scripts"].items():
+        yield Case(f"cloud/{name}", partial(_compare, name, script), repr(script))
+
+
+def _compare(name: str, script: Object) -> list[str]:
+    """A trace that does not hold is kept."""
+    with ExitStack() as stack:
+        cluster = CloudCluster(stack, script.get("flags", {}))
+        lines = [*_record(cluster, name, script["steps"])]
+        cluster.save_counters()
+    with NamedTemporaryFile("w", prefix=f"cloud-{name}-", suffix=".jsonl", delete=False) as trace:
+        trace.writelines(f"{json.dumps(line)}\n" for line in lines)
+    outcome = kubeproof.check(trace.name)
+    if outcome.verdict != "holds":
+        return [str(outcome)]
+    Path(trace.name).unlink()
+    return []
+
+
+def _record(cluster: CloudCluster, name: str, steps: list[list[Object]]) -> Iterator[Object]:
+    version = cluster.client.require("GET", "/version")["gitVersion"]
+    yield HEADER | {"kubernetes": version, "scenario": name, "kinds": [*PATHS], "steps": len(steps)}
+    cloud = cluster.server.cloud
+    names = Names()
+    state = names.canonicalize(0, cluster.converge())
+    for number, actions in enumerate(steps, 1):
+        cloud.changes.clear()
+        start = time.monotonic()
+        for action in actions:
+            cluster.perform(action)
+        previous, state = state, names.canonicalize(number, cluster.converge())
+        facts = [
+            {"do": actions, "seconds": round(time.monotonic() - start, 1)},
+            {"cloud_calls": [*map(encode_call, dict.fromkeys(cloud.changes))]},
+            {"cloud_has": [*map(encode_route, cloud.state.resources.routes)]},
+            {"cloud_has": encode_balancers(cloud.state.resources)},
+            *_infer_deletions(previous.keys() - state.keys(), actions),
+            *({"at_rest": path, "object": value} for path, value in state.items()),
+        ]
+        yield from ({"step": number} | fact for fact in facts)
+
+
+def _infer_deletions(removed: set[str], actions: list[Object]) -> Iterator[Object]:
+    """Only the user and the manager delete nodes."""
+    for path in sorted(removed):
+        kind, _, name = path.partition("/")
+        if kind == "Node" and {"do": "delete", "kind": kind, "name": name} not in actions:
+            yield {"by": nodes.NAME, "order": 1, "write": {"verb": "delete", "kind": kind, "name": name}}
