@@ -728,10 +728,9 @@ def daemons_are_replaced(history: History) -> Check:
         if is_waiting or not has_rolling_strategy(daemon_set):
             return True
         latest = _find_latest_revisions(daemon_set, history)
+        # A revision that has lost its label gets its name instead, which ends in the hash of its pods (constructHistory).
+        latest |= {label.rpartition("-")[2] for label in latest}
         old = [pod for pod in pods if get_revision(pod) not in latest]
-        # The generation of the template also marks a pod as updated (IsPodUpdated).
-        generation = at(daemon_set, "metadata", "annotations", "deprecated.daemonset.template.generation")
-        old = [pod for pod in old if labels(pod).get("pod-template-generation", "") != generation]
         return expect(
             not old, "no pod of an old revision", ", ".join(map(name, old)), daemon_set, code="old-revision", related=old
         )

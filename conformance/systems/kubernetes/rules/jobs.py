@@ -352,16 +352,15 @@ def running_pods_of_jobs_stay(write: Write, history: History) -> Check:
     deleted = {
         uid(other.value) for other in history.list_recent_writes("pods", owner) if other.actor == JOB_CONTROLLER and other.deletes
     }
-    remaining = {
-        uid(pod): pod for pod in history.list_controlled_versions("pods", owner) if is_active(pod) and uid(pod) not in deleted
-    }
+    others = [pod for pod in history.list_controlled_versions("pods", owner) if is_active(pod) and uid(pod) not in deleted]
+    remaining = {*map(uid, others)}
     index = _read_number(write.value, INDEX)
     lacks_index = not (at(write.value, "metadata", "annotations", INDEX) or "").isdecimal()
     for job in versions:
         progress = _compute_most_progress(history, job, without=write.new)
         completions = job["spec"].get("completions", inf)
         is_spare = _is_indexed(job) and (
-            lacks_index or index >= completions or any(_read_number(pod, INDEX) == index for pod in remaining.values())
+            lacks_index or index >= completions or any(_read_number(pod, INDEX) == index for pod in others)
         )
         is_surplus = len(remaining) >= min(job["spec"].get("parallelism", 1), completions - progress.succeeded)
         if (is_untracked and (is_spare or is_surplus)) or progress.find_ends(history.now + history.skew_s):
