@@ -6,6 +6,6 @@
 PROGRAMS has the instrumented programs, and SOURCES is Go's module cache (benchmarks/README.md). CASE and PACKAGE are patterns
 with the wildcards of a shell. RESULTS accumulates, so a case that has been explained runs again only if it changes.
 
-plans.py, probes.py, decisions.py and cloud/ make cases, counters.py runs them and keeps their counters, statements.py finds those
-in the source, and reasons.py has the tables of what never ran.
+plans.py, probe.py, decisions.py and cloud/ make cases, counters.py runs them and keeps their counters, statements.py finds those
+in the source, and tables.py has the tables of what never ran.
 """

@@ -14,7 +14,8 @@ import click
 from benchmarks.upstream_coverage import decisions, plans
 from benchmarks.upstream_coverage.cloud import recording
 from benchmarks.upstream_coverage.counters import Case, Results
-from benchmarks.upstream_coverage.reasons import (
+from benchmarks.upstream_coverage.statements import Block, list_compared_blocks
+from benchmarks.upstream_coverage.tables import (
     RUN,
     Reason,
     Row,
@@ -24,7 +25,6 @@ from benchmarks.upstream_coverage.reasons import (
     format_table,
     read_table,
 )
-from benchmarks.upstream_coverage.statements import Block, list_compared_blocks
 from kubeproof.conformance.run.verdict import InvalidInput
 
 FOLDER = click.Path(exists=True, file_okay=False, path_type=Path)

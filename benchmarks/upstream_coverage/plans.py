@@ -9,7 +9,7 @@ from pathlib import Path
 from unittest.mock import patch
 
 from benchmarks.upstream_coverage.counters import Case
-from benchmarks.upstream_coverage.probes import Probe, fill_uids, load_probes, parse_probe
+from benchmarks.upstream_coverage.probe import Probe, fill_uids, load_probes, parse_probe
 from kubeproof.conformance.conform.campaign import ComponentUnderTest, make_operator
 from kubeproof.conformance.conform.components import COMPONENTS, Component, get_batching_s
 from kubeproof.conformance.conform.explanations import EXPLAINED, explain_record

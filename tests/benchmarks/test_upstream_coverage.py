@@ -6,9 +6,9 @@ import pytest
 
 from benchmarks.upstream_coverage.counters import Case, Results
 from benchmarks.upstream_coverage.plans import list_differences, run_probe
-from benchmarks.upstream_coverage.probes import load_probes, parse_probe
-from benchmarks.upstream_coverage.reasons import RUN, Reason, Row, count_statements, find_tables, format_table, read_table
+from benchmarks.upstream_coverage.probe import load_probes, parse_probe
 from benchmarks.upstream_coverage.statements import list_blocks
+from benchmarks.upstream_coverage.tables import RUN, Reason, Row, count_statements, find_tables, format_table, read_table
 from kubeproof.conformance.conform.versions import read_minor
 
 SOURCE = """\

@@ -31,7 +31,7 @@ def write_calls(name: str, calls: list[Call]) -> None:
 
 if __name__ == "__main__":
     from benchmarks.upstream_coverage.plans import RELEASE, run_probe
-    from benchmarks.upstream_coverage.probes import load_probes, parse_probe
+    from benchmarks.upstream_coverage.probe import load_probes, parse_probe
 
     for probe in sys.argv[1:]:
         write_calls(probe, list_calls(run_probe(parse_probe(probe, load_probes()[probe])).journal, RELEASE))
