@@ -60,7 +60,7 @@ def _record(cluster: CloudCluster, name: str, steps: list[list[Object]]) -> Iter
         for action in actions:
             cluster.perform(action)
         previous, state = state, names.canonicalize(number, cluster.converge())
-        facts = [
+        facts: list[Object] = [
             {"do": actions, "seconds": round(time.monotonic() - start, 1)},
             {"cloud_calls": [*map(encode_call, dict.fromkeys(cloud.changes))]},
             {"cloud_has": [*map(encode_route, cloud.state.resources.routes)]},
