@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from ipaddress import IPv4Address, IPv6Address, ip_address
+from ipaddress import IPv4Address, IPv6Address
 
+from kubeproof.impl.apiserver.addresses import normalize, parsed
 from kubeproof.impl.client.controller import Failed, sent
 from kubeproof.impl.client.requests import NODES, Object, patch_by_name
 from kubeproof.impl.cloud.resources import Address, Instance
@@ -53,7 +54,4 @@ def select_addresses(node: Object, found: Sequence[Address]) -> tuple[Address, .
 
 
 def _parse_ip(text: str) -> IPv4Address | IPv6Address | None:
-    try:
-        return ip_address(text)
-    except ValueError:
-        return None
+    return parsed(normalize(text))

@@ -101,7 +101,7 @@ def test_a_cleanup_is_retried_with_each_resync() -> None:
 @pytest.mark.parametrize(
     ("provided", "expected"),
     [
-        ("10.0.0.2", "10.0.0.2 198.51.100.1 node-1"),
+        *[(spelling, "10.0.0.2 198.51.100.1 node-1") for spelling in ("10.0.0.2", "010.0.0.2", "::ffff:10.0.0.2")],
         ("fd00:0::1,10.0.0.1", "fd00::1 10.0.0.1 198.51.100.1 node-1"),
         *[(unusable, "node-1 192.0.2.1") for unusable in ("10.0.0.3", "10.0.0.1,10.0.0.2", "node-1", "")],
     ],
