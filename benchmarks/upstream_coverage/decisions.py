@@ -25,7 +25,7 @@ EVICTIONS = r"/preemption\.go .*(prepareCandidate|NewEvaluator|Nominated)|/util/
 
 def generate_cases() -> Iterator[Case]:
     """Yield a case for each batch of seeds."""
-    content = "".join(path.read_text() for path in sorted(HERE.glob("*corners.py")))
+    content = "".join(path.read_text() for path in sorted([*HERE.glob("*.py"), *HERE.glob("*.go")]))
     for batch in range(BATCHES):
         seeds = range(batch * BATCH_SIZE, (batch + 1) * BATCH_SIZE)
         yield Case(f"decisions/{batch}", partial(_compare, seeds), content, EVICTIONS)

@@ -148,3 +148,22 @@ scripts:
     - [{<<: *web, patch: {spec: {type: LoadBalancer}}}]
     - [{do: cloud, set: {Refuse: [EnsureLoadBalancerDeleted]}}, *delete]
     - [*recover, *backoff]
+  rejected-writes:
+    steps:
+    - - {do: cloud, set: {Instances: {<<: *instances, node-4: {ProviderID: "demo://node-4", Type: not a label}}}}
+      - {<<: *join, name: node-4}
+    - - do: create
+        object: {kind: Service, metadata: {name: restored, finalizers: [service.kubernetes.io/load-balancer-cleanup]}, spec: {ports: [{port: 80}]}}
+    - [{do: create, object: {kind: Service, metadata: {name: web, finalizers: [example.com/hold]}, spec: *balancer}}]
+    - [*delete]
+    - [{<<: *web, patch: {metadata: {annotations: {example.com/idle: "60"}}}}]
+    - [*release, *backoff]
+  ambiguous-addresses:
+    steps:
+    - - {<<: *node, name: node-1, patch: {metadata: {annotations: {alpha.kubernetes.io/provided-node-ip: 192.000.2.01}}}}
+      - {<<: *node, name: node-2, patch: {metadata: {annotations: {alpha.kubernetes.io/provided-node-ip: "::ffff:192.0.2.2"}}}}
+    - - do: cloud
+        set:
+          Instances:
+            node-1: {Addresses: [{type: ExternalIP, address: 198.51.100.1}, {type: InternalIP, address: 192.0.2.1}]}
+            node-2: {Addresses: [{type: ExternalIP, address: 198.51.100.2}, {type: InternalIP, address: 192.0.2.2}]}

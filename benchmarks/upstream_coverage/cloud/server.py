@@ -7,7 +7,7 @@ from collections.abc import Callable
 from http import HTTPStatus
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from threading import Lock
-from typing import Any
+from typing import Any, get_args
 
 from kubeproof.conformance.conform.real.control_plane import LOOPBACK
 from kubeproof.impl.cloud import Cloud, calls
@@ -15,6 +15,7 @@ from kubeproof.impl.cloud.cloud import Refusal
 from kubeproof.impl.cloud.resources import Balancer, Instance
 
 Call = calls.Read | calls.Change
+CALLS = {f"/{kind.__name__}": kind for kind in (*get_args(Call), calls.InstanceExists, calls.InstanceShutdown)}
 
 
 class CloudServer(ThreadingHTTPServer):
@@ -42,7 +43,7 @@ class _Handler(BaseHTTPRequestHandler):
     def do_POST(self) -> None:
         given = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
         fields = {name: tuple(value) if isinstance(value, list) else value for name, value in given.items()}
-        call = getattr(calls, self.path.removeprefix("/"))(**fields)
+        call = CALLS[self.path](**fields)
         result = self.server.receive(call)
         if isinstance(result, Refusal):
             self.send_response_only(HTTPStatus.SERVICE_UNAVAILABLE, result.message)
