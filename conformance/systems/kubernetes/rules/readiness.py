@@ -153,6 +153,12 @@ def _list_ready_pods(objects: Objects, service: Object, family: str) -> list[str
     return sorted(address for address in addresses if (":" in address) == (family == "IPv6"))
 
 
+def _has_address_for(pod: Object, service: Object) -> bool:
+    addresses = [at(pod, "status", "podIP"), *(address["ip"] for address in items(pod, "status", "podIPs"))]
+    families = {"IPv6" if ":" in address else "IPv4" for address in addresses if address}
+    return not families.isdisjoint(service["spec"].get("ipFamilies") or ["IPv4"])
+
+
 def _is_managed(endpoint_slice: Object) -> bool:
     return labels(endpoint_slice).get("endpointslice.kubernetes.io/managed-by") in SLICE_MANAGERS
 
@@ -189,13 +195,19 @@ def endpoints_are_ready_pods(history: History) -> Iterator[Check]:
         endpoints = objects.get("endpoints", name(service), namespace(service))
         if spec.get("type") == "ExternalName" or labels(endpoints).get("endpointslice.kubernetes.io/skip-mirror") == "true":
             continue
+        if not spec.get("selector") and "control-plane.alpha.kubernetes.io/leader" in (
+            at(endpoints, "metadata", "annotations") or ()
+        ):
+            continue  # The lock of an election is not mirrored.
         # A Service that is being deleted gets no new slices.
         if is_deleted(service) or (not spec.get("selector") and _has_orphaned_slice(objects, service)):
             continue
         family = (spec.get("ipFamilies") or ["IPv4"])[0]
         listed = {address["ip"] for subset in items(endpoints, "subsets") for address in items(subset, "addresses")}
         wanted = _list_ready_pods(objects, service, family) if spec.get("selector") else sorted(listed)
-        if (ready := _list_ready_endpoints(objects, service, family)) != wanted:
+        families = [family] if spec.get("selector") else ["IPv4", "IPv6"]  # Mirroring ignores those of the Service.
+        ready = sorted(address for type_ in families for address in _list_ready_endpoints(objects, service, type_))
+        if ready != wanted:
             yield Mismatch(f"EndpointSlices with the ready addresses {wanted}", ready, service, code="endpointslices")
         # Endpoints also omit a pod that has no port of the name that the Service targets.
         may_omit = len(wanted) > ADDRESSES_MAX or any(isinstance(port.get("targetPort"), str) for port in items(spec, "ports"))
@@ -215,7 +227,7 @@ def slices_describe_their_pods(history: History) -> Iterator[Check]:
         listed = {at(endpoint, "targetRef", "uid"): endpoint for value in slices for endpoint in items(value, "endpoints")}
         for pod in objects.all("pods", namespace(service)):
             is_selected = service["spec"]["selector"].items() <= labels(pod).items()
-            if not is_selected or has_ended(pod) or not at(pod, "status", "podIP"):
+            if not is_selected or has_ended(pod) or not _has_address_for(pod, service):
                 continue
             endpoint = listed.pop(uid(pod), {})
             expected = {

@@ -64,3 +64,17 @@ def test_a_service_without_a_selector_does_not_answer_for_an_orphaned_slice(is_o
     metadata = {"labels": labels} | ({} if is_orphaned else owned_by(service))
     cluster.put(service, make("EndpointSlice", "web-1", metadata, addressType="IPv4", endpoints=[{"addresses": ["10.0.0.1"]}]))
     assert [*cluster.converge()] == ([] if is_orphaned else ["endpoints_are_ready_pods"])
+
+
+@pytest.mark.parametrize(("is_lock", "is_mirrored"), [(False, True), (False, False), (True, False)])
+def test_addresses_of_any_family_are_mirrored_unless_they_are_in_a_lock(is_lock, is_mirrored):
+    cluster = Cluster(readiness)
+    metadata = {"annotations": {"control-plane.alpha.kubernetes.io/leader": "{}"}} if is_lock else {}
+    endpoints = make("Endpoints", "web", metadata, subsets=[{"addresses": [{"ip": "fd00::1"}]}])
+    cluster.put(make("Service", "web", spec={"ipFamilies": ["IPv4"]}))
+    cluster.put(endpoints, kind="endpoints")
+    if is_mirrored:
+        labels = {"kubernetes.io/service-name": "web", "endpointslice.kubernetes.io/managed-by": readiness.SLICE_MANAGERS[1]}
+        metadata = {"labels": labels} | owned_by(endpoints)
+        cluster.put(make("EndpointSlice", "web-1", metadata, addressType="IPv6", endpoints=[{"addresses": ["fd00::1"]}]))
+    assert [*cluster.converge()] == ([] if is_lock or is_mirrored else ["endpoints_are_ready_pods"])
