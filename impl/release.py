@@ -376,6 +376,36 @@ class Behaviour(Enum):
         "A quota reports no usage for a name that nothing counts, such as a kind that is not served, instead of 0.",
         "pkg/controller/resourcequota/resource_quota_controller.go, syncResourceQuota",
     )
+    IN_TREE_VOLUMES_MIGRATED = Row(
+        Release.V1_31,
+        "A volume of an in-tree provisioner is annotated with its CSI driver, or else reclaimed, even if it is being deleted.",
+        "pkg/controller/volume/persistentvolume/pv_controller_base.go, updateMigrationAnnotations",
+    )
+    CLAIMS_RESUME_RESIZING = Row(
+        Release.V1_31,
+        "A new claim shows its volume's capacity from before a pending resize. A lost one forgets its attributes class.",
+        "pkg/controller/volume/persistentvolume/pv_controller.go, updateClaimStatus",
+    )
+    CYCLES_DELETED_IN_ONE_SYNC = Row(
+        Release.V1_31,
+        "In a cycle of owners, only blocking references are patched, and the same sync sends the deletion.",
+        "pkg/controller/garbagecollector/garbagecollector.go, attemptToDeleteItem",
+    )
+    ENDPOINTS_TRUNCATED_BY_ADDRESS = Row(
+        Release.V1_31,
+        "Endpoints over capacity keep the first addresses of each subset. Otherwise those of the pods that changed first.",
+        "pkg/controller/endpoint/endpoints_controller.go, truncateEndpoints",
+    )
+    FAILED_DELETIONS_SKIPPED = Row(
+        Release.V1_31,
+        "If the deletion of a collection fails, even of pods, the rest of the namespace is deleted, and a condition says so.",
+        "pkg/controller/namespace/deletion/namespaced_resources_deleter.go, deleteAllContent",
+    )
+    LABELS_DESPITE_FAILED_TAINTS = Row(
+        Release.V1_31,
+        "A node gets its beta labels even if the patch of its taints has failed.",
+        "pkg/controller/nodelifecycle/node_lifecycle_controller.go, doNodeProcessingPassWorker",
+    )
     STATIC_VOLUMES_LEFT_TO_DRIVERS = Row(
         Release.V1_31,
         "A released CSI volume that nobody has provisioned waits for its driver to delete it. Otherwise it fails.",

@@ -29,7 +29,8 @@ from kubeproof.impl.cloud.resources import find
 from kubeproof.impl.cloud.volumes import ATTACHMENTS, by_place
 from kubeproof.impl.controllers.adoption import labels_of
 from kubeproof.impl.controllers.pods import is_deleted
-from kubeproof.impl.controllers.volume_binder import DEFAULT_CLASSES, PROVISIONED_BY, PROVISIONERS, SELECTED_NODE
+from kubeproof.impl.controllers.volume_binder import DEFAULT_CLASSES, SELECTED_NODE
+from kubeproof.impl.controllers.volume_plugins import PROVISIONED_BY, PROVISIONERS
 
 DRIVER = "disk.kubeproof.io"
 ZONE = "topology.kubernetes.io/zone"

@@ -54,7 +54,7 @@ def by_claim(pod: Object) -> Iterable[Key]:
 def place(view: View, since: float | None, node: str, now: float) -> Step:
     """Create the attachments that pods on a node need, and delete others. `since` is when one could not be deleted first."""
     needed = {volume["metadata"]["name"]: volume for pod in view.select(PODS, by_node, node) for volume in _disks(view, pod)}
-    present = {each["spec"]["source"]["persistentVolumeName"]: each for each in view.select(ATTACHMENTS, by_place, node)}
+    present = {name: each for each in view.select(ATTACHMENTS, by_place, node) if (name := _get_volume_name(each))}
     must_wait = False
     for name, volume in needed.items():
         elsewhere = [each for each in view.select(ATTACHMENTS, by_place, ("volume", name)) if each["spec"]["nodeName"] != node]
@@ -68,6 +68,11 @@ def place(view: View, since: float | None, node: str, now: float) -> Step:
     for each in surplus:
         yield from sent_unless_gone(delete_by_name(ATTACHMENTS.path("", each["metadata"]["name"])))
     return Next(after_s=LOOK_S) if must_wait else None
+
+
+def _get_volume_name(attachment: Object) -> str:
+    """Return "" for an in-tree volume that a pod has inline. The reference leaves those alone."""
+    return str(attachment["spec"]["source"].get("persistentVolumeName", ""))
 
 
 def _disks(view: View, pod: Object) -> Iterator[Object]:
@@ -113,7 +118,7 @@ def attach(view: View, _memory: None, key: Key, _now: float) -> CloudWork:
     if attachment is None:
         return
     spec, path, uid = attachment["spec"], ATTACHMENTS.path(*key), attachment["metadata"]["uid"]
-    volume = view.get(PERSISTENT_VOLUMES, Key("", spec["source"]["persistentVolumeName"]))
+    volume = view.get(PERSISTENT_VOLUMES, Key("", _get_volume_name(attachment)))
     finalizer = f"external-attacher/{spec['attacher'].replace('.', '-')}"
     finalizers = attachment["metadata"].get("finalizers") or ()
     if "deletionTimestamp" in attachment["metadata"]:

@@ -152,7 +152,9 @@ def _find_cached(view: View, namespace: str, owner: Object) -> Object | None:
 
 
 def _watched_resource(owner: Object) -> Resource | None:
-    return SCALABLE.get(owner["kind"]) if owner["apiVersion"] == "apps/v1" else None
+    """The version of a reference does not matter, and old objects still name the group `extensions` (verifyGroupKind)."""
+    groups = ("apps/",) if owner["kind"] == "StatefulSet" else ("apps/", "extensions/")
+    return SCALABLE.get(owner["kind"]) if owner["apiVersion"].startswith(groups) else None
 
 
 def _scalable(owner: Object) -> Generator[Request, Response, Resource]:
@@ -181,7 +183,7 @@ def _forget_target(view: View, key: Key, now: float) -> Step:
     if pod is None or not _is_target(pod):
         return None
     target = condition(pod, TARGET) or {}
-    wait = seconds(target["lastTransitionTime"]) + DELETION_S - now
+    wait = seconds(target.get("lastTransitionTime") or timestamp(0)) + DELETION_S - now
     if wait > 0:
         return Next(after_s=wait)
     others = [each for each in pod["status"]["conditions"] if each["type"] != TARGET]

@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 import json
-from collections import defaultdict
-from collections.abc import Iterable
+from collections import Counter, defaultdict
+from collections.abc import Iterable, Iterator
 from functools import lru_cache
+from math import ceil
 from typing import NamedTuple
 
 from kubeproof.impl.client.controller import Change, Controller, Watched, Work, sent_unless_gone
@@ -69,7 +70,8 @@ def _subsets(release: Release, service: Object, pods: Iterable[Object]) -> tuple
     present = [pod for pod in pods if (publishes or not is_deleted(pod)) and services.addresses(pod, families[0])]
     with_sidecars = release.has(Behaviour.SIDECAR_PORTS_IN_ENDPOINTS)
     by_readiness = sorted(present, key=lambda pod: not (publishes or is_ready(pod)))
-    for pod in by_readiness[:MOST]:
+    by_address = release.has(Behaviour.ENDPOINTS_TRUNCATED_BY_ADDRESS)
+    for pod in present if by_address else by_readiness[:MOST]:
         address = _address(service, pod, families[0], is_ready=publishes or is_ready(pod))
         texts = [_encode_port(*port.items()) for port in services.ports(service, pod, with_sidecars=with_sidecars)]
         for port in texts or ([""] if not service["spec"].get("ports") else []):
@@ -77,7 +79,23 @@ def _subsets(release: Release, service: Object, pods: Iterable[Object]) -> tuple
     by_addresses: defaultdict[tuple[Address, ...], list[str]] = defaultdict(list)
     for port, addresses in by_port.items():
         by_addresses[tuple(sorted(addresses))].append(port)
-    return [_subset(addresses, ports) for addresses, ports in sorted(by_addresses.items())], len(present) <= MOST
+    groups = sorted(by_addresses)
+    is_complete = (sum(map(len, groups)) if by_address else len(present)) <= MOST
+    kept = _truncate(groups) if by_address and not is_complete else groups
+    return [_subset(addresses, by_addresses[group]) for group, addresses in zip(groups, kept, strict=True)], is_complete
+
+
+def _truncate(groups: list[tuple[Address, ...]]) -> Iterator[tuple[Address, ...]]:
+    """Yield the first addresses of each group, in proportion to its size. Ready ones go only if they alone are too many."""
+    counts = Counter(address.is_ready for group in groups for address in group)
+    cuts_ready = counts[True] > MOST
+    room = left = MOST if cuts_ready else MOST - counts[True]
+    for group in groups:
+        spared = [address for address in group if address.is_ready and not cuts_ready]
+        cut = [address for address in group if address.is_ready == cuts_ready]
+        share = min(left, ceil(len(cut) / counts[cuts_ready] * room))
+        left -= share
+        yield *spared, *cut[:share]
 
 
 @lru_cache(maxsize=1024)

@@ -31,7 +31,8 @@ from kubeproof.impl.client.requests import (
 from kubeproof.impl.client.view import Key, View, key_of
 from kubeproof.impl.controllers.batches import is_namespace_terminating
 from kubeproof.impl.controllers.pods import condition
-from kubeproof.impl.controllers.volume_binder import PROVISIONERS, Item
+from kubeproof.impl.controllers.volume_binder import Item
+from kubeproof.impl.controllers.volume_plugins import PROVISIONERS
 
 BINDER = "persistentvolume-controller"
 

@@ -180,8 +180,9 @@ def _collect(bugs: Bugs, view: View, item: Item, value: Object) -> Step:
     dependents = [each for _, each in _dependents(view, value)]
     if is_waited_for and dependents:
         if any(_waits(each) for each in dependents):
-            yield from _unblock(item, value)  # they own each other: nobody waits for anybody
-            return Next(has_failed=True)
+            yield from _unblock(view.release, item, value)  # they own each other: nobody waits for anybody
+            if not view.release.has(Behaviour.CYCLES_DELETED_IN_ONE_SYNC):
+                return Next(has_failed=True)
         yield from _delete(view.release, item, value, "Foreground")
     else:
         yield from _delete(view.release, item, value, _policy(value))
@@ -269,16 +270,19 @@ def _disown(item: Item, value: Object, owners: Collection[str]) -> Work:
     yield from _patch_owners(item, value, removals, kept)
 
 
-def _unblock(item: Item, value: Object) -> Work:
+def _unblock(release: Release, item: Item, value: Object) -> Work:
     """Let no owner wait for an object."""
     unblocked = [one | {"blockOwnerDeletion": False} for one in _owners(value)]
-    yield from _patch_owners(item, value, unblocked, unblocked)
+    changes = unblocked
+    if release.has(Behaviour.CYCLES_DELETED_IN_ONE_SYNC):
+        changes = [owner | {"blockOwnerDeletion": False} for owner in _owners(value) if owner.get("blockOwnerDeletion")]
+    yield from _patch_owners(item, value, changes, unblocked)
 
 
 def _patch_owners(item: Item, value: Object, changes: list[Object], result: list[Object]) -> Work:
     """Send the changes as a strategic merge patch. Custom kinds reject that, and get the resulting list (patch.go)."""
     uid = value["metadata"]["uid"]
-    response = yield patch(item.path, uid, {"metadata": {"uid": uid, "ownerReferences": changes}})
+    response = yield patch(item.path, uid, {"metadata": {"uid": uid} | ({"ownerReferences": changes} if changes else {})})
     if response.code == 415:
         metadata = {"resourceVersion": value["metadata"]["resourceVersion"], "ownerReferences": result}
         response = yield merge(item.path, {"metadata": metadata})

@@ -37,8 +37,8 @@ class Remaining(NamedTuple):
 
     @property
     def is_unexpected(self) -> bool:
-        """Whether nothing explains why they are still there."""
-        return bool(self.left) and not self.seconds
+        """Whether their deletion has failed, or nothing explains why they are still there."""
+        return not self.seconds
 
 
 def namespace(bugs: Bugs) -> Controller:
@@ -76,12 +76,24 @@ def _reconcile(bugs: Bugs, view: View, due: float | None, key: Key, now: float) 
 
 def _empty(release: Release, name: str, age: float) -> Generator[Request, Response, list[Remaining]]:
     """Delete everything in a namespace that was deleted `age` seconds ago. A recent release waits for its pods first."""
-    if release.has(Behaviour.PODS_DELETED_FIRST) and (pods := (yield from _delete(release, PODS, name, age))):
+    pods = (yield from _try_delete(release, PODS, name, age)) if release.has(Behaviour.PODS_DELETED_FIRST) else None
+    if pods and pods.left:
         return [pods]
-    remaining = []
+    remaining = [pods]
     for resource in (yield from _resources()):
-        remaining.append((yield from _delete(release, resource, name, age)))
+        if resource != PODS or not pods:
+            remaining.append((yield from _try_delete(release, resource, name, age)))
     return [each for each in remaining if each]
+
+
+def _try_delete(release: Release, resource: Resource, name: str, age: float) -> Generator[Request, Response, Remaining | None]:
+    """Delete all objects of a kind. After an error, none counts as left."""
+    try:
+        return (yield from _delete(release, resource, name, age))
+    except Failed:
+        if not release.has(Behaviour.FAILED_DELETIONS_SKIPPED):
+            raise
+        return Remaining(resource, 0, Counter(), 0)
 
 
 def _delete(release: Release, resource: Resource, namespace: str, age: float) -> Generator[Request, Response, Remaining | None]:
@@ -119,6 +131,7 @@ def _report(
 ) -> Generator[Request, Response, Object]:
     """Write what is left into the conditions of the namespace, and return it with its new version."""
     unexpected = [each for each in remaining if each.is_unexpected]
+    remaining = [kind for kind in remaining if kind.left]
     waits_for_pods = release.has(Behaviour.PODS_DELETED_FIRST) and any(each.resource == PODS for each in remaining)
     if bugs.remaining_pods_denied and waits_for_pods:
         remaining = []

@@ -5,7 +5,7 @@ See kubernetes, pkg/controller/nodelifecycle/node_lifecycle_controller.go (doNoS
 
 from __future__ import annotations
 
-from kubeproof.impl.client.controller import Controller, Watched, Work
+from kubeproof.impl.client.controller import Controller, Failed, Watched, Work
 from kubeproof.impl.client.requests import NODES, Object
 from kubeproof.impl.client.view import Key, View
 from kubeproof.impl.controllers.node_taints import NOT_READY, PREFIX, UNREACHABLE, has_taint, patch_labels, swap_taints
@@ -37,11 +37,16 @@ def reconcile(view: View, _memory: None, key: Key, now: float) -> Work:
         wanted = sorted({*wanted})
     known = {*TAINTS.values(), UNSCHEDULABLE}
     add = [(each, EFFECT) for each in wanted if not has_taint(node, (each, EFFECT))]
-    yield from swap_taints(view.release, node, now, add, [(each, EFFECT) for each in known.difference(wanted)])
-    yield from _label(node)
+    try:
+        yield from swap_taints(view.release, node, now, add, [(each, EFFECT) for each in known.difference(wanted)])
+    except Failed:
+        if view.release.has(Behaviour.LABELS_DESPITE_FAILED_TAINTS):
+            yield from add_old_labels(node)
+        raise
+    yield from add_old_labels(node)
 
 
-def _label(node: Object) -> Work:
+def add_old_labels(node: Object) -> Work:
     """Add the labels under their old names."""
     labels = node["metadata"].get("labels") or {}
     wanted = {old: labels[new] for new, old in OLD_LABELS.items() if new in labels}

@@ -6,12 +6,25 @@ See kubernetes, pkg/controller/volume/persistentvolume/pv_controller.go. Volumes
 from __future__ import annotations
 
 from collections.abc import Generator, Hashable, Iterable, Iterator
+from contextlib import suppress
 from functools import partial
 from typing import NamedTuple
 
 from kubeproof.impl.apiserver.messages import Request, Response
+from kubeproof.impl.apiserver.quantities import InvalidQuantity, parse
 from kubeproof.impl.apiserver.registry.persistent_volume_claim import storage_class
-from kubeproof.impl.client.controller import Change, Controller, Next, Step, Watched, Work, no_keys, sent, sent_unless_gone
+from kubeproof.impl.client.controller import (
+    Change,
+    Controller,
+    Failed,
+    Next,
+    Step,
+    Watched,
+    Work,
+    no_keys,
+    sent,
+    sent_unless_gone,
+)
 from kubeproof.impl.client.requests import (
     PERSISTENT_VOLUME_CLAIMS,
     PERSISTENT_VOLUMES,
@@ -25,20 +38,26 @@ from kubeproof.impl.client.requests import (
 from kubeproof.impl.client.view import Key, View, key_of
 from kubeproof.impl.controllers.bugs import NO_BUGS, Bugs
 from kubeproof.impl.controllers.options import Options
-from kubeproof.impl.controllers.pods import is_deleted
+from kubeproof.impl.controllers.volume_plugins import (
+    IN_TREE_FINALIZER,
+    PROVISIONED_BY,
+    PROVISIONERS,
+    can_delete,
+    find_driver,
+    is_left_to_driver,
+    migrate_claim,
+    migrate_volume,
+    remove_finalizer,
+)
 from kubeproof.impl.controllers.volumes import best_match, fits, is_for
-from kubeproof.impl.release import Behaviour
-from kubeproof.impl.scheduler.plugins.csi_migration import DRIVERS
+from kubeproof.impl.release import Behaviour, Release
 
 BY_CONTROLLER, COMPLETED = "pv.kubernetes.io/bound-by-controller", "pv.kubernetes.io/bind-completed"
 """The controller has chosen the other side; the claim names its volume."""
-PROVISIONED_BY = "pv.kubernetes.io/provisioned-by"
-PROVISIONERS = ("volume.beta.kubernetes.io/storage-provisioner", "volume.kubernetes.io/storage-provisioner")
 SELECTED_NODE = "volume.kubernetes.io/selected-node"
 DEFAULT_CLASSES = ("storageclass.kubernetes.io/is-default-class", "storageclass.beta.kubernetes.io/is-default-class")
-BUILT_IN = "kubernetes.io/"
-DELETABLE = "/tmp/"
-"""Where volumes are whose data this controller deletes itself."""
+PRE_RESIZE_CAPACITY = "volume.alpha.kubernetes.io/pre-resize-capacity"
+ATTRIBUTES_CLASS = "currentVolumeAttributesClassName"
 
 
 class Item(NamedTuple):
@@ -89,6 +108,9 @@ def _reconcile(bugs: Bugs, period: float, view: View, _memory: None, item: Item,
     value = view.get(*item)
     if value is None:
         return None
+    if view.release.has(Behaviour.IN_TREE_VOLUMES_MIGRATED):
+        migrate = migrate_volume if item.resource == PERSISTENT_VOLUMES else migrate_claim
+        value = yield from _update(value, migrate(value))
     if item.resource == PERSISTENT_VOLUMES:
         yield from _sync_volume(bugs, view, value)
         return None
@@ -109,38 +131,38 @@ def _sync_pending(view: View, claim: Object) -> Work:
         volume = view.get(PERSISTENT_VOLUMES, ("", name))
         is_free = volume is not None and not volume["spec"].get("claimRef")
         if volume and (is_for(volume, claim) or (is_free and fits(claim, volume) and _has_same_class(volume, claim))):
-            yield from _bind(volume, claim)
+            yield from _bind(view.release, volume, claim)
         else:
-            yield from _set_claim_status(claim, "Pending", None)
+            yield from _set_claim_status(view.release, claim, "Pending", None)
         return
     class_ = view.get(STORAGE_CLASSES, ("", storage_class(claim)))
     waits = class_ is not None and class_.get("volumeBindingMode") == "WaitForFirstConsumer"
     reserved = view.select(PERSISTENT_VOLUMES, by_claim, key_of(claim))
     free = view.select(PERSISTENT_VOLUMES, free_by_class, storage_class(claim))
     if volume := best_match(claim, [*reserved, *free], waits_for_pod=waits):
-        yield from _bind(volume, claim)
+        yield from _bind(view.release, volume, claim)
     elif default := _default_class(view, claim):
         spec = claim["spec"] | {"storageClassName": default}
         yield from sent_unless_gone(replace(_path(claim), claim | {"spec": spec}))
-    elif class_ and (not waits or SELECTED_NODE in _annotations(claim)) and (driver := _find_driver(class_)):
-        yield from _annotate(claim, dict.fromkeys(PROVISIONERS, driver))
+    elif class_ and (not waits or SELECTED_NODE in _annotations(claim)) and (driver := find_driver(class_)):
+        yield from _request_volume(claim, driver)
     else:
-        yield from _set_claim_status(claim, "Pending", None)
+        yield from _set_claim_status(view.release, claim, "Pending", None)
 
 
-def _find_driver(class_: Object) -> str:
-    """Return the external provisioner of a class, or "" if it has none (provisionClaimOperationExternal)."""
-    provisioner: str = class_["provisioner"]
-    return DRIVERS.get(provisioner, "") if provisioner.startswith(BUILT_IN) else provisioner
+def _request_volume(claim: Object, driver: str) -> Work:
+    """Name the driver that is to provision a volume for a claim (setClaimProvisioner)."""
+    if _annotations(claim).get(PROVISIONERS[-1]) != driver:
+        yield from sent_unless_gone(replace(_path(claim), migrate_claim(_annotated(claim, dict.fromkeys(PROVISIONERS, driver)))))
 
 
 def _sync_bound(view: View, claim: Object) -> Work:
     """Complete a binding. A claim whose volume is gone, or belongs to another one, is lost for ever."""
     volume = view.get(PERSISTENT_VOLUMES, ("", claim["spec"].get("volumeName", "")))
     if volume and (not volume["spec"].get("claimRef") or volume["spec"]["claimRef"].get("uid") == claim["metadata"]["uid"]):
-        yield from _bind(volume, claim)
+        yield from _bind(view.release, volume, claim)
     elif claim["status"].get("phase") != "Lost":
-        yield from _set_claim_status(claim, "Lost", None)
+        yield from _set_claim_status(view.release, claim, "Lost", None)
 
 
 def _has_same_class(volume: Object, claim: Object) -> bool:
@@ -159,7 +181,7 @@ def _default_class(view: View, claim: Object) -> str:
 # ---- the binding
 
 
-def _bind(volume: Object, claim: Object) -> Work:
+def _bind(release: Release, volume: Object, claim: Object) -> Work:
     """Let a volume and a claim name each other. What is written already stays as it is."""
     own = {name: claim["metadata"][name] for name in ("namespace", "name", "uid")}
     before = volume["spec"].get("claimRef") or {}
@@ -169,26 +191,39 @@ def _bind(volume: Object, claim: Object) -> Work:
         chosen = volume | {"spec": volume["spec"] | {"claimRef": reference}}
         volume = yield from sent(replace(_path(volume), chosen if before else _annotated(chosen, {BY_CONTROLLER: "yes"})))
     volume = yield from _set_volume_phase(volume, "Bound")
-    wanted = {COMPLETED: "yes"}
+    wanted = {COMPLETED: _annotations(claim).get(COMPLETED, "yes")}
     if not claim["spec"].get("volumeName"):
-        wanted[BY_CONTROLLER] = "yes"
+        wanted[BY_CONTROLLER] = _annotations(claim).get(BY_CONTROLLER, "yes")
     if not wanted.items() <= _annotations(claim).items():
         named = claim | {"spec": claim["spec"] | {"volumeName": volume["metadata"]["name"]}}
         claim = yield from sent(replace(_path(claim), _annotated(named, wanted)))
-    yield from _set_claim_status(claim, "Bound", volume)
+    yield from _set_claim_status(release, claim, "Bound", volume)
 
 
-def _set_claim_status(claim: Object, phase: str, volume: Object | None) -> Work:
+def _set_claim_status(release: Release, claim: Object, phase: str, volume: Object | None) -> Work:
     status = {name: each for name, each in claim["status"].items() if name not in ("accessModes", "capacity")}
     status["phase"] = phase
+    before = claim["status"].get("phase")
+    resumes = release.has(Behaviour.CLAIMS_RESUME_RESIZING)
+    if resumes and (volume is None or before == "Pending"):
+        status.pop(ATTRIBUTES_CLASS, None)
     if volume:
         status["accessModes"] = volume["spec"]["accessModes"]
-        is_bound = claim["status"].get("phase") == phase
-        status["capacity"] = claim["status"].get("capacity") if is_bound else volume["spec"]["capacity"]
-        if not is_bound and "volumeAttributesClassName" in volume["spec"]:
-            status["currentVolumeAttributesClassName"] = volume["spec"]["volumeAttributesClassName"]
+        status["capacity"] = claim["status"].get("capacity")
+    if volume and before != phase:
+        status["capacity"] = _find_usable_capacity(volume) if resumes else volume["spec"]["capacity"]
+        if "volumeAttributesClassName" in volume["spec"] and (before == "Pending" or not resumes):
+            status[ATTRIBUTES_CLASS] = volume["spec"]["volumeAttributesClassName"]
     if status != claim["status"]:
         yield from sent_unless_gone(replace(f"{_path(claim)}/status", claim | {"status": status}))
+
+
+def _find_usable_capacity(volume: Object) -> Object:
+    """Return the size of a volume's file system, which may not have been expanded yet."""
+    if size := _annotations(volume).get(PRE_RESIZE_CAPACITY):
+        with suppress(InvalidQuantity):
+            return {"storage": str(parse(size))}
+    return dict(volume["spec"]["capacity"])
 
 
 def _set_volume_phase(volume: Object, phase: str) -> Generator[Request, Response, Object]:
@@ -233,17 +268,20 @@ def _release(view: View, volume: Object) -> Work:
     """Keep the volume of a claim that is gone, for its data, or delete it. What cannot be deleted has failed."""
     if volume["status"].get("phase") not in ("Released", "Failed"):
         volume = yield from _set_volume_phase(volume, "Released")
-    if _policy(volume) != "Delete" or is_deleted(volume) or PROVISIONED_BY in _annotations(volume):
-        return  # whoever has provisioned a volume deletes it
-    if "csi" in volume["spec"] and view.release.has(Behaviour.STATIC_VOLUMES_LEFT_TO_DRIVERS):
+    if _policy(volume) != "Delete" or is_left_to_driver(view.release, volume):
         return
-    if (volume["spec"].get("hostPath") or {}).get("path", "").startswith(DELETABLE):
-        # The volume is read again, since it may have been bound anew (deleteVolumeOperation).
-        latest = yield from sent_unless_gone(get(_path(volume)))
-        if latest and latest["spec"].get("claimRef") == volume["spec"]["claimRef"]:
-            yield from sent_unless_gone(delete_by_name(_path(volume)))
-    else:
+    if not can_delete(volume):
         yield from _set_volume_phase(volume, "Failed")
+        return
+    # The volume is read again, since it may have been bound anew (deleteVolumeOperation).
+    latest = yield from sent_unless_gone(get(_path(volume)))
+    if latest and latest["spec"].get("claimRef") == volume["spec"]["claimRef"]:
+        try:
+            yield from _update(latest, remove_finalizer(latest, IN_TREE_FINALIZER))
+        except Failed:
+            yield from _set_volume_phase(volume, "Failed")
+            raise
+        yield from sent_unless_gone(delete_by_name(_path(volume)))
 
 
 def _unbound(volume: Object) -> Object:
@@ -266,9 +304,10 @@ def _policy(volume: Object) -> str:
 # ---- objects
 
 
-def _annotate(value: Object, annotations: dict[str, str]) -> Work:
-    if not annotations.items() <= _annotations(value).items():
-        yield from sent_unless_gone(replace(_path(value), _annotated(value, annotations)))
+def _update(old: Object, new: Object) -> Generator[Request, Response, Object]:
+    if new == old:
+        return old
+    return (yield from sent(replace(_path(old), new)))
 
 
 def _annotated(value: Object, annotations: dict[str, str]) -> Object:

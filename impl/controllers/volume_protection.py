@@ -10,6 +10,7 @@ from functools import cache
 
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.client.controller import Change, Controller, Watched, Work, own_key, sent, sent_unless_gone
+from kubeproof.impl.client.owners import controller_of
 from kubeproof.impl.client.requests import PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, PODS, Object, Resource, get, replace
 from kubeproof.impl.client.view import Index, Key, View
 from kubeproof.impl.controllers.pods import has_ended, is_deleted
@@ -47,19 +48,27 @@ def _claims(view: View, change: Change) -> Iterable[Hashable]:
 
 def _protect_claim(view: View, _memory: None, key: Key, _now: float) -> Work:
     claim = view.get(PERSISTENT_VOLUME_CLAIMS, key)
-    if claim and is_deleted(claim) and CLAIM in _finalizers(claim) and not (yield from _is_used(view, key)):
+    if claim and is_deleted(claim) and CLAIM in _finalizers(claim) and not (yield from _is_used(view, key, claim)):
         yield from _release(PERSISTENT_VOLUME_CLAIMS, key, claim, CLAIM)
     elif claim:
         yield from _restore(PERSISTENT_VOLUME_CLAIMS, key, claim, CLAIM)
 
 
-def _is_used(view: View, key: Key) -> Generator[Request, Response, bool]:
+def _is_used(view: View, key: Key, claim: Object) -> Generator[Request, Response, bool]:
     """Whether a pod uses a claim. Only the API server knows that there is none."""
     by_claims = _index_by_claims(view.release)
-    if view.select(PODS, by_claims, key):
+    if any(_may_use(view.release, pod, claim) for pod in view.select(PODS, by_claims, key)):
         return True
     pods = (yield from sent(get(PODS.path(key.namespace))))["items"]
+    pods = [pod for pod in pods if _may_use(view.release, pod, claim)]
     return any(key in by_claims(each) for each in pods)
+
+
+def _may_use(release: Release, pod: Object, claim: Object) -> bool:
+    """Whether a pod names or owns a claim. Its ephemeral volume never uses a stranger of the same name (VolumeIsForPod)."""
+    names = [(volume.get("persistentVolumeClaim") or {}).get("claimName") for volume in pod["spec"].get("volumes") or ()]
+    is_own = claim["metadata"]["name"] in names or controller_of(claim) == pod["metadata"]["uid"]
+    return is_own or not release.has(Behaviour.EPHEMERAL_CLAIMS_HELD)
 
 
 def _protect_volume(view: View, _memory: None, key: Key, _now: float) -> Work:

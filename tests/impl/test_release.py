@@ -1,6 +1,7 @@
 """Each row of the table of releases has an experiment, whose outcome differs between releases with and without it."""
 
 import json
+from contextlib import suppress
 from functools import partial
 from itertools import islice
 from random import Random
@@ -30,10 +31,12 @@ from kubeproof.impl.controllers.cron_job import cron_job
 from kubeproof.impl.controllers.daemon_set import DAEMON_SET
 from kubeproof.impl.controllers.deployment import DEPLOYMENT
 from kubeproof.impl.controllers.endpoint_slice import endpoint_slices
+from kubeproof.impl.controllers.endpoints import ENDPOINTS_OF_SERVICES
 from kubeproof.impl.controllers.garbage_collector import Item, garbage_collector
 from kubeproof.impl.controllers.node_lifecycle import Memory, Sign, node_lifecycle
 from kubeproof.impl.controllers.options import Options as Flags
 from kubeproof.impl.controllers.options import no_time_zones
+from kubeproof.impl.controllers.pods import reference_to
 from kubeproof.impl.controllers.stateful_set import stateful_set
 from kubeproof.impl.controllers.taint_eviction import taint_eviction
 from kubeproof.impl.election import Options, Signal
@@ -417,16 +420,105 @@ def release_a_static_volume(release):
 
 
 @experiment(Behaviour.EPHEMERAL_CLAIMS_HELD, having=1, lacking=0)
-def delete_the_ephemeral_claim_of_an_ended_pod(release):
+def delete_the_ephemeral_claim_of_an_ended_pod(release, *, is_owned=True):
     cluster = Managed(release)
     claims = requests.PERSISTENT_VOLUME_CLAIMS
     spec = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}
     volume = {"name": "data", "ephemeral": {"volumeClaimTemplate": {"spec": spec}}}
-    cluster.create(PODS, spec=CONTAINERS | {"nodeName": "a", "volumes": [volume]})
-    cluster.create(claims, metadata={"name": "web-data"}, spec=spec)
+    pod = cluster.create(PODS, spec=CONTAINERS | {"nodeName": "a", "volumes": [volume]}).body
+    cluster.create(claims, metadata={"name": "web-data", "ownerReferences": [reference_to(pod)] if is_owned else []}, spec=spec)
     cluster.patch(PODS, "web/status", status={"phase": "Succeeded"})
     cluster.write(requests.delete_by_name(claims.path("default", "web-data")))
     return len(cluster.list(claims))
+
+
+def test_an_ephemeral_volume_holds_no_claim_of_a_stranger():
+    assert delete_the_ephemeral_claim_of_an_ended_pod(Release.V1_34, is_owned=False) == 0
+
+
+def bind_an_annotated_volume(release, annotations):
+    """Return the volume and its claim."""
+    cluster = Managed(release)
+    modes = {"accessModes": ["ReadWriteOnce"]}
+    spec = modes | {"capacity": {"storage": "2Gi"}, "awsElasticBlockStore": {"volumeID": "1"}}
+    volumes = requests.PERSISTENT_VOLUMES
+    cluster.write(requests.create(volumes.path(""), {"metadata": {"name": "a", "annotations": annotations}, "spec": spec}))
+    cluster.create(requests.PERSISTENT_VOLUME_CLAIMS, spec=modes | {"resources": {"requests": {"storage": "1Gi"}}})
+    return cluster.send(requests.get(volumes.path("", "a"))).body, *cluster.list(requests.PERSISTENT_VOLUME_CLAIMS)
+
+
+@experiment(Behaviour.IN_TREE_VOLUMES_MIGRATED, having="ebs.csi.aws.com", lacking=None)
+def bind_an_in_tree_volume(release):
+    volume, _ = bind_an_annotated_volume(release, {"pv.kubernetes.io/provisioned-by": "kubernetes.io/aws-ebs"})
+    return volume["metadata"]["annotations"].get("pv.kubernetes.io/migrated-to")
+
+
+@experiment(Behaviour.CLAIMS_RESUME_RESIZING, having="1Gi", lacking="2Gi")
+def bind_a_growing_volume(release):
+    _, claim = bind_an_annotated_volume(release, {"volume.alpha.kubernetes.io/pre-resize-capacity": "1Gi"})
+    return claim["status"]["capacity"]["storage"]
+
+
+@experiment(Behaviour.CYCLES_DELETED_IN_ONE_SYNC, having=["PATCH", "DELETE"], lacking=["PATCH"])
+def collect_a_cycle(release):
+    cluster = Cluster(release=release)
+    maps = requests.CONFIG_MAPS
+    first, second = (cluster.send(requests.create(maps.path("default"), {"metadata": {"name": name}})).body for name in "ab")
+    for name, owner in (("a", second), ("b", first)):
+        cluster.send(requests.merge(maps.path("default", name), {"metadata": {"ownerReferences": [reference_to(owner)]}}))
+    cluster.send(requests.delete(maps.path("default", "a"), first["metadata"]["uid"], propagationPolicy="Foreground"))
+    view = View(release)
+    for value in cluster.send(requests.get(maps.path("default"))).body["items"]:
+        view.put(maps, key_of(value), value)
+    step = garbage_collector(AS_RELEASED).reconcile(view, None, Item(maps, Key("default", "b")), 0)
+    sent = [next(step)]
+    with suppress(StopIteration):
+        while sent[-1].method != "DELETE":
+            sent.append(step.send(cluster.send(sent[-1])))
+    return [request.method for request in sent if request.method != "GET"]
+
+
+@experiment(Behaviour.ENDPOINTS_TRUNCATED_BY_ADDRESS, having=True, lacking=False)
+def add_the_lowest_address_to_full_endpoints(release):
+    view = View(release)
+    key = Key("default", "web")
+    view.put(requests.SERVICES, key, {"metadata": key._asdict(), "spec": {"selector": WEB, "ipFamilies": ["IPv6"]}})
+    for number in range(1001):
+        ip = f"fd00::{2000 - number}"
+        metadata = {"namespace": "default", "name": ip, "uid": ip, "labels": WEB, "resourceVersion": str(number)}
+        view.put(PODS, Key("default", ip), {"metadata": metadata, "spec": {}, "status": {"podIP": ip, "podIPs": [{"ip": ip}]}})
+    return b"fd00::1000" in next(ENDPOINTS_OF_SERVICES.reconcile(view, None, key, 0)).body
+
+
+def manage_with_errors(release, fails):
+    """Return a cluster in which some requests of the controllers always fail."""
+    cluster = Cluster(release=release)
+
+    def send(request):
+        return Response(500, {"message": "failed"}) if fails(request) else cluster.send(request)
+
+    cluster.start("manager", lambda _, notify: ControllerManager(controllers(), send, notify, release=release))
+    return cluster
+
+
+@experiment(Behaviour.FAILED_DELETIONS_SKIPPED, having=(404, ["ContentDeletionFailed"]), lacking=(200, []))
+def fail_to_delete_the_pods_of_a_namespace(release):
+    cluster = manage_with_errors(release, lambda request: request.path == PODS.path("team"))
+    cluster.send(requests.create(requests.NAMESPACES.path(""), {"metadata": {"name": "team"}}))
+    cluster.run_for(1)
+    cluster.send(requests.delete_by_name(requests.NAMESPACES.path("", "team")))
+    cluster.run_for(6)
+    conditions = cluster.send(requests.get(requests.NAMESPACES.path("", "team"))).body["status"].get("conditions", ())
+    account = cluster.send(requests.get(requests.SERVICE_ACCOUNTS.path("team", "default")))
+    return account.code, [condition["reason"] for condition in conditions if condition["status"] == "True"]
+
+
+@experiment(Behaviour.LABELS_DESPITE_FAILED_TAINTS, having=True, lacking=False)
+def fail_to_patch_taints(release):
+    cluster = manage_with_errors(release, lambda request: b"taints" in request.body)
+    cluster.send(requests.create(NODES.path(""), {"metadata": {"name": "a", "labels": {"kubernetes.io/os": "linux"}}}))
+    cluster.run_for(1)
+    return "beta.kubernetes.io/os" in cluster.send(requests.get(NODES.path("", "a"))).body["metadata"]["labels"]
 
 
 def update_stateful_set(release, ready, **limits):

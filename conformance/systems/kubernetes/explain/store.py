@@ -10,6 +10,7 @@ from bisect import bisect_left, insort
 from collections import defaultdict
 from collections.abc import Callable, Hashable, Iterable, Sequence
 from dataclasses import replace
+from functools import cached_property
 from itertools import pairwise, takewhile
 from math import inf
 from operator import attrgetter
@@ -314,6 +315,15 @@ class Store:
     def has_any(self, resource: Resource) -> bool:
         """Whether the recording mentions a collection. An audit policy may omit it altogether."""
         return resource in self._logged or self.settings.is_complete
+
+    @cached_property
+    def collection_deletions(self) -> dict[str, list[Call]]:
+        """The deletions of whole collections by their namespace, also those that have failed."""
+        found = defaultdict[str, list[Call]](list)
+        for call in self.calls:
+            if call.method == "DELETE" and not call.key.name:
+                found[call.key.namespace].append(call)
+        return found
 
     def has_start(self, scope: Hashable) -> bool:
         """Whether the recording has the creation of a namespace, of the owner with a uid, or of the whole cluster."""

@@ -38,6 +38,8 @@ from kubeproof.impl.controllers.service_account import SERVICE_ACCOUNT
 from kubeproof.impl.controllers.tokens import NAME, Token, tokens
 
 NAMESPACE = namespace(AS_RELEASED)
+UNSUPPORTED = (404, 405)
+"""After these, the release deletes the objects of a collection one by one."""
 QUOTA = resource_quota(DEFAULT)
 COUNTS = frozenset(f"count/{kind.name}" for kind in STORED if kind.resource != LEASES)
 """The counts that follow from the calls. These have no Leases, and a custom kind counts only once it has been discovered."""
@@ -54,6 +56,7 @@ def _start_deleter(attempt: Attempt) -> Steps:
     call = attempt.calls[0]
     view = attempt.view
     resources = [call.resource]
+    failures = _find_failed_deletions(attempt)
     if call.resource == NAMESPACES:
         resources = [kind.resource for kind in (*STORED, *custom_kinds(view)) if kind.is_namespaced]
         resources.remove(ENDPOINTS)  # The API server deletes them with their Service, without a request.
@@ -67,18 +70,29 @@ def _start_deleter(attempt: Attempt) -> Steps:
     elif call.key.name and call.resource not in [kind.resource for kind in STORED]:
         view.note_lack("the reference expects deletecollection of every resource")
 
+    if call.resource == NAMESPACES:
+        resources += [resource for resource in failures if resource not in resources]
+    codes = {resource.path(attempt.key.name): code for resource, code in failures.items()}
+
     def respond(request: Request) -> object:
         if call.subresource == "finalize" and request.path.endswith("/status") and request.method == "PUT":
             # The reference words its conditions differently, so it would rewrite those that the release leaves as they are.
             return Response(200, json.loads(request.body))
         if request.method != "GET":
             is_other_collection = request.method == "DELETE" and request.path != call.path
-            return Response(200, {}) if is_other_collection else FORWARD
+            return Response(codes.get(request.path, 200), {}) if is_other_collection else FORWARD
         if "/namespaces/" not in request.path:
             return _discover(request.path, resources)
         return FORWARD
 
     return intercept(attempt.reconcile(NAMESPACE, attempt.now), respond)
+
+
+def _find_failed_deletions(attempt: Attempt) -> dict[Resource, int]:
+    """Return the collections whose latest deletion has failed, with its status code."""
+    calls = attempt.view.store.collection_deletions.get(attempt.key.name, ())
+    codes = {call.resource: call.code for call in calls if call.sender == NAMESPACE.name and call.began < attempt.calls[0].began}
+    return {resource: code for resource, code in codes.items() if code >= 400 and code not in UNSUPPORTED}
 
 
 def _start_first_pass(attempt: Attempt) -> Steps:

@@ -20,7 +20,7 @@ from kubeproof.impl.client.view import Key, key_of
 from kubeproof.impl.cloud.taints import SHUTDOWN
 from kubeproof.impl.controllers import DEFAULT
 from kubeproof.impl.controllers.bugs import AS_RELEASED
-from kubeproof.impl.controllers.node_conditions import NODE_CONDITIONS
+from kubeproof.impl.controllers.node_conditions import NODE_CONDITIONS, add_old_labels
 from kubeproof.impl.controllers.node_ipam import node_ipam
 from kubeproof.impl.controllers.node_lifecycle import Memory, Sign, mark_pods, node_lifecycle
 from kubeproof.impl.controllers.pods import condition
@@ -51,7 +51,9 @@ def _start_lifecycle(attempt: Attempt) -> Steps:
         return
     if "taints" in (at(body, "spec") or ()) and _is_shut_down(node) != _is_shut_down(body):
         attempt.view.note_lack("the cloud's node controller may use the same account")
-    if attempt.variant is Occasion.CHANGED:
+    if at(body, "metadata", "labels") and attempt.calls[0].method == "PATCH":
+        yield from add_old_labels(node)  # The taints before them may have failed at a read, which few logs show.
+    elif attempt.variant is Occasion.CHANGED:
         yield from NODE_CONDITIONS.reconcile(view, None, key, attempt.now)
     else:
         yield from intercept(LIFECYCLE.reconcile(view, _recall(node, attempt), "nodes", attempt.now), _hide_lease)

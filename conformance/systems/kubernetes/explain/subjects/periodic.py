@@ -35,6 +35,8 @@ CLOCK_OFFSETS_S = (0, 2)
 """The controller acts 0.1 s after a scheduled time, by a clock that may be ahead of the API server's."""
 DEMANDS = (None, 0, 2**31)
 """What metrics may ask for: the logged number of replicas, or one beyond either limit."""
+STABILIZED_AND_LIMITED = ((2**31, 2**30), (0, 1))
+"""A present demand and a milder earlier one, which is still beyond the limit."""
 
 
 def _start_cron_job(attempt: Attempt) -> Steps:
@@ -122,7 +124,7 @@ PERIODIC = (
         AUTOSCALER,
         _start_autoscaler,
         _find_autoscalers,
-        variants=tuple(product(DEMANDS, repeat=2)),
+        variants=(*product(DEMANDS, repeat=2), *STABILIZED_AND_LIMITED),
         digests={PODS: lambda _pod: None},
         doubt=lambda _call: "the autoscaler's metrics and its memory of them are not logged",
     ),

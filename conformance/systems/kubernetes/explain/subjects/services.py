@@ -17,7 +17,7 @@ from kubeproof.impl.client.view import Key, View, by_label
 from kubeproof.impl.controllers.adoption import labels_of
 from kubeproof.impl.controllers.endpoint_slice import ZONE, endpoint_slices
 from kubeproof.impl.controllers.endpoint_slice_mirroring import ENDPOINT_SLICE_MIRRORING, reconcile
-from kubeproof.impl.controllers.endpoints import ENDPOINTS_OF_SERVICES
+from kubeproof.impl.controllers.endpoints import ENDPOINTS_OF_SERVICES, OVER_CAPACITY
 from kubeproof.impl.controllers.options import DEFAULT
 from kubeproof.impl.controllers.pods import has_ended, is_deleted, is_ready, phase
 from kubeproof.impl.controllers.services import services_of_pod
@@ -109,6 +109,11 @@ def _find_service_keys(call: Call, store: Store) -> Iterator[Key]:
             yield Key(call.key.namespace, name)
 
 
+def _find_endpoints_key(call: Call, _store: Store) -> Iterator[Key]:
+    """A rejected creation may have its name only in its body."""
+    yield Key(call.key.namespace, call.key.name or at(call.body, "metadata", "name") or "")
+
+
 def _digest_endpoint(pod: Object) -> object:
     """Return what makes the endpoint of a pod, or None if it has none."""
     status = pod["status"]
@@ -136,6 +141,11 @@ def _doubt_size(call: Call) -> str:
     return "the controller may have another --max-endpoints-per-slice" if is_large else ""
 
 
+def _doubt_truncation(call: Call) -> str:
+    is_shared = at(call.body, "metadata", "annotations", OVER_CAPACITY) and len(at(call.body, "subsets") or ()) > 1
+    return "the reference lacks the hash that decides which subset loses most addresses" if is_shared else ""
+
+
 OF_SERVICES = (
     Subject(
         "endpointslice-controller",
@@ -148,7 +158,9 @@ OF_SERVICES = (
     Subject(
         ENDPOINTS_OF_SERVICES.name,
         lambda attempt: attempt.reconcile(ENDPOINTS_OF_SERVICES),
+        _find_endpoints_key,
         digests={PODS: _digest_endpoint},
+        doubt=_doubt_truncation,
         watcher=_ignore_phases(ENDPOINTS_OF_SERVICES),
     ),
     Subject(

@@ -18,6 +18,7 @@ from kubeproof.impl.cloud.volumes import ATTACHMENTS, UNMOUNT_MAX_S, place
 from kubeproof.impl.controllers import DEFAULT
 from kubeproof.impl.controllers.ephemeral_volume import EPHEMERAL_VOLUME
 from kubeproof.impl.controllers.volume_binder import Item, volume_binder
+from kubeproof.impl.controllers.volume_plugins import HOST_PATH, PROVISIONERS
 from kubeproof.impl.controllers.volume_protection import CLAIM_PROTECTION, VOLUME_PROTECTION
 
 BINDER = volume_binder(DEFAULT)
@@ -37,12 +38,10 @@ def _find_items(call: Call, _store: Store) -> Iterator[Hashable]:
 
 
 def _state_binder_doubt(call: Call) -> str:
-    annotations = at(call.body, "metadata", "annotations") or {}
-    is_built_in = str(annotations.get("pv.kubernetes.io/provisioned-by")).startswith("kubernetes.io/")
-    is_recycled = call.resource == PODS or at(call.body, "spec", "persistentVolumeReclaimPolicy") == "Recycle"
-    if is_built_in or is_recycled or "pv.kubernetes.io/migrated-to" in annotations or call.method == "POST":
-        return "the reference has no in-tree volume plugins"
-    return ""
+    if call.resource == PODS or at(call.body, "spec", "persistentVolumeReclaimPolicy") == "Recycle":
+        return "the reference does not recycle volumes"
+    provisioner = at(call.body, "metadata", "annotations", PROVISIONERS[-1])
+    return "the reference has no in-tree provisioners" if call.method == "POST" or provisioner == HOST_PATH else ""
 
 
 def _start_attacher(attempt: Attempt) -> Steps:

@@ -24,8 +24,13 @@ def read_calls(name: str) -> list[Call]:
     return msgspec.json.decode(gzip.decompress(locate(name).read_bytes()), type=list[Call])
 
 
+def _is_scenery(call: Call) -> bool:
+    is_bootstrapped = any(group in call.resource.group_version for group in ("rbac.", "flowcontrol.", "apiregistration."))
+    return is_bootstrapped or call.key.namespace.startswith("kube-")
+
+
 def write_calls(name: str, calls: list[Call]) -> None:
-    kept = [replace(call, stalls=None) for call in calls if call.key.namespace == "default" or call.resource.plural == "nodes"]
+    kept = [replace(call, stalls=None) for call in calls if not _is_scenery(call)]
     locate(name).write_bytes(gzip.compress(msgspec.json.encode(kept), mtime=0))
 
 
