@@ -22,6 +22,7 @@ from kubeproof.conformance.operators.harness import play
 from kubeproof.conformance.operators.harness.inputs import Fault, OperatorTest
 from kubeproof.conformance.operators.harness.preparation import prepare
 from kubeproof.conformance.operators.harness.record import Key, Record, RecordedWrite, State
+from kubeproof.conformance.operators.harness.replacement import NODE_RANGES
 from kubeproof.conformance.operators.harness.runner import Harness
 from kubeproof.conformance.operators.harness.steps import list_requests
 from kubeproof.conformance.operators.options import Options
@@ -72,7 +73,7 @@ def _generate_pair(name: str, make_probe: Callable[[], Probe], content: str) -> 
 
     def compare() -> list[str]:
         probe = make_probe()
-        if not has_reference(probe.plan.make_operator(())):
+        if NODE_RANGES not in probe.plan.replaces and not has_reference(probe.plan.make_operator(())):
             return ["the reference does not implement what this plan tests"]
         record = run_probe(probe)
         for fault, position in zip(probe.faults, record.reached, strict=True):

@@ -1,0 +1,133 @@
+# The binder removes released host paths that contain /tmp/. The one below cannot exist, since /proc has no such folder.
+defaults: {replaces: [persistentvolume-binder-controller], needs: [], nodes: 1, errors: true}
+templates:
+  PersistentVolume:
+    spec: {capacity: {storage: 2Gi}, accessModes: [ReadWriteOnce], storageClassName: manual, hostPath: {path: /proc/tmp/absent}}
+  PersistentVolumeClaim:
+    spec: {storageClassName: manual, accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}
+anchors:
+- &data {namespace: default, name: data, uid: of PersistentVolumeClaim data}
+- &released {claimRef: {namespace: default, name: gone, uid: gone}, persistentVolumeReclaimPolicy: Delete}
+- &csi {hostPath: null, csi: {driver: disk.example.com, volumeHandle: disk}}
+- &completed {annotations: {pv.kubernetes.io/bind-completed: "true"}}
+- &chosen {annotations: {pv.kubernetes.io/bound-by-controller: "yes"}}
+- &external {annotations: {pv.kubernetes.io/provisioned-by: disk.example.com}}
+- &host-path {pv.kubernetes.io/provisioned-by: kubernetes.io/host-path}
+- &bound {phase: Bound, accessModes: [ReadWriteOnce], capacity: {storage: 1Gi}}
+probes:
+  mismatches:
+    steps:
+    - {create: PersistentVolume disk}
+    - {create: PersistentVolumeClaim large, spec: {volumeName: disk, resources: {requests: {storage: 3Gi}}}}
+    - {create: PersistentVolumeClaim class, spec: {volumeName: disk, storageClassName: other}}
+    - {create: PersistentVolumeClaim fast, spec: {volumeName: disk, volumeAttributesClassName: fast}}
+    - {create: PersistentVolumeClaim block, spec: {volumeName: disk, volumeMode: Block}}
+    - {create: PersistentVolumeClaim shared, spec: {volumeName: disk, accessModes: [ReadWriteMany]}}
+    - {patch: PersistentVolumeClaim shared, status: *bound}
+    - {delete: PersistentVolume disk}
+    - {create: PersistentVolumeClaim late, spec: {volumeName: disk}}
+    - {create: PersistentVolumeClaim absent, spec: {volumeName: absent}}
+    - {patch: PersistentVolumeClaim absent, status: *bound}
+    - {create: PersistentVolumeClaim data, spec: {storageClassName: ""}}
+    - {patch: PersistentVolumeClaim data, status: *bound}
+    - {create: PersistentVolume block, spec: {claimRef: *data, volumeMode: Block}}
+    - {create: PersistentVolumeClaim second, spec: {volumeName: block}}
+    - {patch: PersistentVolumeClaim second, status: *bound}
+    - {create: PersistentVolumeClaim third, metadata: *chosen, spec: {volumeName: block}}
+  restored-bindings:
+    steps:
+    - {create: PersistentVolume disk}
+    - {create: PersistentVolumeClaim data, metadata: *completed, spec: {volumeName: disk}}
+    - {wait: 2}
+    - {create: PersistentVolumeClaim nameless, metadata: *completed}
+    - {create: PersistentVolumeClaim absent, metadata: *completed, spec: {volumeName: absent}}
+    - {create: PersistentVolumeClaim rival, metadata: *completed, spec: {volumeName: disk}}
+    - {patch: PersistentVolume disk, status: {phase: Available}}
+    - {create: PersistentVolume reserved, spec: {claimRef: *data}}
+    - {create: PersistentVolume chosen, metadata: *chosen, spec: {claimRef: *data}}
+    - {create: PersistentVolume surplus, metadata: *external, spec: {<<: *released, claimRef: *data}}
+    - {create: PersistentVolume namesake, spec: {claimRef: {<<: *data, uid: earlier}}}
+    - {create: PersistentVolume early, spec: {claimRef: {namespace: default, name: late}}}
+    - {create: PersistentVolumeClaim late, spec: {volumeName: early}}
+    - {wait: 2}
+  resizing:
+    steps:
+    - {create: PersistentVolume grown, metadata: {annotations: {volume.alpha.kubernetes.io/pre-resize-capacity: 1024Mi}}}
+    - {create: PersistentVolumeClaim grown, spec: {volumeName: grown}}
+    - {create: PersistentVolume odd, metadata: {annotations: {volume.alpha.kubernetes.io/pre-resize-capacity: small}}}
+    - {create: PersistentVolumeClaim odd, spec: {volumeName: odd}}
+    - &fast {create: PersistentVolume fast, spec: {<<: *csi, volumeAttributesClassName: fast}}
+    - {create: PersistentVolumeClaim fast, spec: {volumeAttributesClassName: fast}}
+    - {patch: PersistentVolume fast, metadata: {finalizers: null}}
+    - {delete: PersistentVolume fast}
+    - *fast
+    - {wait: 3}
+  migration:
+    steps:
+    - create: PersistentVolume disk
+      metadata: {annotations: {pv.kubernetes.io/provisioned-by: kubernetes.io/aws-ebs}, finalizers: [kubernetes.io/pv-controller]}
+      spec: {<<: *released, hostPath: null, awsElasticBlockStore: {volumeID: vol-1}}
+    - {create: PersistentVolumeClaim old, metadata: {annotations: {volume.beta.kubernetes.io/storage-provisioner: kubernetes.io/gce-pd}}}
+    - {patch: PersistentVolumeClaim old, metadata: {annotations: {volume.kubernetes.io/storage-provisioner: disk.example.com}}}
+    - {create: StorageClass migrated, provisioner: kubernetes.io/aws-ebs}
+    - {create: PersistentVolumeClaim new, spec: {storageClassName: migrated}}
+    - {patch: PersistentVolumeClaim new, metadata: {annotations: {volume.beta.kubernetes.io/storage-provisioner: null}}}
+    - {create: StorageClass local, provisioner: kubernetes.io/no-provisioner, metadata: {annotations: {storageclass.kubernetes.io/is-default-class: "false"}}}
+    - {create: PersistentVolumeClaim classless, spec: {storageClassName: null}}
+    - {patch: StorageClass local, metadata: {annotations: {storageclass.kubernetes.io/is-default-class: "true"}}, rest: false}
+    - {patch: PersistentVolumeClaim classless, metadata: {labels: {woken: "yes"}}}
+  reclaiming:
+    steps:
+    - create: PersistentVolume own
+      metadata: {annotations: *host-path, finalizers: [external-provisioner.volume.kubernetes.io/finalizer]}
+      spec: {persistentVolumeReclaimPolicy: Delete}
+    - {patch: PersistentVolume own, spec: {persistentVolumeReclaimPolicy: Retain}}
+    - {patch: PersistentVolume own, spec: *released}
+    - {create: PersistentVolume static, spec: *released}
+    - {create: PersistentVolume kept, spec: {<<: *released, hostPath: {path: /proc/absent}}}
+    - {create: PersistentVolume driven, spec: {<<: [*released, *csi]}}
+    - {create: PersistentVolume fibre, spec: &fibre {<<: *released, hostPath: null, fc: {wwids: [disk]}}}
+    - {create: PersistentVolume mislabelled, metadata: {annotations: *host-path}, spec: *fibre}
+    - {create: PersistentVolume removed, metadata: {annotations: {pv.kubernetes.io/provisioned-by: kubernetes.io/rbd}}, spec: *released}
+    - {create: PersistentVolumeClaim data, spec: {volumeName: other}}
+    - {create: PersistentVolume surplus, metadata: {annotations: *host-path}, spec: {<<: *released, claimRef: *data}}
+  races:
+    errors: false
+    steps:
+    - {create: PersistentVolume freed, spec: *released, faults: [next-step get persistentvolumes]}
+    - {patch: PersistentVolume freed, spec: {claimRef: null}}
+    - {create: PersistentVolume reserved, spec: *released, faults: [next-step get persistentvolumes]}
+    - {patch: PersistentVolume reserved, spec: {claimRef: {uid: null}}}
+    - {create: PersistentVolume shared, spec: {accessModes: [ReadWriteOnce, ReadOnlyMany]}}
+    - {create: PersistentVolumeClaim data, faults: [down]}
+    - {patch: PersistentVolumeClaim data, metadata: {finalizers: null}}
+    - {delete: PersistentVolumeClaim data, faults: [expire]}
+    - {patch: PersistentVolume shared, metadata: {finalizers: null}}
+    - {delete: PersistentVolume shared, faults: [expire]}
+  default-class:
+    steps:
+    - {delete: StorageClass 0}
+    - {create: PersistentVolumeClaim data, spec: {storageClassName: null}}
+    - create: StorageClass usual
+      metadata: {annotations: {storageclass.kubernetes.io/is-default-class: "true"}}
+      provisioner: disk.example.com
+      rest: false
+    - {wait: 3}
+    - {create: StorageClass local, provisioner: kubernetes.io/no-provisioner}
+    - {create: PersistentVolumeClaim local, spec: {storageClassName: local}}
+    - {patch: PersistentVolumeClaim local, metadata: {finalizers: null}}
+    - {delete: PersistentVolumeClaim local}
+  failed-reclaiming:
+    errors: false
+    steps:
+    - create: PersistentVolume own
+      metadata: {annotations: *host-path, finalizers: [kubernetes.io/pv-controller]}
+      spec: *released
+      faults: [reject update persistentvolumes]
+    - {create: PersistentVolume static, spec: *released, faults: [reject delete persistentvolumes]}
+  recycling:  # This is not modelled, so it never counts.
+    errors: false
+    steps:
+    - {create: PersistentVolume fibre, spec: {<<: *fibre, persistentVolumeReclaimPolicy: Recycle}}
+    - {create: PersistentVolume disk, spec: {<<: *released, persistentVolumeReclaimPolicy: Recycle}}
+    - {patch: Pod recycler-for-disk, status: {phase: Succeeded}, optional: true}
