@@ -34,11 +34,12 @@ class Remaining(NamedTuple):
     left: int
     finalizers: Counter[str]
     seconds: int
+    has_failed: bool = False
 
     @property
     def is_unexpected(self) -> bool:
         """Whether their deletion has failed, or nothing explains why they are still there."""
-        return not self.seconds
+        return self.has_failed or not self.seconds
 
 
 def namespace(bugs: Bugs) -> Controller:
@@ -77,7 +78,7 @@ def _reconcile(bugs: Bugs, view: View, due: float | None, key: Key, now: float) 
 def _empty(release: Release, name: str, age: float) -> Generator[Request, Response, list[Remaining]]:
     """Delete everything in a namespace that was deleted `age` seconds ago. A recent release waits for its pods first."""
     pods = (yield from _try_delete(release, PODS, name, age)) if release.has(Behaviour.PODS_DELETED_FIRST) else None
-    if pods and pods.left:
+    if pods and not pods.has_failed:
         return [pods]
     remaining = [pods]
     for resource in (yield from _resources()):
@@ -93,7 +94,7 @@ def _try_delete(release: Release, resource: Resource, name: str, age: float) -> 
     except Failed:
         if not release.has(Behaviour.FAILED_DELETIONS_SKIPPED):
             raise
-        return Remaining(resource, 0, Counter(), 0)
+        return Remaining(resource, 0, Counter(), 0, has_failed=True)
 
 
 def _delete(release: Release, resource: Resource, namespace: str, age: float) -> Generator[Request, Response, Remaining | None]:
@@ -131,7 +132,7 @@ def _report(
 ) -> Generator[Request, Response, Object]:
     """Write what is left into the conditions of the namespace, and return it with its new version."""
     unexpected = [each for each in remaining if each.is_unexpected]
-    remaining = [kind for kind in remaining if kind.left]
+    remaining = [kind for kind in remaining if not kind.has_failed]
     waits_for_pods = release.has(Behaviour.PODS_DELETED_FIRST) and any(each.resource == PODS for each in remaining)
     if bugs.remaining_pods_denied and waits_for_pods:
         remaining = []

@@ -45,6 +45,7 @@ BUDGETS = "poddisruptionbudgets"
 BUDGETING = "tasks/run-application/configure-pdb/"
 SLICES_PAGE = "concepts/services-networking/endpoint-slices/"
 SCALABLE = "replicasets", "deployments", "statefulsets", "replicationcontrollers"
+LEADER = "control-plane.alpha.kubernetes.io/leader"
 SLICE_MANAGERS = "endpointslice-controller.k8s.io", "endpointslicemirroring-controller.k8s.io"
 ADDRESSES_MAX = 1000
 """Endpoints are truncated to this many addresses."""
@@ -195,9 +196,7 @@ def endpoints_are_ready_pods(history: History) -> Iterator[Check]:
         endpoints = objects.get("endpoints", name(service), namespace(service))
         if spec.get("type") == "ExternalName" or labels(endpoints).get("endpointslice.kubernetes.io/skip-mirror") == "true":
             continue
-        if not spec.get("selector") and "control-plane.alpha.kubernetes.io/leader" in (
-            at(endpoints, "metadata", "annotations") or ()
-        ):
+        if not spec.get("selector") and LEADER in (at(endpoints, "metadata", "annotations") or ()):
             continue  # The lock of an election is not mirrored.
         # A Service that is being deleted gets no new slices.
         if is_deleted(service) or (not spec.get("selector") and _has_orphaned_slice(objects, service)):

@@ -91,6 +91,6 @@ OF_VOLUMES = (
         _find_node,
         # The reference does not list attached volumes in the status of nodes.
         claims=lambda call: call.resource == ATTACHMENTS,
-        doubt=lambda _call: "the reference has no in-tree volume plugins, and does not detach after a failed attachment",
+        doubt=lambda _call: "the reference has no in-tree volume plugins, and differs after a failed attachment or detachment",
     ),
 )

@@ -76,3 +76,10 @@ def test_an_in_tree_provisioner_excuses_no_wrong_phase():
     release = next(call for call in calls if call.sender and call.key.name == "disk" and call.subresource == "status")
     release.body["status"]["phase"] = "Available"
     assert [deviation.gap for deviation in list_deviations(calls) if deviation.place == release.place] == [None]
+
+
+def test_a_second_attachment_after_a_failed_detachment_is_a_gap():
+    # An older cache would lack the first attachment, and so explain the second.
+    account = explain_writes(read_calls("attachments/moving"), Settings(2, 2, is_complete=True))
+    [creation] = [deviation for deviation in account.deviations if deviation.request.startswith("POST")]
+    assert "detachment" in creation.gap.reason
