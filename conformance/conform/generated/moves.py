@@ -172,7 +172,8 @@ def _list_targets(kind: str, placeholder: str, cluster: Cluster) -> Sequence[str
         case "$lost":
             names = [machine.name for machine in cluster.machines if machine.is_cut_off]
         case "$spare":
-            alive = [machine.name for machine in cluster.machines if not machine.is_cut_off]
+            registered = set(map(name, _list_objects("Node", cluster)))
+            alive = [machine.name for machine in cluster.machines if machine.name in registered and not machine.is_cut_off]
             names = alive if len(alive) > 1 else []
         case "$unselected":
             names = [name(service) for service in _list_objects("Service", cluster) if not service["spec"].get("selector")]
