@@ -4,6 +4,5 @@ size: {members: 2, watches: 2, compactions: 1, snapshots: 1}
 options: {mixed: true}
 expected: holds
 refines: [watch]
-leaves_out: [watch.events_are_delivered]
 distinct:
   - {size: {}, states: 54420}

@@ -3,6 +3,5 @@ system: watch
 size: {members: 2, clients: 2, crashes: 1, breaks: 1, proposals: 2}
 expected: holds
 refines: [watch]
-leaves_out: [watch.events_are_delivered]
 distinct:
   - {size: {}, states: 152028}

@@ -3,7 +3,6 @@ system: watch
 size: {members: 2, compactions: 1, breaks: 1}
 expected: holds
 refines: [watch]
-leaves_out: [watch.events_are_delivered]
 distinct:
   - {size: {}, states: 9992}
   - {size: {members: 1}, states: 1134}

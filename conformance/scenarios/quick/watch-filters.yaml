@@ -4,6 +4,5 @@ size: {watches: 2, breaks: 1, room: 2, proposals: 4}
 options: {mixed: true, filters: true}
 expected: holds
 refines: [watch]
-leaves_out: [watch.events_are_delivered]
 distinct:
   - {size: {}, states: 1097}

@@ -4,6 +4,5 @@ size: {watches: 2, breaks: 1, progress: 2}
 options: {notifications: true}
 expected: holds
 refines: [watch]
-leaves_out: [watch.events_are_delivered]
 distinct:
   - {size: {}, states: 6955}

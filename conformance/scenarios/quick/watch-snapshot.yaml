@@ -3,6 +3,5 @@ system: watch
 size: {members: 2, compactions: 1, snapshots: 1}
 expected: holds
 refines: [watch]
-leaves_out: [watch.events_are_delivered]
 distinct:
   - {size: {}, states: 9118}

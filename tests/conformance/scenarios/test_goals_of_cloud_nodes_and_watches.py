@@ -62,9 +62,13 @@ def test_the_release_misses_the_goal_where_it_breaks_a_hypothesis(calls, guard):
 
 @pytest.mark.parametrize("loop", ["sync_unsynced", "retry_victims"])
 def test_a_member_without_a_background_loop_leaves_an_event_undelivered(monkeypatch, loop):
-    model = load_model_factory("watch")(proposals=2)
+    model = load_model_factory("watch")(proposals=2, delivery=True)
     assert check_goal(model, DELIVERED) == Outcome()
-    model = load_model_factory("watch")(proposals=2)
+    model = load_model_factory("watch")(proposals=2, delivery=True)
     events = type(model.system).events
     monkeypatch.setattr(type(model.system), "events", lambda *given: [each for each in events(*given) if each.name != loop])
     assert check_goal(model, DELIVERED).lasso
+
+
+def test_the_delivery_is_checked_only_on_request():
+    assert check_goal(load_model_factory("watch")(proposals=2), DELIVERED) == Outcome(unchecked="it needs delivery=true")

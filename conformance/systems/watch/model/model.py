@@ -33,6 +33,7 @@ class WatchSystem:
     members: tuple[WatchedMember, ...]
     clients: tuple[ClientComponent, ...]
     log: Script
+    must_deliver: bool = False
 
     def initial(self) -> tuple[Local, ...]:
         """Return the state with empty stores, no streams and an empty log."""
@@ -93,6 +94,7 @@ def model(
     notifications: bool = False,
     any_progress: bool = False,
     bugs: Collection[str] = (),
+    delivery: bool = False,
 ) -> Model:
     """Build the model: clients with `watches` each on one stream, served by any of the members, which apply one log.
 
@@ -103,6 +105,7 @@ def model(
     - The log holds puts of the first key; with `mixed` a transaction on two keys, a deletion, a put of another key and a put.
     - `filters` hide deletions. With `notifications`, members also send progress without a request.
     - With `any_progress`, progress may be requested any number of times, and must be notified eventually.
+    - With `delivery`, a refinement also checks that each event is delivered in the end. That needs the whole state graph.
 
     Raises InvalidInput if the settings contradict each other.
     """
@@ -152,6 +155,7 @@ def model(
             ),
             tuple(ClientComponent(members + number, members, requests, requests_progress) for number in range(clients)),
             script,
+            delivery,
         ),
         (*(f"member {number}" for number in range(members)), *(f"client {number}" for number in range(clients)), "log"),
         messages_max=0,

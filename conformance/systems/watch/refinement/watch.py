@@ -387,4 +387,9 @@ def _list_positions(w: Any, on_stream: Iterable[tuple[Any, ...]]) -> list[int]:
     return sorted(position for watcher, position in on_stream if watcher == w)
 
 
-WATCH = RefinementMap(spec.watch, list_unsupported, read)
+def _list_unmet_liveness_needs(model: Model) -> list[str]:
+    assert isinstance(model.system, WatchSystem)
+    return [] if model.system.must_deliver else ["delivery=true"]
+
+
+WATCH = RefinementMap(spec.watch, list_unsupported, read, _list_unmet_liveness_needs)
