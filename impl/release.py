@@ -206,6 +206,11 @@ class Behaviour(Enum):
         is_in_mix=True,
         gates=("PodObservedGenerationTracking",),
     )
+    REVISIONS_COMPARED_DECODED = Row(
+        Release.V1_34,
+        "A StatefulSet keeps its latest revision if that differs from its template only in its encoding or in defaults.",
+        "pkg/controller/statefulset/stateful_set_control.go, setMatchesLatestExistingRevision",
+    )
     STATEFUL_UPDATES_AWAIT_AVAILABILITY = Row(
         Release.V1_34,
         "The update of a StatefulSet waits for `minReadySeconds` with `Parallel`, too.",

@@ -134,6 +134,7 @@ def _reconcile(
     found = yield from claim(view.release, stateful_set, STATEFUL_SETS, PODS, candidates(view, PODS, stateful_set), _is_member)
     pods = {ordinal_of(pod): pod for pod in found}
     pods.pop(NO_ORDINAL, None)
+    is_semantic &= view.release.has(Behaviour.REVISIONS_COMPARED_DECODED)
     latest, collisions = yield from _find_latest(stateful_set, history, hashed, is_semantic=is_semantic)
     name = stateful_set["status"].get("currentRevision")
     current = next((each for each in history if each["metadata"]["name"] == name), latest)

@@ -138,6 +138,17 @@ def change_a_stateful_set_during_its_sync(release):
     return [json.loads(retry.body)["metadata"]["resourceVersion"] for retry in map(step.send, [Response(409, {})])]
 
 
+@experiment(Behaviour.REVISIONS_COMPARED_DECODED, having=1, lacking=2)
+def adopt_a_revision_without_defaults(release):
+    cluster = Managed(release)
+    template = WORKLOAD["template"]
+    data = {"spec": {"template": template | {"$patch": "replace"}}}
+    revision = {"metadata": template["metadata"] | {"name": "web-old"}, "revision": 1, "data": data}
+    assert cluster.send(requests.create(requests.CONTROLLER_REVISIONS.path("default"), revision)).code == 201
+    cluster.create(STATEFUL_SETS, spec=WORKLOAD)
+    return len(cluster.list(requests.CONTROLLER_REVISIONS))
+
+
 @experiment(Behaviour.DAEMON_COUNTS_MERGED, having={"conditions"}, lacking=set())
 def change_the_status_of_a_daemon_set_during_its_sync(release):
     cluster = Managed(release)

@@ -48,6 +48,7 @@ from kubeproof.impl.controllers.replica_set import replica_set, replication_cont
 from kubeproof.impl.controllers.rollout import template_of
 from kubeproof.impl.controllers.stateful_set import stateful_set
 from kubeproof.impl.controllers.template_hash import template_hash
+from kubeproof.impl.release import Release
 
 STATEFUL_SET = stateful_set(AS_RELEASED)
 UNCOUNTED_MAX = 500
@@ -150,7 +151,9 @@ def _start_stateful_set(attempt: Attempt) -> Steps:
             attempt.view.note_lack("the reference does not model a StatefulSet with two pods of the same ordinal")
     # The first patch releases of 1.34 still create a revision if the latest one differs only in its encoding.
     creates_revision = any(call.method == "POST" and call.resource == CONTROLLER_REVISIONS for call in _list_first_sync(attempt))
-    return attempt.reconcile(stateful_set(AS_RELEASED, is_semantic=False) if creates_revision else STATEFUL_SET)
+    if creates_revision and attempt.view.release is Release.V1_34:
+        return attempt.reconcile(stateful_set(AS_RELEASED, is_semantic=False))
+    return attempt.reconcile(STATEFUL_SET)
 
 
 def _start_daemon_set(attempt: Attempt) -> Steps:
