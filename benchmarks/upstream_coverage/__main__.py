@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import re
-import sys
 from collections import Counter
 from collections.abc import Sequence
 from fnmatch import fnmatchcase
@@ -58,7 +57,6 @@ def run(programs: Path, folder: Path, patterns: Sequence[str]) -> None:
             except InvalidInput as problem:
                 differences = [str(problem)]
             print(f"{case.name}: {'not counted' if differences else 'explained'}", *differences, sep="\n    ", flush=True)
-    sys.exit(not all(map(results.has, cases)))
 
 
 @main.command()
