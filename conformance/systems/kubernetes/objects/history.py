@@ -63,6 +63,8 @@ class History:
     flags: Flags = field(default_factory=Flags)
     tainted_at: dict[str, float] = field(default_factory=dict)
     """Since when a cache may have had each node with a NoExecute taint. A node that was created with one is omitted."""
+    account_removed_at: dict[Key, float] = field(default_factory=dict)
+    """When a ServiceAccount of each name was last removed."""
     headroom: dict[str, Amounts] = field(default_factory=dict)
     """The least that the quotas of each namespace have ever had left (quotas.py)."""
     responses: tuple[Any, ...] = ()
@@ -88,6 +90,8 @@ class History:
             self._note_taints(write)
         elif write.kind == "resourcequotas":
             self._note_quota(write.value)
+        elif write.kind == "serviceaccounts" and write.new is None:
+            self.account_removed_at[namespace(write.value), name(write.value)] = write.time
         version = self.store.add(self.count + 1, write)
         self.count += 1
         self._versions.append(version)
@@ -128,6 +132,7 @@ class History:
     def copy(self, **parts: Any) -> History:
         """Return an independent copy of the history, in which `parts` replace the fields with the same names."""
         other = replace(self, count=0, store=Store(), tainted_at={}, headroom=dict(self.headroom), _versions=deque(), **parts)
+        other.account_removed_at = {}
         for write in self.writes:
             other.add(write)
         return other

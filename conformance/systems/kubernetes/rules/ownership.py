@@ -11,6 +11,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from functools import partial
+from math import inf
 
 from kubeproof.conformance.systems.kubernetes.objects.fields import (
     Object,
@@ -59,6 +60,11 @@ COLLECTION = "concepts/architecture/garbage-collection/"
 EMPTYING = "tasks/administer-cluster/namespaces/#deleting-a-namespace"
 FINALIZERS = "concepts/overview/working-with-objects/finalizers/"
 ACCOUNTS = "reference/access-authn-authz/service-accounts-admin/"
+ACCOUNT_UID = "kubernetes.io/service-account.uid"
+SUCCESSOR_LOSES_TOKEN = "account_removal_hits_successor"
+"""The deletion of a token was due to an earlier account of the same name (tokens_controller.go, syncServiceAccount)."""
+TOKEN_BACKLOG_S = 300
+"""How long the removal of an account may be queued. At the default rate limit, that is 6,000 requests."""
 on_collection = partial(on, WRITE, by=COLLECTOR, source=COLLECTION)
 
 
@@ -275,9 +281,15 @@ def tokens_stay(write: Write, history: History) -> Check:
     for state in history.iter_fresh_states("serviceaccounts", "secrets"):
         if state.get_by_uid("secrets", uid(token)):
             account = state.get("serviceaccounts", account_name, namespace(token))
-            if account is None or annotations.get("kubernetes.io/service-account.uid") not in (None, "", uid(account)):
+            if account is None or annotations.get(ACCOUNT_UID) not in (None, "", uid(account)):
                 return True
-    return Mismatch(f"that the ServiceAccount {account_name} is removed", "that it exists")
+    mismatch = Mismatch(f"that the ServiceAccount {account_name} is removed", "that it exists")
+    removed_at = history.account_removed_at.get((namespace(token), account_name), -inf)
+    cached = history.list_cached_versions("secrets", uid(token))
+    lacks_uid = not all(at(version, "metadata", "annotations", ACCOUNT_UID) for version in cached)
+    if lacks_uid and write.time - removed_at <= TOKEN_BACKLOG_S:
+        return mismatch._replace(code=SUCCESSOR_LOSES_TOKEN)
+    return mismatch
 
 
 @converged("namespaces", "serviceaccounts", "configmaps", source=ACCOUNTS + "#serviceaccount-controller")

@@ -13,6 +13,7 @@ from kubeproof.conformance.systems.kubernetes.explain.subject import Attempt, St
 from kubeproof.conformance.systems.kubernetes.explain.subjects.steering import FORWARD, intercept
 from kubeproof.conformance.systems.kubernetes.explain.versions import OPAQUE
 from kubeproof.conformance.systems.kubernetes.objects.fields import at, items
+from kubeproof.conformance.systems.kubernetes.rules.ownership import TOKEN_BACKLOG_S
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.client.requests import (
     ENDPOINTS,
@@ -35,7 +36,7 @@ from kubeproof.impl.controllers.resource_quota import resource_quota
 from kubeproof.impl.controllers.role_aggregation import ROLE_AGGREGATION
 from kubeproof.impl.controllers.root_certificates import root_certificates
 from kubeproof.impl.controllers.service_account import SERVICE_ACCOUNT
-from kubeproof.impl.controllers.tokens import NAME, Token, tokens
+from kubeproof.impl.controllers.tokens import NAME, UID, Token, tokens
 
 NAMESPACE = namespace(AS_RELEASED)
 UNSUPPORTED = (404, 405)
@@ -139,11 +140,24 @@ def _start_publisher(attempt: Attempt) -> Steps:
 
 def _start_tokens(attempt: Attempt) -> Steps:
     """The release signs a token itself, where the reference requests one. So that request gets the logged token."""
+    if attempt.calls[0].method == "DELETE" and _follows_former_account(attempt):
+        attempt.view.note_lack("the removal of an earlier ServiceAccount of that name may still have been queued")
     data = at(attempt.calls[0].body, "data") or {}
     options = DEFAULT._replace(root_ca=b64decode(data.get("ca.crt") or "").decode(errors="replace"))
     issued = Response(201, {"status": {"token": b64decode(data.get("token") or "").decode(errors="replace")}})
     steps = attempt.reconcile(tokens(options, AS_RELEASED))
     return intercept(steps, lambda request: issued if request.method == "POST" else FORWARD)
+
+
+def _follows_former_account(attempt: Attempt) -> bool:
+    """Whether the release may take a Secret for that of a removed account (docs/findings/token-of-successor-deleted.md)."""
+    token = attempt.key
+    versions = attempt.view.store.list_versions(SERVICE_ACCOUNTS, Key(token.secret.namespace, token.account))
+    removals = [version for version in versions if version.value is None and version.call.method != "GET"]
+    if not any(0 <= attempt.now - removal.began <= TOKEN_BACKLOG_S for removal in removals):
+        return False
+    secret = attempt.view.get(SECRETS, token.secret)
+    return secret is not None and not at(secret, "metadata", "annotations", UID)
 
 
 def _find_tokens(call: Call, store: Store) -> Iterable[Hashable]:

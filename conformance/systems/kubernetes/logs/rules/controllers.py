@@ -57,6 +57,7 @@ from kubeproof.conformance.systems.kubernetes.objects.writes import MANAGERS, SC
 from kubeproof.conformance.systems.kubernetes.rules.checker import select_rules_with
 from kubeproof.conformance.systems.kubernetes.rules.guarantees import find_ids
 from kubeproof.conformance.systems.kubernetes.rules.nodes import SUCCESSOR_EVICTED
+from kubeproof.conformance.systems.kubernetes.rules.ownership import SUCCESSOR_LOSES_TOKEN
 from kubeproof.conformance.systems.kubernetes.rules.placement import ZONE_LABEL_IGNORED, only_own_pods_are_bound
 from kubeproof.conformance.systems.kubernetes.rules.rule import CONVERGED, FORBIDDEN, RESPONSE, Rule
 from kubeproof.conformance.workers.pipeline import Consumer, fork_consumer
@@ -65,7 +66,7 @@ RENEW_DEADLINE_S = 10.0
 """A leader remains active for this long after its renewal has failed (--leader-elect-renew-deadline)."""
 COMPONENT_LEASES = frozenset(f"kube-system/{component}" for component in (*MANAGERS, SCHEDULER))
 NEAR_HANDOVER = "a former leader may still have been active, and may have made this write or confused its sender"
-CODED_HAZARDS = ZONE_LABEL_IGNORED, SUCCESSOR_EVICTED, SHARED_PORTS_FREED
+CODED_HAZARDS = ZONE_LABEL_IGNORED, SUCCESSOR_EVICTED, SUCCESSOR_LOSES_TOKEN, SHARED_PORTS_FREED
 """The code of a suspect says whether one of these has caused it."""
 IGNORED_RESOURCES = frozenset({EVENTS, "leases"})
 """Most writes are of these, and no rule that needs nothing but writes reads them."""

@@ -20,6 +20,7 @@ from kubeproof.conformance.systems.kubernetes.logs.facts.processes import COMPON
 from kubeproof.conformance.systems.kubernetes.logs.history.history import Version
 from kubeproof.conformance.systems.kubernetes.logs.history.ports import SHARED_PORTS_FREED
 from kubeproof.conformance.systems.kubernetes.rules.nodes import SUCCESSOR_EVICTED
+from kubeproof.conformance.systems.kubernetes.rules.ownership import SUCCESSOR_LOSES_TOKEN
 from kubeproof.conformance.systems.kubernetes.rules.placement import ZONE_LABEL_IGNORED
 
 REMOVES_SUCCESSOR = "last_finalizer_removes_successor"
@@ -205,6 +206,13 @@ TOLERATED = _index(
         ("evicted_for_a_taint",),
         ALL_RELEASES,
         lambda _finding, code: code == SUCCESSOR_EVICTED,
+    ),
+    Excuse(
+        SUCCESSOR_LOSES_TOKEN,
+        "a known race: the removal of a ServiceAccount also deletes a new Secret that names its successor without a UID",
+        ("tokens_stay",),
+        ALL_RELEASES,
+        lambda _finding, code: code == SUCCESSOR_LOSES_TOKEN,
     ),
     Excuse(MUTATED, "a webhook has changed a right request", (), ALL_RELEASES, lambda _finding, webhooks: bool(webhooks)),
 )

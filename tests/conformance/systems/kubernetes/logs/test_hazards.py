@@ -8,6 +8,7 @@ from kubeproof.conformance.systems.kubernetes.logs.rules import hazards
 from kubeproof.conformance.systems.kubernetes.logs.rules.hazards import HAZARDS, TOLERATED
 from kubeproof.conformance.systems.kubernetes.objects.fields import ZONE
 from kubeproof.conformance.systems.kubernetes.rules.nodes import evicted_for_a_taint
+from kubeproof.conformance.systems.kubernetes.rules.ownership import ACCOUNT_UID, tokens_stay
 from kubeproof.conformance.systems.kubernetes.rules.placement import ports_are_exclusive, volumes_are_usable
 from kubeproof.impl.apiserver.bugs import AS_RELEASED
 from tests.conformance.systems.kubernetes.logs import test_controllers as controllers
@@ -207,7 +208,30 @@ def free_shared_port(fits):
     return share_port(80 if fits else 81)
 
 
+def delete_token(removed="bot", backlog_s=100, has_uid=False):
+    """Return the result for the deleted token of a new account, after the removal of an earlier account."""
+    logs = controllers.cluster()
+    logs.write("admin", "serviceaccounts", f"team/{removed}")
+    logs.delete("admin", "serviceaccounts", f"team/{removed}")
+    logs.write("admin", "serviceaccounts", "team/bot", metadata={"uid": "successor"})
+    annotations = {"kubernetes.io/service-account.name": "bot"} | ({ACCOUNT_UID: "successor"} if has_uid else {})
+    logs.write("admin", "secrets", "team/token", metadata={"annotations": annotations})
+    logs.now += backlog_s
+    logs.delete("system:serviceaccount:kube-system:tokens-controller", "secrets", "team/token")
+    return controllers.check(controllers.ended(logs), rules=[tokens_stay])
+
+
+def delete_token_of_successor(fits):
+    return delete_token("bot" if fits else "other")
+
+
+@pytest.mark.parametrize("difference", [{"has_uid": True}, {"backlog_s": 1000}], ids=str)
+def test_a_former_account_excuses_only_a_prompt_deletion_by_name(difference):
+    assert delete_token(**difference).verdict == "violated"
+
+
 CASES = {
+    hazards.SUCCESSOR_LOSES_TOKEN: (delete_token_of_successor, "tokens_stay", "violated"),
     hazards.SHARED_PORTS_FREED: (free_shared_port, "ports_are_exclusive", "violated"),
     hazards.SUCCESSOR_EVICTED: (evict_successor, "evicted_for_a_taint", "violated"),
     hazards.RECOUNTED: (miss_pod, "quota_never_exceeded", "violated"),
