@@ -39,7 +39,9 @@ volume_binding = Specification(
     ),
 )
 
-satisfies = volume_binding.relation("satisfies", Volume, Claim, rigid=True, says="by size, modes, class and labels")
+satisfies = volume_binding.relation(
+    "satisfies", Volume, Claim, rigid=True, says="by size, modes, class and labels, or since a user has paired them"
+)
 reserved = volume_binding.relation("reserved", Volume, Claim, says="the spec.claimRef of the volume has the UID of the claim")
 bound = volume_binding.relation("bound", Claim, Volume, says="the claim names the volume, and its binding is completed")
 gone = volume_binding.relation("gone", Claim)
@@ -136,7 +138,7 @@ def bindings_are_exclusive(c: Claim, d: Claim, v: Volume, w: Volume) -> Formula:
 
 @volume_binding.invariant(source="Persistent Volumes, binding")
 def claims_are_satisfied(c: Claim, v: Volume) -> Formula:
-    """A claim gets at least what it has requested."""
+    """A claim gets at least what it has requested, unless a user has paired it with its volume."""
     return bound(c, v) >> satisfies(v, c)
 
 

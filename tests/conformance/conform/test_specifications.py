@@ -308,3 +308,20 @@ def test_a_lagging_watch_raises_no_false_alarm():
     setup, record, replaces = run(json.dumps(plan), Fault("hold", 1, resource="replicasets.apps", span=2))
     assert [write.verb for write in record.writes if write.point and write.key.resource == "pods"][:1] == ["create"]
     assert check_refinement(setup, record.writes, replaces) == ({"replica_set"}, [], {})
+
+
+@pytest.mark.parametrize(("named", "codes"), [("paired", []), ("", ["reserve.satisfies"])])
+def test_only_a_volume_and_a_claim_that_name_each_other_need_not_fit(named, codes):
+    record = Edited()
+    reference = {"namespace": "default", "name": "paired"}
+    volume = deepcopy(record.get("persistentvolumes", "disk"))
+    volume["metadata"] = {"name": "paired", "uid": "volume"}
+    volume["spec"]["claimRef"] = reference
+    volume["status"] = {"phase": "Available"}
+    claim = deepcopy(record.get("persistentvolumeclaims", "second"))
+    claim["metadata"] = reference | {"uid": "claim"}
+    claim["spec"] |= {"volumeName": named, "volumeMode": "Block"}
+    record.add("", "persistentvolumes", None, volume)
+    record.add("", "persistentvolumeclaims", None, claim)
+    record.change("persistent-volume-binder", "persistentvolumes", volume, "spec", claimRef=reference | {"uid": "claim"})
+    assert [finding.code for finding in record.check().findings] == codes

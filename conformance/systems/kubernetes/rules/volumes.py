@@ -95,7 +95,7 @@ def satisfies(volume: Object, claim: Object) -> bool:
     )
 
 
-def _may_bind(claim: Object, volume: Object) -> bool:
+def may_bind(claim: Object, volume: Object) -> bool:
     """Whether the binder may give a volume to a claim.
 
     It checks nothing if the two name each other, or if the claim was restored as bound (pv_controller.go).
@@ -116,7 +116,7 @@ def volumes_keep_their_claim(write: Write, history: History) -> Check:
     if write.old is None or old == new:
         return None
     if not old:
-        is_suited = any(_may_bind(claim, write.old) for claim in history.list_cached_versions(CLAIMS, new))
+        is_suited = any(may_bind(claim, write.old) for claim in history.list_cached_versions(CLAIMS, new))
         return expect(is_suited, "a claim that it satisfies", at(write.new, "spec", "claimRef", "name"))
     if new:
         return Mismatch(f"the claim with the UID {old}", new)

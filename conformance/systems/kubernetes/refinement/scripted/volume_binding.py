@@ -13,7 +13,7 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, 
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
 from kubeproof.conformance.systems.kubernetes.refinement.abstraction import Abstraction, Elements, Proposal, Tuples
 from kubeproof.conformance.systems.kubernetes.refinement.scripted.steps import build_script_mapping
-from kubeproof.conformance.systems.kubernetes.rules.volumes import CLAIMS, VOLUMES, get_bound_volume, get_claim_uid, satisfies
+from kubeproof.conformance.systems.kubernetes.rules.volumes import CLAIMS, VOLUMES, get_bound_volume, get_claim_uid, may_bind
 from kubeproof.models import volume_binding as spec
 
 
@@ -35,7 +35,7 @@ class VolumeBinding(Abstraction):
         created = self._created
         volumes = [volume for volume in elements[spec.Volume] if volume in created]
         pairs = [(volume, claim) for volume in volumes for claim in elements[spec.Claim] if claim in created]
-        return {spec.satisfies: [(volume, claim) for volume, claim in pairs if satisfies(created[volume], created[claim])]}
+        return {spec.satisfies: [(volume, claim) for volume, claim in pairs if may_bind(created[claim], created[volume])]}
 
     def compute_state(self) -> Tuples:
         return {
