@@ -12,6 +12,7 @@ from kubeproof.conformance.conform.excuses.bugs import (
     endpoints,
     jobs,
     placement,
+    replica_sets,
     requeueing,
     stateful_sets,
     volumes,
@@ -19,7 +20,20 @@ from kubeproof.conformance.conform.excuses.bugs import (
 from kubeproof.conformance.conform.excuses.scene import Scene
 from kubeproof.conformance.run.findings import Excuse
 
-_MODULES = budgets, daemon_sets, deletions, deployments, devices, endpoints, jobs, placement, requeueing, stateful_sets, volumes
+_MODULES = (
+    budgets,
+    daemon_sets,
+    deletions,
+    deployments,
+    devices,
+    endpoints,
+    jobs,
+    placement,
+    replica_sets,
+    requeueing,
+    stateful_sets,
+    volumes,
+)
 KNOWN_BUGS: tuple[Excuse[Scene], ...] = tuple(
     value for module in _MODULES for value in vars(module).values() if isinstance(value, Excuse)
 )

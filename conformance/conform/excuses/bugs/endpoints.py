@@ -7,8 +7,11 @@ from kubeproof.conformance.conform.excuses.queries import get_wrong, is_right_wi
 from kubeproof.conformance.conform.excuses.scene import Scene
 from kubeproof.conformance.operators.harness.record import RecordedWrite
 from kubeproof.conformance.run.findings import ALL_RELEASES
-from kubeproof.conformance.systems.kubernetes.objects.fields import has, has_ended, is_active, labels, uid
+from kubeproof.conformance.systems.kubernetes.objects.fields import controller, has, has_ended, is_active, labels, uid
 from kubeproof.conformance.systems.kubernetes.rules.readiness import SLICE_MANAGERS
+
+FAILURES_MIN = 3
+"""After fewer failed syncs, the backoff of the EndpointSlice controller ends while a test still waits."""
 
 
 @excuses(
@@ -39,3 +42,31 @@ def _ends_unready(write: RecordedWrite) -> bool:
     if write.key.resource != "pods" or not (write.old and write.new):
         return False
     return is_active(write.old) and not has(write.old, "Ready") and has_ended(write.new)
+
+
+@excuses(
+    "endpoints_are_ready_pods",
+    "slices_describe_their_pods",
+    releases=ALL_RELEASES,
+    see="generated-plans.md#slices-stay-wrong-after-their-watch-has-caught-up",
+)
+def stale_slice_causes_backoff(finding: KeyedFinding, scene: Scene) -> bool:
+    """While the controller's cache lacks its own EndpointSlice, each change of a pod doubles its wait, up to 1,000 s."""
+    if finding.code == "endpoints":
+        return False
+    service = uid(get_wrong(finding))
+    own = [
+        position
+        for position, write in enumerate(scene.history)
+        if write.kind == "endpointslices" and controller(write.value) == service and scene.recorded[position].replica
+    ]
+    if not own:
+        return False
+    last = own[-1]
+    for fault, start in scene.faults.items():
+        is_held = fault.kind == "hold" and fault.resource == scene.recorded[last].key.resource and start <= last
+        # A later change starts a sync at once, so only those during the fault wait.
+        missed = [write for write in scene.recorded[last + 1 :] if write.step < fault.step + fault.span]
+        if is_held and len(missed) >= FAILURES_MIN and is_right_without(finding, scene, missed):
+            return True
+    return False

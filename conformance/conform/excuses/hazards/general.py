@@ -13,10 +13,23 @@ from kubeproof.conformance.run.findings import Releases
 HAZARDS = (
     *declare(
         "replicas_not_exceeded",
-        "replica_set",
         cause=misses_rival,
         when=["former-leader"],
         effect="A former leader creates a pod that its successor has created, too.",
+        see="former-leader.md",
+    ),
+    *declare(
+        "replica_set",
+        cause=misses_rival,
+        when=["former-leader"],
+        effect="A former leader creates or deletes a pod although its successor has already scaled the ReplicaSet.",
+        see="former-leader.md",
+    ),
+    *declare(
+        "only_surplus_is_deleted",
+        cause=misses_rival,
+        when=["former-leader"],
+        effect="A former leader scales down by another pod than its successor, so too few remain.",
         see="former-leader.md",
     ),
     *declare(

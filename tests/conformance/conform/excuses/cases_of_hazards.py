@@ -39,6 +39,15 @@ def create_more_pods(recording):
         recording.add(creation.key._replace(name=name), pod, verb="create", **sent_like(creation))
 
 
+def delete_the_other_pod(recording):
+    """Both leaders observe two pods, and each deletes that of the other."""
+    kept = recording.select("pods *", replica=2, verb="create")[0]
+    deletion = recording.select("pods *", replica=2, verb="delete")[0]
+    metadata = {"deletionTimestamp": kept.new["metadata"]["creationTimestamp"]}
+    sender = sent_like(deletion) | {"replica": 1, "observed": deletion.position, "has_former_leader_written": True}
+    recording.write(str(kept.key), {"metadata": metadata}, verb="delete", **sender)
+
+
 def observe_all(recording):
     """The faults and the writes are the same, but no cache was stale."""
     for change in recording.select("*"):
@@ -171,6 +180,7 @@ def leave_a_small_pod_pending(recording):
 CASES = (
     Case("replicaset.freeze", "replicas_not_exceeded replica_set at_most_one_pod", create_more_pods),
     Case("replicaset.freeze", "replicas_not_exceeded replica_set at_most_one_pod", observe_all),
+    Case("replicaset.freeze", "only_surplus_is_deleted", observe_all, delete_the_other_pod),
     Case(
         "deployment.no-fault",
         "surge surge_is_kept",

@@ -241,3 +241,19 @@ bugs:
   - 1
   - create ReplicaSet old: {metadata: {<<: *web, annotations: {deployment.kubernetes.io/desired-replicas: "2"}}, spec: *workload}
   - create Deployment web: {spec: {<<: *workload, template: {metadata: *web, spec: {containers: [{name: app, image: "app:2"}]}}}}
+  deletion_of_orphan_is_awaited:
+  - replica-set
+  - 1
+  - create ReplicaSet web: {spec: *workload}
+  - patch ReplicaSet web: {spec: {replicas: 0}}
+  - patch Pod $oldest: {metadata: {ownerReferences: null}}
+  - patch ReplicaSet web: {spec: {replicas: 1}}
+  stale_slice_causes_backoff:
+  - service
+  - 1
+  - create Service web: {spec: {selector: {app: web}, ports: [{port: 80}]}}
+  - *create-web
+  - create Pod second: {metadata: *web, spec: *app}
+  - create Pod third: {metadata: *web, spec: *app}
+  - create Pod fourth: {metadata: *web, spec: *app}
+  - delete Pod web: {}

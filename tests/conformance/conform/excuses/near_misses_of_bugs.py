@@ -54,6 +54,11 @@ def also_omit_a_running_pod(recording):
     return "web"
 
 
+def hold_the_pods_instead(recording):
+    recording.faults = [(fault._replace(resource="pods"), position) for fault, position in recording.faults]
+    return "web"
+
+
 def hold_another_watch(recording):
     recording.faults = [(fault._replace(resource="pods"), position) for fault, position in recording.faults]
     return recording.select("replicasets.apps *", verb="create")[-1].key.name
@@ -100,6 +105,7 @@ def leave_an_attachment_of_another_driver(recording):
 
 
 TWINS = {
+    "deletion_of_orphan_is_awaited": "replicasets.apps default/web",
     "spread_overlooks_termination": "pods default/new",
     "spread_overlooks_selected_label": "pods default/new",
     "repelling_pod_leaves": "pods default/web",
@@ -133,6 +139,7 @@ ADDITIONS = {name: partial(add_twin, pattern) for name, pattern in TWINS.items()
 }
 """The edits that only add writes to the last step, which may also be a later one than that of the bug."""
 NEAR_MISSES = ADDITIONS | {
+    "stale_slice_causes_backoff": hold_the_pods_instead,
     "zone_label_is_ignored": also_ignore_the_affinity_of_the_volume,
     "shared_port_is_freed": free_the_port_on_another_node,
     "binding_of_another_is_unknown": also_overlook_an_observed_pod,

@@ -21,6 +21,8 @@ from tests.conformance.conform.generated.examples import build_plan
 
 EXAMPLES = yaml.safe_load(Path(__file__).with_name("known_bugs.yaml").read_text())["bugs"]
 FAULTS = {
+    "deletion_of_orphan_is_awaited": (Fault("next-step", 2, Point(2, "delete", "pods", "*", 1)),),
+    "stale_slice_causes_backoff": (Fault("hold", 2, resource="endpointslices.discovery.k8s.io", span=5),),
     "lost_binding_frees_capacity": (Fault("lose-response", 4, Point(4, "create", "pods/binding", "*", 1)),),
     "binding_of_another_is_unknown": (Fault("pause", 4, Point(4, "create", "pods/binding", "*", 1)),),
     "namesake_is_deleted": (Fault("pause", 2, Point(2, "delete", "pods", "*", 1)),),

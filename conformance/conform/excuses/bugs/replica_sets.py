@@ -1,0 +1,26 @@
+"""The known bugs of the ReplicaSet controller."""
+
+from __future__ import annotations
+
+from kubeproof.conformance.conform.excuses.declaration import KeyedFinding, excuses
+from kubeproof.conformance.conform.excuses.queries import get_wrong
+from kubeproof.conformance.conform.excuses.scene import Scene
+from kubeproof.conformance.run.findings import ALL_RELEASES
+from kubeproof.conformance.systems.kubernetes.objects.fields import controller, uid
+
+
+@excuses(
+    "replicas_are_reached",
+    releases=ALL_RELEASES,
+    see="generated-plans.md#a-replicaset-waits-for-a-deletion-that-it-cannot-observe",
+)
+def deletion_of_orphan_is_awaited(finding: KeyedFinding, scene: Scene) -> bool:
+    """A ReplicaSet stops scaling if a pod loses its owner reference just before the controller deletes it."""
+    owner = uid(get_wrong(finding))
+    leader = max(write.replica for write in scene.recorded)  # A successor starts without expectations.
+    for position, write in enumerate(scene.history):
+        if scene.recorded[position].replica == leader and write.deletes and not controller(write.old):
+            cached = [earlier.old for earlier in scene.list_unobserved(position) if earlier.key == scene.recorded[position].key]
+            if owner in map(controller, cached):
+                return True
+    return False
