@@ -11,6 +11,7 @@ from collections.abc import Callable, Mapping, Sequence
 from math import ceil
 from typing import NamedTuple
 
+from kubeproof.impl.apiserver import label_selectors
 from kubeproof.impl.apiserver.quantities import MILLI, InvalidQuantity, Quantity, parse
 from kubeproof.impl.client.requests import Object
 from kubeproof.impl.controllers.pods import is_deleted, is_ready, phase
@@ -58,6 +59,10 @@ def proposal(workload: Workload, metric: Object) -> Proposal:
     field = type_[0].lower() + type_[1:]
     source, target = metric[field], metric[field]["target"]
     name = source["name"] if "Resource" in type_ else source["metric"]["name"]
+    if any(label_selectors.problems(source.get("metric", {}).get("selector"), "")):
+        raise NoMetric(f"the selector of metric {name} is invalid")
+    if type_ == "Object" and {"Value": "value", "AverageValue": "averageValue"}.get(target["type"]) not in target:
+        raise NoMetric("invalid object metric source: neither a value target nor an average value target was set")
     if type_ in ("Object", "External"):
         replicas, current = _of_total(workload, name, target)
         shown = f"{source['describedObject']['kind'] if type_ == 'Object' else 'external'} metric {name}"
@@ -77,6 +82,8 @@ def _of_total(workload: Workload, name: str, target: Object) -> tuple[int, Objec
         raise NoMetric(f"unable to get metric {name}: annotate the autoscaler with {USAGE}: {name}=AMOUNT")
     if "value" in target and (target["type"] == "Value" or "averageValue" not in target):
         ratio = total / _milli(target["value"])
+        if not workload.pods and not workload.tolerates(ratio):
+            raise NoMetric("unable to calculate ready pods: no pods returned by selector while calculating replica count")
         return workload.replicas if workload.tolerates(ratio) else ceil(ratio * len(workload.ready)), {"value": _text(total)}
     needed, present = total / _milli(target["averageValue"]), max(1, workload.present)
     return present if workload.tolerates(needed / present) else ceil(needed), {"averageValue": _text(ceil(total / present))}

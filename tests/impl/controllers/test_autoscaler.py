@@ -73,6 +73,25 @@ def test_metrics(usage: str, metric: Any, wanted: int) -> None:
     assert sizes(scaled(usage, metrics=[metric]), 1) == [wanted]
 
 
+@pytest.mark.parametrize(
+    ("change", "expected"),
+    [
+        ({}, "True ValidMetricFound"),
+        ({"target": TEN | {"type": "Value"}}, "False FailedGetObjectMetric"),
+        ({"metric": {"name": "hits", "selector": {"matchLabels": {"a b": "c"}}}}, "False FailedGetObjectMetric"),
+        ({"target": {"type": "Value", "value": "10"}}, "False FailedGetObjectMetric"),
+        ({"target": {"type": "Value", "value": "30"}}, "True ValidMetricFound"),
+    ],
+)
+def test_metrics_of_a_target_without_pods(change: Any, expected: str) -> None:
+    bench = Bench(autoscaler(DEFAULT))
+    bench.create("ReplicaSet", "web", spec=workload(replicas=2))
+    metric = {"type": "Object", "object": {"describedObject": TARGET, "metric": {"name": "hits"}, "target": TEN} | change}
+    spec = {"scaleTargetRef": TARGET, "maxReplicas": 12, "metrics": [metric]}
+    bench.create(HPA, "web", metadata={"annotations": {USAGE: "hits=30"}}, spec=spec)
+    assert conditions(bench.get(HPA, "web"))["ScalingActive"] == expected
+
+
 @pytest.mark.parametrize(("usage", "wanted"), [("cpu=150m", 2), ("cpu=400m", 4)])
 def test_pods_without_a_value_count_as_idle_on_the_way_up(usage: str, wanted: int) -> None:
     bench = scaled()

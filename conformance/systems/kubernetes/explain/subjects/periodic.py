@@ -18,12 +18,12 @@ from kubeproof.conformance.systems.kubernetes.explain.subject import Attempt, St
 from kubeproof.conformance.systems.kubernetes.explain.subjects.owners import find_owner_keys
 from kubeproof.conformance.systems.kubernetes.explain.subjects.steering import FORWARD, intercept
 from kubeproof.conformance.systems.kubernetes.explain.syncs import parse_path
-from kubeproof.conformance.systems.kubernetes.objects.fields import at
+from kubeproof.conformance.systems.kubernetes.objects.fields import at, condition
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.client.requests import AUTOSCALERS, CRON_JOBS, PODS, Object
 from kubeproof.impl.client.view import Key
 from kubeproof.impl.controllers import DEFAULT
-from kubeproof.impl.controllers.autoscaler import autoscaler
+from kubeproof.impl.controllers.autoscaler import ACTIVE, autoscaler
 from kubeproof.impl.controllers.autoscaler_limits import History
 from kubeproof.impl.controllers.autoscaler_metrics import NoMetric, Proposal, Workload
 from kubeproof.impl.controllers.cron_job import SCHEDULED, cron_job
@@ -73,22 +73,26 @@ def _start_autoscaler(attempt: Attempt) -> Steps:
         return Proposal(present, "", status)
 
     history = History(value["metadata"]["uid"], ((attempt.now, earlier),), tuple(_list_rescalings(attempt, value)))
-    yield from intercept(attempt.reconcile(autoscaler(DEFAULT, propose), history), partial(_read_scale, attempt.view))
+    read_scale = partial(_read_scale, attempt.view, report)
+    yield from intercept(attempt.reconcile(autoscaler(DEFAULT, propose), history), read_scale)
 
 
-def _read_scale(view: Cache, request: object) -> object:
-    """Respond to a read of a scale. Its selector only chooses the pods to measure, so any will do."""
+def _read_scale(view: Cache, report: Object | None, request: object) -> object:
+    """Respond to a read of a scale. Its selector only chooses the pods to measure, so any valid one will do."""
     if not isinstance(request, Request) or request.method != "GET":
         return FORWARD
     resource, key = parse_path(request.path)
+    selector = "any"
     if all(kind.resource != resource for kind in STORED):
         view.note_lack(f"the logs lack the scale of {resource.plural}")
+        if condition(report, ACTIVE).get("reason") == "InvalidSelector":
+            selector = ""
     target = view.reread(resource, key)
     if target is None:
         return Response(404, {})
     metadata = {name: target["metadata"][name] for name in ("name", "uid", "resourceVersion")}
     spec = {"replicas": at(target, "spec", "replicas") or 0}
-    return Response(200, {"metadata": metadata, "spec": spec, "status": {"selector": "any"}})
+    return Response(200, {"metadata": metadata, "spec": spec, "status": {"selector": selector}})
 
 
 def _list_rescalings(attempt: Attempt, value: Object) -> Iterator[tuple[float, int]]:
