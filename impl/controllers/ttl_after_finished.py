@@ -32,7 +32,7 @@ def _end(job: Object) -> float | None:
         (found for type_ in ("Complete", "Failed") if (found := condition(job, type_)) and found["status"] == "True"), None
     )
     lifetime_s = job["spec"].get("ttlSecondsAfterFinished")
-    if ended is None or lifetime_s is None or is_deleted(job):
+    if ended is None or not ended.get("lastTransitionTime") or lifetime_s is None or is_deleted(job):
         return None
     return seconds(ended["lastTransitionTime"]) + int(lifetime_s)
 

@@ -202,6 +202,15 @@ def test_time_to_live() -> None:
     assert bench.get("Job", "work")["metadata"]["finalizers"] == ["foregroundDeletion"]
 
 
+def test_a_job_whose_end_has_no_time_never_expires() -> None:
+    bench = Bench(TTL_AFTER_FINISHED)
+    template = {"spec": {"containers": [{"name": "main", "image": "done:1"}], "restartPolicy": "Never"}}
+    bench.create("Job", "work", spec={"template": template, "ttlSecondsAfterFinished": 0})
+    ends = [{"type": type_, "status": "True"} for type_ in ("FailureTarget", "Failed")]
+    bench.patch("Job", "work", {"status": {"startTime": "2020-01-01T00:00:00Z", "conditions": ends}}, "/status")
+    assert "deletionTimestamp" not in bench.get("Job", "work")["metadata"]
+
+
 def test_an_empty_selector_selects_all_pods() -> None:
     bench = Bench(JOB)
     pod = {"containers": [{"name": "main", "image": "app:1"}], "restartPolicy": "Never"}

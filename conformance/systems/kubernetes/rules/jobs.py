@@ -502,7 +502,10 @@ def expired_jobs_are_deleted(history: History) -> Check:
     """A Job is deleted once ttlSecondsAfterFinished have passed since its end. Otherwise Jobs and their pods pile up."""
 
     def check(job: Object, end: str) -> Check:
-        age_s = history.now - parse_epoch_seconds(condition(job, end)["lastTransitionTime"])
+        ended_at = condition(job, end).get("lastTransitionTime")
+        if not ended_at:
+            return None  # Another manager may omit the time, and then the Job never expires (jobFinishTime).
+        age_s = history.now - parse_epoch_seconds(ended_at)
         lifetime_s = job["spec"].get("ttlSecondsAfterFinished", inf)
         return expect(is_deleted(job) or age_s <= lifetime_s + TIMER_S, f"its deletion {lifetime_s} s after its end", "none", job)
 
