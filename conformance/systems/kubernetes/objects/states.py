@@ -258,10 +258,13 @@ class Objects:
         return value if value and uid(value) == its_uid else None
 
     def find_owner(self, dependent: Object, reference: Object) -> Object | None:
-        """Return the owner of any kind that a reference names. With another name or namespace it counts as absent."""
+        """Return the owner that a reference names. With another kind, name or namespace it counts as absent."""
         kinds = [kind for kind in self._store.latest if (kind, reference["uid"]) in self._store.keys]
         found = self.get_by_uid(kinds[0] if kinds else f"{reference['kind'].lower()}s", reference["uid"])
-        return found if found and name(found) == reference["name"] and namespace(found) in ("", namespace(dependent)) else None
+        # A log may lack the kind. The garbage collector's RESTMapper also knows each one in lower case.
+        if not found or (found.get("kind") or "").lower() not in ("", "partialobjectmetadata", reference["kind"].lower()):
+            return None
+        return found if name(found) == reference["name"] and namespace(found) in ("", namespace(dependent)) else None
 
     def list_controlled(self, kind: str, owner: str) -> list[Object]:
         """Return the objects of a kind that the owner with a UID controls."""

@@ -25,6 +25,12 @@ def test_a_custom_owner_that_caches_may_lack_keeps_its_dependent(cluster):
     }
 
 
+@pytest.mark.parametrize(("kind", "is_owner"), [("Node", False), ("proxy", True), ("PartialObjectMetadata", True)])
+def test_an_owner_of_another_kind_is_absent(cluster, kind, is_owner):
+    cluster.put(PROXY | {"kind": kind}, POD)
+    assert ("owned_objects_stay" in cluster.write(COLLECTOR, POD, None)) == is_owner
+
+
 def test_an_owner_in_another_namespace_is_absent(cluster):
     cluster.put(changed(PROXY, metadata={"namespace": "blog"}), POD)
     assert cluster.write(COLLECTOR, POD, None) == {}
