@@ -20,6 +20,7 @@ from kubeproof.impl.apiserver.cel.times import SECOND, parse_duration
 from kubeproof.impl.apiserver.cel.values import EvaluationError
 from kubeproof.impl.control_plane.names import ALL_ACCOUNTS, CONTROLLER_MANAGER, SCHEDULER, find_flag_names
 from kubeproof.impl.controllers import DEFAULT, Options
+from kubeproof.impl.node.machine import POD_ADDRESSES
 
 NODE_LIFECYCLE = "node-lifecycle-controller"
 TAINT_EVICTION = "taint-eviction-controller"
@@ -32,10 +33,12 @@ ATTACHER_PERIOD_S = 60.0  # DesiredStateOfWorldPopulatorLoopSleepPeriod, which h
 DURATIONS = (
     "--node-monitor-grace-period",
     "--node-monitor-period",
+    "--node-startup-grace-period",
     "--pvclaimbinder-sync-period",
     "--horizontal-pod-autoscaler-sync-period",
 )
 RATE = "--node-eviction-rate"
+RANGES = {"--cluster-cidr": POD_ADDRESSES, "--node-cidr-mask-size": "24", "--node-cidr-mask-size-ipv4": "24"}
 
 
 class Replacement:
@@ -53,9 +56,14 @@ class Replacement:
         self.scheduler_names = list_profiles(operator.configuration)
         self.node_grace_s = DEFAULT.node_monitor_grace_period
         """The time without a heartbeat after which a node is unreachable."""
+        self.startup_grace_s = DEFAULT.node_startup_grace_period
         options = read_options(operator.command)
         if NODE_LIFECYCLE in self.names:
             self.node_grace_s = options.node_monitor_grace_period
+            self.startup_grace_s = options.node_startup_grace_period
+        flags = _find_flags(operator.command)
+        self.has_own_ranges = any(flags.get(flag, usual) != usual for flag, usual in RANGES.items())
+        """Whether the command divides other addresses among the nodes than the rules expect."""
         self.periods_s = {
             ATTACHER: ATTACHER_PERIOD_S,
             AUTOSCALER: options.horizontal_pod_autoscaler_sync_period,
@@ -85,11 +93,15 @@ def list_profiles(configuration: str) -> tuple[str, ...]:
 
 def find_timer_flags(command: Sequence[str]) -> dict[str, str]:
     """Return the flags that time the controllers, each with its last value."""
+    return {flag: value for flag, value in _find_flags(command).items() if flag in (*DURATIONS, RATE)}
+
+
+def _find_flags(command: Sequence[str]) -> dict[str, str]:
     flags = {}
     for word, following in pairwise((*command, "")):
         flag, _, value = word.partition("=")
-        if (flag := flag.replace("_", "-")) in (*DURATIONS, RATE):
-            flags[flag] = value or following
+        if flag.startswith("--"):
+            flags[flag.replace("_", "-")] = value or following
     return flags
 
 

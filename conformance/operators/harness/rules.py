@@ -101,7 +101,7 @@ class Rules:
         self, replacement: Replacement, cloud: Cloud, machines: Sequence[Machine], creations: Iterable[Write], wall: WallClock
     ) -> None:
         self._wall = wall
-        flags = Flags(replacement.node_grace_s, POD_ADDRESSES, replacement.scheduler_names)
+        flags = Flags(replacement.node_grace_s, POD_ADDRESSES, replacement.scheduler_names, replacement.startup_grace_s)
         self.history = History(wall.read(), cloud, {machine.name: machine for machine in machines}, flags=flags)
         self._plurals: dict[tuple[str, str], str] = {}
         for write in creations:
@@ -115,6 +115,8 @@ class Rules:
         self.has_former_leader_written = False
         self._replacement = replacement
         self._converged = {id_ for id_, names in ESTABLISHED_BY.items() if replacement.names.intersection(names)}
+        if replacement.has_own_ranges and not replacement.script:
+            self._converged.discard("nodes_get_ranges")
         self._requests: list[Request] = []
         """The requests of the replaced controllers whose writes the history still has."""
         self._settled = self.history.count

@@ -4,11 +4,12 @@ import json
 
 import pytest
 
+from kubeproof.conformance.conform.components import add_flags
 from kubeproof.conformance.conform.explanations import EXPLAINED, explain_record
 from kubeproof.conformance.conform.reference import choose_release, is_modelled, make_reference_command
-from kubeproof.conformance.operators.harness.inputs import Fault, Point
+from kubeproof.conformance.operators.harness.inputs import Fault, Operator, Point
 from kubeproof.conformance.operators.harness.record import Entry
-from kubeproof.conformance.operators.harness.replacement import read_options
+from kubeproof.conformance.operators.harness.replacement import Replacement, read_options
 from kubeproof.conformance.operators.harness.server import Server
 from kubeproof.conformance.run.gaps import GapKind
 from kubeproof.conformance.systems.kubernetes.explain.budget import Budget
@@ -214,3 +215,13 @@ def test_a_rejected_claim_belongs_to_the_sync_of_its_stateful_set():
     _, record, _ = run(plan, Fault("reject", 1, Point(1, "create", "persistentvolumeclaims", "*", 1)))
     assert None not in record.reached
     assert explain(record)[1] == []
+
+
+@pytest.mark.parametrize(
+    ("flags", "expected"),
+    [([], (60, False)), (["--node-startup-grace-period", "2s"], (2, False)), (["--cluster_cidr=10.244.0.0/22"], (60, True))],
+)
+def test_the_rules_of_nodes_follow_the_users_flags(flags, expected):
+    replaces = ("node-lifecycle-controller", "node-ipam-controller")
+    replacement = Replacement(Operator(tuple(add_flags(["manager", *flags], replaces)), (), (), replaces=replaces))
+    assert (replacement.startup_grace_s, replacement.has_own_ranges) == expected

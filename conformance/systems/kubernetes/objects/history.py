@@ -21,7 +21,16 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from msgspec import ValidationError
 
 from kubeproof.conformance.systems.kubernetes.objects.amounts import Amounts
-from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, controller, name, namespace, taints, uid
+from kubeproof.conformance.systems.kubernetes.objects.fields import (
+    Object,
+    at,
+    controller,
+    is_deleted,
+    name,
+    namespace,
+    taints,
+    uid,
+)
 from kubeproof.conformance.systems.kubernetes.objects.quotas import reduce_headroom
 from kubeproof.conformance.systems.kubernetes.objects.states import (
     OF,
@@ -46,6 +55,7 @@ class Flags(NamedTuple):
     node_monitor_grace_period: float = 50
     cluster_cidr: str = "10.0.0.0/16"
     scheduler_names: tuple[str, ...] = ("default-scheduler",)
+    node_startup_grace_period: float = 60
 
 
 @dataclass(slots=True)
@@ -104,13 +114,20 @@ class History:
                 version.write = version.write._replace(is_acknowledged=False)
 
     def get_headroom(self, value: Object) -> Amounts:
-        """Return the least headroom of the quotas in the namespace of an object."""
+        """Return the least headroom of the quotas in the namespace of an object. A terminating namespace has none."""
+        if self.is_in_terminating_namespace(value):
+            return dict.fromkeys(("pods", "persistentvolumeclaims", "count/jobs.batch"), 0)
         return self.headroom.get(namespace(value), {})
+
+    def is_in_terminating_namespace(self, value: Object) -> bool:
+        """Whether admission rejects each new object beside this one."""
+        found = self.objects.get("namespaces", namespace(value), "")
+        return found is not None and is_deleted(found)
 
     def _note_quota(self, quota: Object) -> None:
         # The rules about quotas report an amount that cannot be read.
         with suppress(ValidationError):
-            self.headroom[namespace(quota)] = reduce_headroom(self.get_headroom(quota), quota)
+            self.headroom[namespace(quota)] = reduce_headroom(self.headroom.get(namespace(quota), {}), quota)
 
     def _note_taints(self, write: Write) -> None:
         node = name(write.value)

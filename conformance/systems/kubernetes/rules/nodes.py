@@ -48,7 +48,6 @@ COLLECTOR = "pod-garbage-collector"
 EVICTION_PERIOD_S = 10  # the default of 1 / --node-eviction-rate
 SECONDARY_PERIOD_S = 100  # the default of 1 / --secondary-node-eviction-rate
 UNHEALTHY = 0.55  # the default of --unhealthy-zone-threshold
-STARTUP_S = 60  # the default of --node-startup-grace-period
 QUARANTINE_S = 40  # podgc's quarantineTime
 NODE_PREFIX = 24  # the default of --node-cidr-mask-size
 LARGE = 4  # --large-cluster-size-threshold in scripts
@@ -124,7 +123,8 @@ def only_silent_nodes_are_unknown(write: Write, history: History) -> Check:
         parse_epoch_seconds(time) for time in (condition(write.old, "Ready").get("lastHeartbeatTime"), renewals[-1]) if time
     ]
     # Any Ready condition ends the start-up, even one without a time (tryUpdateNodeHealth).
-    grace_s = history.flags.node_monitor_grace_period if heartbeats or condition(write.old, "Ready") else STARTUP_S
+    has_started = heartbeats or condition(write.old, "Ready")
+    grace_s = history.flags.node_monitor_grace_period if has_started else history.flags.node_startup_grace_period
     heartbeat_age_s = history.now - max(heartbeats, default=parse_epoch_seconds(write.value["metadata"]["creationTimestamp"]))
     return expect(
         heartbeat_age_s + history.skew_s > grace_s, f"no heartbeat for {grace_s:g} s", f"one {heartbeat_age_s:.0f} s ago"

@@ -154,6 +154,15 @@ def _list_ready_pods(objects: Objects, service: Object, family: str) -> list[str
     return sorted(address for address in addresses if (":" in address) == (family == "IPv6"))
 
 
+def _omit_stranded(objects: Objects, service: Object, addresses: list[str]) -> list[str]:
+    """Return the addresses without those of pods whose Node is deleted, as a sync of slices does (reconcileByAddressType)."""
+    if service["spec"].get("publishNotReadyAddresses"):
+        return addresses
+    pods = [pod for pod in objects.all("pods", namespace(service)) if node_of(pod) and not objects.get("nodes", node_of(pod), "")]
+    stranded = {address["ip"] for pod in pods for address in items(pod, "status", "podIPs")}
+    return [address for address in addresses if address not in stranded]
+
+
 def _has_address_for(pod: Object, service: Object) -> bool:
     addresses = [at(pod, "status", "podIP"), *(address["ip"] for address in items(pod, "status", "podIPs"))]
     families = {"IPv6" if ":" in address else "IPv4" for address in addresses if address}
@@ -186,7 +195,7 @@ def _has_orphaned_slice(objects: Objects, service: Object) -> bool:
     return any(labels(value).get("kubernetes.io/service-name") == name(service) and not owners(value) for value in slices)
 
 
-@converged("services", "pods", "endpoints", "endpointslices", source=SLICES_PAGE)
+@converged("services", "pods", "nodes", "endpoints", "endpointslices", source=SLICES_PAGE)
 def endpoints_are_ready_pods(history: History) -> Iterator[Check]:
     """The Endpoints and EndpointSlices of a Service have the addresses of its ready pods, each once, and no others as ready.
     Without a selector, the slices mirror the Endpoints. Otherwise traffic goes to the wrong pods."""
@@ -198,15 +207,16 @@ def endpoints_are_ready_pods(history: History) -> Iterator[Check]:
             continue
         if not spec.get("selector") and LEADER in (at(endpoints, "metadata", "annotations") or ()):
             continue  # The lock of an election is not mirrored.
-        # A Service that is being deleted gets no new slices.
-        if is_deleted(service) or (not spec.get("selector") and _has_orphaned_slice(objects, service)):
+        if is_deleted(service) or history.is_in_terminating_namespace(service):
+            continue  # It gets no new slices.
+        if not spec.get("selector") and _has_orphaned_slice(objects, service):
             continue
         family = (spec.get("ipFamilies") or ["IPv4"])[0]
         listed = {address["ip"] for subset in items(endpoints, "subsets") for address in items(subset, "addresses")}
         wanted = _list_ready_pods(objects, service, family) if spec.get("selector") else sorted(listed)
         families = [family] if spec.get("selector") else ["IPv4", "IPv6"]  # Mirroring ignores those of the Service.
         ready = sorted(address for type_ in families for address in _list_ready_endpoints(objects, service, type_))
-        if ready != wanted:
+        if ready != wanted and not (spec.get("selector") and ready == _omit_stranded(objects, service, wanted)):
             yield Mismatch(f"EndpointSlices with the ready addresses {wanted}", ready, service, code="endpointslices")
         # Endpoints also omit a pod that has no port of the name that the Service targets.
         may_omit = len(wanted) > ADDRESSES_MAX or any(isinstance(port.get("targetPort"), str) for port in items(spec, "ports"))
@@ -222,6 +232,8 @@ def slices_describe_their_pods(history: History) -> Iterator[Check]:
     objects = history.objects
 
     def check(service: Object) -> Iterator[Check]:
+        if history.is_in_terminating_namespace(service):
+            return
         slices = filter(_is_managed, objects.list_controlled("endpointslices", uid(service)))
         listed = {at(endpoint, "targetRef", "uid"): endpoint for value in slices for endpoint in items(value, "endpoints")}
         for pod in objects.all("pods", namespace(service)):

@@ -193,6 +193,8 @@ def replicas_are_reached(history: History) -> Check:
         pods = [*filter(is_active, history.objects.list_controlled("pods", uid(replica_set)))]
         if len(pods) != get_spec_replicas(replica_set) and not has(replica_set, "ReplicaFailure"):
             code = "missing" if len(pods) < get_spec_replicas(replica_set) else "surplus"
+            if code == "missing" and history.is_in_terminating_namespace(replica_set):
+                return None  # The controller reports no failure for that (manageReplicas).
             return Mismatch(f"{get_spec_replicas(replica_set)} active pods", len(pods), replica_set, code=code)
         ready = sum(map(is_healthy, pods))
         count = get_status_count(replica_set, "readyReplicas")
@@ -440,6 +442,7 @@ def rollouts_complete(history: History) -> Check:
         if (
             is_waiting
             or deployment["spec"].get("paused")
+            or history.is_in_terminating_namespace(deployment)
             or any(has(replica_set, "ReplicaFailure") for replica_set in replica_sets)
         ):
             return None

@@ -70,6 +70,8 @@ def deployments_report_their_pods(history: History) -> Check:
     def check(deployment: Object, replica_sets: list[Object]) -> Check:
         if condition(deployment, "Progressing").get("reason") == "ReplicaSetCreateError":
             return None
+        if history.is_in_terminating_namespace(deployment) and not replicas.find_new_replica_set(deployment, replica_sets):
+            return None  # This failure ends the sync without a report (getNewReplicaSet).
         fields = "replicas", "readyReplicas", "availableReplicas"
         counts = {field: sum(get_status_count(replica_set, field) for replica_set in replica_sets) for field in fields}
         counts["updatedReplicas"] = get_status_count(replicas.find_new_replica_set(deployment, replica_sets), "replicas")
