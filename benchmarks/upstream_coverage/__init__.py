@@ -7,5 +7,5 @@ PROGRAMS has the instrumented programs, and SOURCES is Go's module cache (benchm
 with the wildcards of a shell. RESULTS accumulates, so a case that has been explained runs again only if it changes.
 
 plans.py, probe.py, decisions.py and cloud/ make cases, counters.py runs them and keeps their counters, statements.py finds those
-in the source, and tables.py has the tables of what never ran.
+in the source, and tables.py has the tables of what never ran. aggregation.py adds metrics and failed discovery to the harness.
 """

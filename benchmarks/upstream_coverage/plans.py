@@ -8,22 +8,26 @@ from functools import partial
 from pathlib import Path
 from unittest.mock import patch
 
+from benchmarks.upstream_coverage.aggregation import compare_metrics, start_request
 from benchmarks.upstream_coverage.counters import Case
-from benchmarks.upstream_coverage.probe import Probe, fill_uids, load_probes, parse_probe
+from benchmarks.upstream_coverage.probe import PATIENCE_S, Probe, fill_uids, load_probes, parse_probe
 from kubeproof.conformance.conform.campaign import ComponentUnderTest, make_operator
 from kubeproof.conformance.conform.components import COMPONENTS, Component, get_batching_s
+from kubeproof.conformance.conform.excuses.scene import excuse_findings
 from kubeproof.conformance.conform.explanations import EXPLAINED, explain_record
+from kubeproof.conformance.conform.generated.excusing import EXCUSES
 from kubeproof.conformance.conform.generated.grammar import Family, load_families
 from kubeproof.conformance.conform.generated.plan import GeneratedPlan
 from kubeproof.conformance.conform.generated.runner import Runner
 from kubeproof.conformance.conform.scripts import list_scripts, make_script_plan
 from kubeproof.conformance.conform.versions import has_reference
 from kubeproof.conformance.operators.harness import play
-from kubeproof.conformance.operators.harness.inputs import Fault, OperatorTest
+from kubeproof.conformance.operators.harness.inputs import Fault, OperatorTest, Step
 from kubeproof.conformance.operators.harness.preparation import prepare
 from kubeproof.conformance.operators.harness.record import Key, Record, RecordedWrite, State
 from kubeproof.conformance.operators.harness.replacement import NODE_RANGES
 from kubeproof.conformance.operators.harness.runner import Harness
+from kubeproof.conformance.operators.harness.service import Service
 from kubeproof.conformance.operators.harness.steps import list_requests
 from kubeproof.conformance.operators.options import Options
 from kubeproof.conformance.operators.plan import read_plan
@@ -31,8 +35,8 @@ from kubeproof.impl.apiserver.strategy import Object
 from kubeproof.impl.release import Release
 
 RELEASE = Release.parse("1.34")
-PATIENCE_S = 3
 PLANS_PER_FAMILY = 5
+NO_WRITE = "no write was compared"
 
 
 def generate_cases() -> Iterator[Case]:
@@ -57,15 +61,18 @@ def run_probe(probe: Probe) -> Record:
     """Run a probe on the program of the PATH."""
     plan = probe.plan._replace(release=RELEASE)
     operator = make_operator(plan, _choose_program(plan.replaces, probe.flags))
-    test = OperatorTest(probe.faults, patience_s=PATIENCE_S, timer_s=get_batching_s(plan.replaces))
+    test = OperatorTest(probe.faults, patience_s=probe.patience_s, timer_s=get_batching_s(plan.replaces))
     filling = patch.object(play, "list_requests", lambda step, cluster: list_requests(fill_uids(step, cluster), cluster))
-    with filling, Harness(operator._replace(needs=probe.needs), prepare(operator)) as harness:
-        return harness.run(test, _RuleMonitor())
+    aggregating = patch.object(Service, "start_request", start_request)
+    with filling, aggregating, Harness(operator._replace(needs=probe.needs), prepare(operator)) as harness:
+        record = harness.run(test, _RuleMonitor())
+        findings = excuse_findings(record.rule_findings, EXCUSES, operator, harness.objects, record)
+    return record._replace(rule_findings=tuple(findings))
 
 
 def list_differences(record: Record) -> list[str]:
     """Return why a run does not count. A write that the reference cannot decide is not explained."""
-    return _add_failures(*explain_record(record, RELEASE, (), is_modelled=True))
+    return [*_add_failures(*explain_record(record, RELEASE, (), is_modelled=True)), *compare_metrics(record)]
 
 
 def _generate_pair(name: str, make_probe: Callable[[], Probe], content: str) -> Iterator[Case]:
@@ -80,7 +87,8 @@ def _generate_pair(name: str, make_probe: Callable[[], Probe], content: str) -> 
             if position is None:
                 print(f"{name}: the fault `{fault}` did not happen")
         for finding in record.rule_findings:
-            print(f"{name}: a rule finds: {finding.message}")
+            known = f" ({finding.excuse.id})" if finding.excuse else ""
+            print(f"{name}: step {finding.step}: a rule finds{known}: {finding.message}")
         errors[:] = _generate_errors(record)
         return list_differences(record)
 
@@ -104,7 +112,9 @@ def _generate_errors(record: Record) -> Iterator[Fault]:
 
 
 def _read_shipped(path: Path) -> Probe:
-    return Probe(read_plan(str(path)))
+    """No invariant prolongs a step here, so a last one awaits the controllers that act periodically."""
+    plan = read_plan(str(path))
+    return Probe(plan._replace(steps=(*plan.steps, Step("wait", {"seconds": PATIENCE_S})), lines=(*plan.lines, None)))
 
 
 def _compare_script(name: str, component: Component) -> list[str]:
@@ -125,7 +135,7 @@ def _add_failures(record: Record, differences: Sequence[str]) -> list[str]:
     if record.ending.reason != "completed":
         found.append(record.ending.message)
     elif EXPLAINED not in record.checked_rules:
-        found.append("no write was compared")
+        found.append(NO_WRITE)
     return found
 
 

@@ -63,7 +63,7 @@ probes:
     - {create: Pod db, spec: {volumes: [{name: data, ephemeral: {volumeClaimTemplate: *claim}}]}, faults: [down]}
     - {lose-pod: {name: first}, faults: [reject patch nodes/status]}
     - {wait: 1}
-  in-tree:  # This is not modelled, so it never counts.
+  in-tree:
     steps:
     - {create: Node n-1}
     - {create: CSINode n-1, metadata: {annotations: {storage.alpha.kubernetes.io/migrated-plugins: kubernetes.io/aws-ebs}}, spec: {drivers: []}}
@@ -87,3 +87,24 @@ probes:
     - {patch: PersistentVolume disk, spec: {claimRef: {uid: of PersistentVolumeClaim db-data}}}
     - {<<: *user, create: Pod fourth}
     - {create: VolumeAttachment stray, spec: {attacher: disk.example.com, nodeName: n-1, source: {persistentVolumeName: absent}}, faults: [down]}
+  driver-without-attachments:
+    steps:
+    - {create: Node n-1}
+    - {create: PersistentVolume disk}
+    - {create: PersistentVolumeClaim data}
+    - {create: Pod db}
+    - *attached
+    - {create: CSIDriver disk.example.com, spec: {attachRequired: false}}
+    - {wait: 62}
+  restart-with-odd-volumes:
+    steps:
+    - {create: Node n-1}
+    - {create: PersistentVolume share, spec: {csi: null, nfs: {server: nfs.example.com, path: /}, storageClassName: other}}
+    - {create: VolumeAttachment share, spec: {attacher: disk.example.com, nodeName: absent, source: {persistentVolumeName: share}}}
+    - {create: PersistentVolume disk}
+    - {create: PersistentVolumeClaim data}
+    - {create: Pod done, faults: [down 2]}
+    - {patch: Pod done, status: {phase: Succeeded}}
+    - {create: Pod db}
+    - {create: Node unmanaged, metadata: {annotations: null}}
+    - {delete: Node unmanaged}

@@ -115,3 +115,46 @@ probes:
     - {wait: 2}
     - {patch: HorizontalPodAutoscaler web, apiVersion: autoscaling/v2, spec: {behavior: null}}
     - {wait: 2}
+  custom-target:
+    needs: []
+    setup:
+    - apiVersion: apiextensions.k8s.io/v1
+      kind: CustomResourceDefinition
+      metadata: {name: widgets.example.com}
+      spec:
+        group: example.com
+        scope: Namespaced
+        names: {plural: widgets, kind: Widget}
+        versions:
+        - name: v1
+          served: true
+          storage: true
+          schema: {openAPIV3Schema: {type: object, x-kubernetes-preserve-unknown-fields: true}}
+          subresources: {scale: {specReplicasPath: .spec.replicas, statusReplicasPath: .status.replicas, labelSelectorPath: .spec.selector}}
+    steps:
+    - {create: Widget bare, apiVersion: example.com/v1, spec: {replicas: 2}}
+    - {create: HorizontalPodAutoscaler bare, spec: {scaleTargetRef: {apiVersion: example.com/v1, kind: Widget, name: bare}}}
+    - {wait: 2}
+  stricter-rates:
+    flags: [--horizontal-pod-autoscaler-sync-period=1s, --horizontal-pod-autoscaler-cpu-initialization-period=1h]
+    steps:
+    - {create: ReplicaSet web}
+    - {create: HorizontalPodAutoscaler far, metadata: {namespace: kube-public}}
+    - create: HorizontalPodAutoscaler web
+      metadata: {annotations: {kubeproof.io/usage: cpu=80m}}
+      spec: {behavior: {scaleUp: {policies: [{type: Pods, value: 3, periodSeconds: 600}]}, scaleDown: {stabilizationWindowSeconds: 0, policies: [{type: Pods, value: 1, periodSeconds: 600}]}}}
+    - {wait: 3}
+    - {patch: HorizontalPodAutoscaler web, apiVersion: autoscaling/v2, spec: {behavior: {scaleUp: {policies: [{type: Pods, value: 1, periodSeconds: 600}]}}}}
+    - {wait: 2}
+  stale-pods:
+    needs: []
+    steps:
+    - {create: ReplicaSet web}
+    - {create: Pod web, metadata: &used {annotations: {kubeproof.io/usage: "cpu=10m,memory=10Mi"}}, faults: [hold pods 3]}
+    - {create: HorizontalPodAutoscaler web, spec: {metrics: *both}}
+    - {wait: 2}
+    - {wait: 1}
+    - {create: Pod late, metadata: *used, faults: [hold pods 2]}
+    - {wait: 2}
+    - {create: Pod pooled, metadata: *used, spec: {resources: {requests: {memory: 10Mi}}, containers: [{name: web, image: web}]}}
+    - {wait: 2}

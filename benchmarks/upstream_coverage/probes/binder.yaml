@@ -125,7 +125,7 @@ probes:
       spec: *released
       faults: [reject update persistentvolumes]
     - {create: PersistentVolume static, spec: *released, faults: [reject delete persistentvolumes]}
-  recycling:  # This is not modelled, so it never counts.
+  recycling:
     errors: false
     steps:
     - {create: PersistentVolume fibre, spec: {<<: *fibre, persistentVolumeReclaimPolicy: Recycle}}

@@ -75,3 +75,13 @@ probes:
     steps:
     - {create: CronJob web, spec: {schedule: "@every 2s", startingDeadlineSeconds: 60, concurrencyPolicy: Forbid}}
     - {wait: 3}
+  equal-starts:
+    needs: []
+    steps:
+    - {create: CronJob web, spec: {failedJobsHistoryLimit: 9}}
+    - {create: Job old-$i, repeat: 4, metadata: {ownerReferences: [{<<: *former, uid: of CronJob web}]}, spec: {suspend: true, completions: 0}}
+    - {patch: Job old-$i, repeat: 2, status: {startTime: "2020-01-01T00:00:00Z"}}
+    - {patch: Job old-$i, repeat: 4, status: {conditions: [{type: FailureTarget, status: "True"}, {type: Failed, status: "True"}]}, optional: true}
+    - {patch: CronJob web, spec: {failedJobsHistoryLimit: 1}}
+    - {patch: CronJob web, spec: {schedule: "0 0 31 2 *"}}
+    - *due

@@ -128,3 +128,25 @@ probes:
     steps:
     - create: DaemonSet web
       spec: {selector: {matchLabels: null, matchExpressions: [{key: app, operator: DoesNotExist}]}, template: {metadata: {labels: null}}}
+  pods-on-absent-nodes:
+    steps:
+    - {create: DaemonSet web}
+    - {create: Pod stray-$i, repeat: 2, spec: {nodeName: absent}}
+    - {patch: DaemonSet web, spec: {updateStrategy: *surge}}
+    - {lose-pod: {name: stray-1}}
+    - {patch: Pod stray-2, status: {phase: Running, conditions: [{type: Ready, status: "True"}]}}
+    - {lose-pod: {name: stray-2}}
+    - {create: Pod twin-$i, repeat: 2, metadata: {labels: {pod-template-generation: "1"}}, spec: {nodeName: absent}}
+  stale-adopter:
+    needs: []
+    steps:
+    - {create: DaemonSet web}
+    - {delete: DaemonSet web, faults: [hold daemonsets.apps 4]}
+    - {create: DaemonSet web}
+    - {patch: Pod 0, metadata: {ownerReferences: null}}
+    - {wait: 2}
+  failed-collision:
+    steps:
+    - {create: ControllerRevision web-cf97f7765, metadata: {labels: {app: other}}}
+    - {create: DaemonSet web, faults: [reject update daemonsets.apps/status]}
+    - {patch: DaemonSet web, spec: {<<: *second, updateStrategy: *surge, minReadySeconds: 100000}}

@@ -172,3 +172,31 @@ probes:
     - {create: Deployment web}
     - {patch: Deployment web, metadata: {annotations: {deprecated.deployment.rollback.to: "0"}}}
     - {patch: Deployment web, spec: {revisionHistoryLimit: 1}}
+  held-namespace:
+    namespace: doomed
+    replaces: [deployment-controller, replicaset-controller, daemonset-controller, statefulset-controller]
+    needs: [namespace-controller]
+    steps:
+    - {create: Deployment web}
+    - {create: DaemonSet agent, spec: &others {selector: {matchLabels: {app: web}}, template: *pod}}
+    - {create: StatefulSet db, spec: *others}
+    - {create: Pod held, metadata: {labels: null, finalizers: [example.com/hold]}}
+    - {delete: Namespace doomed}
+  long-history:
+    steps:
+    - {create: Deployment web, spec: {progressDeadlineSeconds: 2147483647}}
+    - {patch: Deployment web, spec: *second}
+    - {patch: Deployment web, spec: *broken}
+    - {patch: Deployment web, spec: {replicas: 3}, faults: [reject update replicasets.apps]}
+    - {patch: Deployment web, spec: *third, faults: [reject update replicasets.apps, reject update replicasets.apps 3]}
+    - {patch: Deployment web, spec: {strategy: {type: Recreate, rollingUpdate: null}}}
+    - {lose-pod: {selector: {app: web}}, faults: [fail-read list replicasets.apps]}
+    - {create: ReplicaSet free, metadata: {labels: null}, spec: {replicas: 1}}
+    - {patch: ReplicaSet free, spec: {replicas: 0}}
+  unseen-replica-set:
+    steps:
+    - {create: Deployment web}
+    - {patch: Deployment web, spec: *second, faults: [lose-response create replicasets.apps]}
+    - {patch: Deployment web, metadata: {finalizers: [example.com/hold]}}
+    - {delete: Deployment web}
+    - {patch: Deployment web, metadata: {annotations: {note: a}}, faults: [reject update replicasets.apps]}

@@ -67,3 +67,13 @@ probes:
     - {create: Pod other, metadata: {labels: null}}
     - {patch: Pod other, status: {conditions: [{type: DisruptionTarget, status: "True", lastTransitionTime: "2100-01-01T00:00:00Z"}]}}
     - {lose-pod: {name: other}}
+  changed-disruptions:
+    steps:
+    - {create: PodDisruptionBudget web}
+    - {create: Pod web-$i, repeat: 3}
+    - {patch: Pod web-1, status: &stale {conditions: [{type: DisruptionTarget, status: "True", lastTransitionTime: "2020-01-01T00:00:00Z"}]}, faults: [next-step update pods/status]}
+    - {lose-pod: {name: web-1}}
+    - {patch: Pod web-2, status: *stale, faults: [next-step update pods/status]}
+    - {patch: Pod web-2, status: {conditions: null}}
+    - {patch: Pod web-3, status: *stale, faults: [next-step update pods/status]}
+    - {patch: Pod web-3, status: {conditions: [{type: DisruptionTarget, status: "True", lastTransitionTime: "2100-01-01T00:00:00Z"}]}}

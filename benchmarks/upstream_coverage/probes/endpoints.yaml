@@ -33,6 +33,7 @@ probes:
     - {create: Service alias, spec: {type: ExternalName, externalName: web.example.com}}
     - {delete: Service web}
   tampering:
+    patience: 20
     steps:
     - {create: Node node, rest: false}
     - {create: Pod web-$i, repeat: 2, rest: false}
@@ -129,6 +130,7 @@ probes:
         - {name: p20, port: 20, targetPort: p20}
     - {patch: Service web, spec: {publishNotReadyAddresses: true}}
   changing-pods:
+    patience: 20  # Each sync fails while the watch of Endpoints stalls, so the backoff grows.
     steps:
     - {create: Pod web-$i, repeat: 3, spec: {nodeName: node-1}, rest: false}
     - {create: Service web, metadata: {labels: {tier: a}}, spec: {ports: [{name: a, port: 1}, {name: b, port: 2}, {name: c, port: 3}], trafficDistribution: PreferSameNode}}
@@ -166,3 +168,24 @@ probes:
     - {patch: Service web, metadata: {annotations: {note: a}}}
     - {patch: Service web, spec: {publishNotReadyAddresses: true}}
     - {patch: Pod web-1, status: {conditions: null}}
+  edited-endpoints:
+    replaces: [endpointslice-controller]
+    steps:
+    - {create: Node node, metadata: {labels: null}}
+    - {create: Pod web-1}
+    - {patch: Pod web-$i, status: *ready}
+    - {create: Service web, spec: {trafficDistribution: PreferClose}}
+    - patch: EndpointSlice 0
+      <<: *slice
+      endpoints:
+      - &endpoint
+        addresses: [10.1.0.1]
+        nodeName: node
+        conditions: {ready: true, serving: true, terminating: false}
+        targetRef: &target {kind: Pod, namespace: default, name: web-1, uid: of Pod web-1}
+        hints: {forZones: [{name: a}]}
+    - {patch: EndpointSlice 0, <<: *slice, endpoints: [{<<: *endpoint, nodeName: other}]}
+    - {patch: EndpointSlice 0, <<: *slice, endpoints: [{<<: *endpoint, conditions: {}}]}
+    - {patch: EndpointSlice 0, <<: *slice, endpoints: [{<<: *endpoint, targetRef: {<<: *target, uid: earlier}}]}
+    - {create: Service empty, spec: {selector: {app: absent}}}
+    - {patch: Service empty, metadata: {annotations: {note: a}}}

@@ -114,3 +114,49 @@ probes:
     - {create: Secret rival, metadata: {ownerReferences: [*unknown, {<<: *gone, uid: shared, name: other}]}, faults: [down 3]}
     - {create: Secret apps, metadata: {ownerReferences: [{<<: *gone, uid: shared, apiVersion: apps/v1, kind: Deployment}]}}
     - {create: ClusterRole global, metadata: {ownerReferences: [{<<: *gone, uid: shared}]}}
+  failed-discovery:
+    replaces: [garbage-collector-controller, resourcequota-controller]
+    steps:
+    - {create: ResourceQuota all, spec: {hard: {count/widgets.example.com: "5"}}}
+    - {create: ConfigMap a}
+    - {create: Secret s, metadata: {ownerReferences: [*a]}}
+    - create: APIService v1.example.com
+      spec: {group: example.com, version: v1, service: {namespace: default, name: absent}, groupPriorityMinimum: 1, versionPriority: 1}
+    - {wait: 31}
+    - {delete: ConfigMap a}
+  uncounted-kind:
+    replaces: [resourcequota-controller]
+    steps:
+    - {create: ResourceQuota all, spec: {hard: {pods: "5"}}}
+    - {delete: CustomResourceDefinition widgets.example.com, apiVersion: apiextensions.k8s.io/v1}
+    - {wait: 31}
+    - {patch: ResourceQuota all, spec: {hard: {pods: "6"}}}
+  stale-graph:
+    steps:
+    - {create: ConfigMap a}
+    - {create: ConfigMap b}
+    - {delete: ConfigMap a, faults: [hold configmaps 3]}
+    - {create: ConfigMap a}
+    - {create: Secret namesake, metadata: {ownerReferences: [{<<: *b, name: a}]}}
+    - {create: Secret misplaced-$i, repeat: 2, metadata: {ownerReferences: [{<<: *b, kind: Node}]}}
+    - {create: Secret orphaning}
+    - {delete: Secret orphaning, propagationPolicy: Orphan, faults: [next-step get secrets]}
+    - {patch: Secret orphaning, metadata: {finalizers: null}, optional: true}
+    - {create: Secret held, metadata: {finalizers: [example.com/hold]}}
+    - {delete: Secret held, propagationPolicy: Orphan, faults: [next-step get secrets]}
+    - {patch: Secret held, metadata: {finalizers: [example.com/hold]}}
+    - {create: Secret brief, metadata: {ownerReferences: [*gone]}, faults: [touch delete secrets, next-step get secrets 2]}
+    - {delete: Secret brief, optional: true}
+  virtual-owners:
+    steps:
+    - {create: ConfigMap a, faults: [hold configmaps 6]}
+    - {create: Secret right, metadata: {ownerReferences: [*a]}}
+    - {create: Secret twin, metadata: {ownerReferences: [*a]}}
+    - {create: Secret version, metadata: {ownerReferences: [{<<: *a, apiVersion: example.org/v1}]}}
+    - {create: ClusterRole global, metadata: {ownerReferences: [*a]}}
+    - {create: Secret misnamed, metadata: {ownerReferences: [{<<: *a, name: other}]}}
+    - {create: Secret first, metadata: {ownerReferences: [*gone], finalizers: [example.com/hold]}, faults: [down 5]}
+    - {create: Secret other-1, metadata: {ownerReferences: [{<<: *gone, name: other}], finalizers: [example.com/hold]}}
+    - {create: Secret other-2, metadata: {ownerReferences: [{<<: *gone, name: other}], finalizers: [example.com/hold]}}
+    - {create: Secret v1, metadata: {ownerReferences: [{<<: *gone, kind: HorizontalPodAutoscaler, apiVersion: autoscaling/v1}], finalizers: [example.com/hold]}}
+    - {create: Secret v2, metadata: {ownerReferences: [{<<: *gone, kind: HorizontalPodAutoscaler, apiVersion: autoscaling/v2}], finalizers: [example.com/hold]}}

@@ -157,3 +157,26 @@ probes:
     - {create: Pod stray, metadata: {finalizers: *tracking}, faults: [down 2]}
     - {delete: Pod stray}
     - {wait: 2}
+  shrunken-indexes:
+    steps:
+    - create: Job web
+      spec:
+        completionMode: Indexed
+        completions: 3
+        parallelism: 3
+        manualSelector: true
+        selector: {matchExpressions: [{key: app, operator: DoesNotExist}]}
+        template: {metadata: {labels: null}}
+    - {create: Pod unnumbered, metadata: {labels: null, annotations: {note: a}}}
+    - {patch: Job web, spec: {completions: 2, parallelism: 2}}
+  foreign-manager:
+    needs: []
+    steps:
+    - {create: Job web, spec: {managedBy: example.com/queue}}
+    - {create: Job own}
+    - create: Pod web
+      metadata:
+        finalizers: [batch.kubernetes.io/job-tracking]
+        ownerReferences: [{apiVersion: batch/v1, kind: Job, name: web, uid: of Job web, controller: true}]
+    - {create: Job other, spec: {manualSelector: true, selector: {matchLabels: {app: web}}, parallelism: 0}}
+    - {delete: Job other}

@@ -122,3 +122,29 @@ probes:
     - {patch: Namespace team, metadata: {labels: {tier: back}}, rest: false}
     - {patch: Namespace team, metadata: {finalizers: null}, rest: false}
     - {wait: 6}
+  stale-namespaces:
+    replaces: [namespace-controller]
+    needs: [serviceaccount-controller, root-ca-certificate-publisher-controller]
+    steps:
+    - {create: Namespace team-$i, repeat: 3}
+    - {delete: Namespace team-$i, repeat: 3, rest: false}
+    - {wait: 1, rest: false}
+    - {wait: 7, faults: [hold namespaces 3, lose-response update namespaces/finalize, touch update namespaces/finalize 2]}
+    - {create: Namespace team-1}
+    - {wait: 1}
+  cancelled-expiry:
+    replaces: [ttl-after-finished-controller]
+    steps:
+    - {create: Job done-$i, repeat: 3}
+    - patch: Job done-$i
+      repeat: 2
+      status: &failed
+        startTime: "2020-01-01T00:00:00Z"
+        conditions: [{type: FailureTarget, status: "True"}, {type: Failed, status: "True", lastTransitionTime: "2020-01-01T00:00:00Z"}]
+    - {patch: Job done-1, spec: {ttlSecondsAfterFinished: 0}, faults: [next-step get jobs.batch]}
+    - {patch: Job done-1, spec: {ttlSecondsAfterFinished: null}}
+    - {patch: Job done-2, spec: {ttlSecondsAfterFinished: 0}, faults: [fail-read get jobs.batch]}
+    - {patch: Job done-3, status: {<<: *failed, conditions: [{type: FailureTarget, status: "True"}, {type: Failed, status: "True"}]}}
+    - {patch: Job done-3, spec: {ttlSecondsAfterFinished: 0}}
+    - {delete: Job done-3}
+    - {wait: 6}

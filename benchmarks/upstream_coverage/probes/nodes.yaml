@@ -82,7 +82,7 @@ probes:
     - {delete: Node outside}
     - {delete: Node n-2}
     - {create: Node denied, faults: [forbidden patch nodes]}
-  dual-stack-ranges:  # This is not modelled, so it never counts.
+  dual-stack-ranges:
     replaces: [node-ipam-controller]
     flags: ["--cluster-cidr=10.244.0.0/16,fd00::/56"]
     steps:
@@ -127,3 +127,53 @@ probes:
     - {delete: Node both}
     - {create: Node brief, faults: [next-step patch nodes]}
     - {delete: Node brief}
+  ipv6-ranges:
+    replaces: [node-ipam-controller]
+    nodes: 0
+    flags: ["--cluster-cidr=fd00::/56"]
+    steps:
+    - {create: Node own, spec: {podCIDR: "fd00:0:0:1::/64"}}
+    - {create: Node n-1}
+    - {delete: Node own}
+  narrow-ipv6-ranges:
+    replaces: [node-ipam-controller]
+    nodes: 0
+    flags: ["--cluster-cidr=fd00::/62", --node-cidr-mask-size=65]
+    steps:
+    - {create: Node n-$i, repeat: 3}
+  lost-conditions:
+    flags: *patient
+    steps:
+    - {create: Node n-1}
+    - {wait: 1}
+    - {patch: Node n-1, status: {conditions: null}}
+    - {wait: 1}
+    - {create: Pod early}
+    - {patch: Node n-1, status: *unready}
+    - {wait: 1}
+    - {create: Pod web, spec: {tolerations: [{operator: Exists}]}, faults: [expire 2]}
+    - {patch: Pod web, status: *running, faults: [reject update pods/status]}
+    - {patch: Node n-1, spec: {unschedulable: true}, faults: [fail-read get nodes]}
+    - {delete: Node n-1}
+    - {create: Node n-2}
+    - {patch: Node n-2, spec: {unschedulable: true}, faults: [next-step get nodes]}
+    - {patch: Node n-2, spec: {taints: [{key: node.kubernetes.io/unschedulable, effect: NoSchedule}]}}
+    - {patch: Node n-2, spec: {unschedulable: false}, faults: [next-step get nodes]}
+    - {patch: Node n-2, spec: {taints: null}}
+    - {create: Node n-3}
+    - {create: Pod brief, spec: {nodeName: n-3}}
+    - {patch: Pod brief, status: *running}
+    - {lose-pod: {name: brief}, faults: [hold pods 3]}
+    - {patch: Node n-3, status: *unready}
+    - {wait: 1}
+  queued-nodes:
+    flags: [--node-monitor-grace-period=1000s, --node-eviction-rate=0.3]
+    steps:
+    - {create: Node n-$i, repeat: 9}
+    - {wait: 1}
+    - {patch: Node n-$i, repeat: 4, status: *unready, rest: false}
+    - {wait: 1, rest: false}
+    - {delete: Node n-2, rest: false}
+    - {patch: Node n-3, status: {conditions: null}, rest: false}
+    - {patch: Node n-4, status: {conditions: null}, rest: false}
+    - {wait: 14}

@@ -38,3 +38,14 @@ probes:
     - {lose-pod: {name: db}, faults: [expire]}
     - {create: Pod pending, spec: {nodeName: null}}
     - {delete: PersistentVolumeClaim pending-data}
+  brief-objects:
+    steps:
+    - {create: PersistentVolumeClaim db-data}
+    - {create: Pod db}
+    - {delete: Pod db}
+    - {wait: 6}
+    - {create: PersistentVolumeClaim brief-data}
+    - {create: Pod brief}
+    - {lose-pod: {name: brief}}
+    - {create: Pod other}
+    - {wait: 6}

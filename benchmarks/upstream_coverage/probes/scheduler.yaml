@@ -62,6 +62,7 @@ probes:
     - {delete: Node node-2, faults: [expire]}
     - {wait: 3}
     - {create: Pod b}
+    - {wait: 6}
   failed-eviction:
     steps: [*high, {create: Pod a}, {<<: *preemptor, faults: [forbidden patch pods/status]}]
   provisioning:
@@ -83,5 +84,30 @@ probes:
         csi: null
         awsElasticBlockStore: {volumeID: vol-1}
         nodeAffinity: {required: {nodeSelectorTerms: [{matchExpressions: [{key: failure-domain.beta.kubernetes.io/zone, operator: In, values: [a]}]}]}}
+    - {create: PersistentVolumeClaim data}
+    - *db
+  many-nodes:
+    needs: []
+    steps:
+    - {create: Node n-$i, repeat: 110, status: {allocatable: {cpu: "4", pods: "9"}}}
+    - {create: Pod a, spec: {tolerations: [{operator: Exists}]}}
+    - {create: Pod b}
+  malformed-affinity:
+    nodes: 2
+    steps:
+    - create: Pod preferring
+      spec: {affinity: {nodeAffinity: {preferredDuringSchedulingIgnoredDuringExecution: [{weight: 1, preference: {matchExpressions: [{key: size, operator: Gt, values: [big]}]}}]}}}
+    - {delete: Pod preferring}
+    - {create: Pod a}
+  filters-only:
+    nodes: 2
+    needs: [persistentvolume-binder-controller]
+    flags: [--config=$probes/configurations/filters-only.yaml]
+    steps:
+    - {create: Node full-$i, repeat: 100}
+    - {create: Pod a, spec: {automountServiceAccountToken: false}}
+    - {create: Pod b, spec: {nodeSelector: {disk: ssd}}}
+    - {patch: Node node-$i, repeat: 2, metadata: {labels: {topology.kubernetes.io/zone: zone-$i}}}
+    - {create: PersistentVolume disk, metadata: {labels: {topology.kubernetes.io/zone: zone-2}}}
     - {create: PersistentVolumeClaim data}
     - *db

@@ -103,7 +103,7 @@ probes:
     - {create: Pod web-0}
     - {create: StatefulSet web, spec: {volumeClaimTemplates: *claims}, faults: [reject create persistentvolumeclaims]}
     - {delete: Pod web-0}
-  twin-ordinals:  # This is not modelled, so it never counts.
+  twin-ordinals:
     steps:
     - {create: StatefulSet web}
     - {create: Pod web-05, faults: [down 2]}
@@ -155,3 +155,26 @@ probes:
     - {create: StatefulSet web, spec: {replicas: 1}}
     - {patch: StatefulSet web, spec: *second}
     - {patch: StatefulSet web, spec: *first, faults: [hold controllerrevisions.apps]}
+  stale-adopter:
+    needs: []
+    steps:
+    - {create: StatefulSet web}
+    - {delete: StatefulSet web, faults: [hold statefulsets.apps 4]}
+    - {create: StatefulSet web}
+    - {patch: Pod web-0, metadata: {ownerReferences: null}}
+    - {wait: 2}
+  pending-without-claim:
+    needs: [persistentvolumeclaim-protection-controller]
+    steps:
+    - {create: StatefulSet web, spec: {replicas: 1, volumeClaimTemplates: *claims, template: {spec: {schedulerName: absent}}}}
+    - {delete: PersistentVolumeClaim data-web-0}
+    - {patch: Pod web-0, metadata: {labels: {sync: a}}, faults: [reject create persistentvolumeclaims]}
+    - {patch: StatefulSet web, spec: {persistentVolumeClaimRetentionPolicy: {whenDeleted: Delete}}, faults: [reject update persistentvolumeclaims]}
+  unreadable-revisions:
+    steps:
+    - {create: ControllerRevision mistyped, metadata: {labels: {app: web}}, revision: 1, data: {spec: {replicas: many}}}
+    - {create: ControllerRevision unmergeable, metadata: {labels: {app: web}}, revision: 2, data: {spec: {$patch: unknown}}}
+    - {create: StatefulSet web, spec: {replicas: 1}}
+    - {patch: StatefulSet web, status: {currentRevision: mistyped}, rest: false}
+    - {wait: 1, rest: false}
+    - {patch: StatefulSet web, status: {currentRevision: null}}

@@ -20,6 +20,7 @@ def list_deviations(calls):
     "name",
     [
         "autoscaler/behavior",
+        "autoscaler/custom-target",
         "binder/failed-reclaiming",
         "binder/migration",
         "binder/reclaiming",
@@ -31,6 +32,7 @@ def list_deviations(calls):
         "endpoints/closed-namespace",
         "endpoints/over-capacity",
         "garbage/cycle",
+        "namespaces/cancelled-expiry",
         "namespaces/failed-deletions",
         "nodes/failed-taints",
         "protection/foreign-claim",
