@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+import sys
 from collections import Counter
 from collections.abc import Sequence
 from fnmatch import fnmatchcase
@@ -28,6 +29,15 @@ from kubeproof.conformance.run.verdict import InvalidInput
 
 FOLDER = click.Path(exists=True, file_okay=False, path_type=Path)
 COLUMNS = ("package", "statements", "run, of all", "can change a write", "not modelled", "not reached", "run", "share")
+NOT_MODELLED = (
+    "plan/autoscaler+errors",
+    "plan/device*",
+    "probe/attachments/in-tree",
+    "probe/binder/recycling",
+    "probe/nodes/dual-stack-ranges",
+    "probe/statefulset/twin-ordinals",
+)
+"""The cases that use what docs/differences.md lists."""
 
 
 def list_cases() -> list[Case]:
@@ -45,18 +55,30 @@ def main() -> None:
 @click.argument("folder", type=Path)
 @click.argument("patterns", nargs=-1)
 def run(programs: Path, folder: Path, patterns: Sequence[str]) -> None:
-    """Run the cases that have not been explained yet."""
+    """Run the cases that have not been explained yet. Exit with 1 if one differs in what is modelled."""
     results = Results(folder)
     cases = [case for case in list_cases() if _is_selected(case.name, patterns)]
     if not cases:
         raise click.UsageError("no case matches")
+    failed = []
     for case in cases:
         if not results.has(case):
             try:
                 differences = results.measure(case, programs)
             except InvalidInput as problem:
                 differences = [str(problem)]
-            print(f"{case.name}: {'not counted' if differences else 'explained'}", *differences, sep="\n    ", flush=True)
+            if not differences:
+                outcome = "explained"
+            elif _is_selected(case.name, NOT_MODELLED):
+                outcome = "not modelled"
+            elif case.name.startswith("generated/") and differences == [plans.NO_WRITE]:
+                outcome = "idle"  # Random steps may give a controller nothing to do.
+            else:
+                outcome = "failed"
+                failed.append(case.name)
+            print(f"{case.name}: {outcome}", *differences, sep="\n    ", flush=True)
+    if failed:
+        sys.exit(f"failed: {', '.join(failed)}")
 
 
 @main.command()

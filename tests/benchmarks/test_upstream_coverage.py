@@ -3,9 +3,11 @@
 import shutil
 
 import pytest
+from click.testing import CliRunner
 
+from benchmarks.upstream_coverage import __main__ as command
 from benchmarks.upstream_coverage.counters import Case, Results
-from benchmarks.upstream_coverage.plans import list_differences, run_probe
+from benchmarks.upstream_coverage.plans import NO_WRITE, list_differences, run_probe
 from benchmarks.upstream_coverage.probe import load_probes, parse_probe
 from benchmarks.upstream_coverage.statements import list_blocks
 from benchmarks.upstream_coverage.tables import RUN, Reason, Row, count_statements, find_tables, format_table, read_table
@@ -73,6 +75,22 @@ def test_a_changed_case_does_not_count(results):
     assert not any(results.read_blocks([CASE._replace(content="other steps")]).values())
 
 
+@pytest.mark.parametrize(
+    ("name", "difference", "outcome"),
+    [
+        ("probe/binder/recycling", "a write differs", "not modelled"),
+        ("probe/binder/resizing", "a write differs", "failed"),
+        ("probe/binder/resizing", NO_WRITE, "failed"),
+        ("generated/job/1", NO_WRITE, "idle"),
+        ("generated/job/1", "a write differs", "failed"),
+    ],
+)
+def test_a_run_fails_only_for_what_is_modelled(monkeypatch, tmp_path, name, difference, outcome):
+    monkeypatch.setattr(command, "list_cases", lambda: [Case(name, lambda: [difference])])
+    result = CliRunner().invoke(command.main, ["run", str(tmp_path), str(tmp_path)])
+    assert (result.output.splitlines()[0], result.exit_code) == (f"{name}: {outcome}", int(outcome == "failed"))
+
+
 def test_whatever_leaves_the_denominator_has_a_note():
     rows = [row for table in find_tables().values() for row in read_table(table)]
     assert rows
@@ -88,7 +106,17 @@ def test_all_probes_are_plans():
 @pytest.mark.slow
 @pytest.mark.parametrize(
     "name",
-    ["statefulset/huge-ordinal", "daemonset/unlabelled-revision", "daemonset/placement", "job/indexes", "job/foreign-pods"],
+    [
+        "statefulset/huge-ordinal",
+        "daemonset/unlabelled-revision",
+        "daemonset/placement",
+        "job/indexes",
+        "job/foreign-pods",
+        "deployment/held-namespace",
+        "deployment/terminating-namespace",
+        "nodes/ipv6-ranges",
+        "metrics/no-pods",
+    ],
 )
 def test_no_rule_accuses_the_release(name):
     if not shutil.which("kube-controller-manager") or read_minor(("kube-controller-manager",)) != 34:
