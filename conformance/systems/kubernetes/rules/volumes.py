@@ -254,7 +254,7 @@ def ephemeral_volumes_get_claims(history: History) -> Check:
     return each_of(check(pod, volume) for pod in pods for volume in items(pod, "spec", "volumes"))
 
 
-@converged(ATTACHMENTS, CLAIMS, VOLUMES, "pods", "nodes", needs=CONFORM, source=f"{PAGE}#access-modes")
+@converged(ATTACHMENTS, CLAIMS, "pods", "nodes", needs=CONFORM, source=f"{PAGE}#access-modes")
 def unused_volumes_are_detached(history: History) -> Check:
     """A VolumeAttachment is deleted once its node is ready and has no pod with that volume. Otherwise no other node can use the
     volume."""
@@ -263,8 +263,7 @@ def unused_volumes_are_detached(history: History) -> Check:
     def check(attachment: Object) -> Check:
         volume = at(attachment, "spec", "source", "persistentVolumeName")
         node = objects.get("nodes", node_of(attachment), "")
-        # Without the volume, a controller cannot tell which disk to detach (processVolumeAttachments).
-        if not volume or not objects.get(VOLUMES, volume, "") or not has(node, "Ready") or items(node, "status", "volumesInUse"):
+        if not volume or not has(node, "Ready") or items(node, "status", "volumesInUse"):
             return None
         pods = objects.list_on_node("pods", node_of(attachment))
         claims = [objects.get(CLAIMS, claim, namespace(pod)) for pod in pods for claim in list_claim_names(pod)]

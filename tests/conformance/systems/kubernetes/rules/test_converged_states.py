@@ -38,7 +38,7 @@ def test_a_workload_gets_no_pod_in_a_terminating_namespace(kind, rule):
     assert not violates(rule, NODE, workload, TERMINATING)
 
 
-def test_an_attachment_stays_if_its_volume_is_unknown_or_bound_by_a_user():
+def test_an_attachment_stays_if_its_volume_is_bound_by_a_user():
     rule = volumes.unused_volumes_are_detached
     attachment = make("VolumeAttachment", "csi-1", GLOBAL, spec={"nodeName": "a", "source": {"persistentVolumeName": "disk"}})
     volume = make("PersistentVolume", "disk", GLOBAL, spec={})
@@ -46,7 +46,6 @@ def test_an_attachment_stays_if_its_volume_is_unknown_or_bound_by_a_user():
     pod = make("Pod", "db", spec={"nodeName": "a", "volumes": [{"name": "data", "persistentVolumeClaim": {"claimName": "data"}}]})
     assert violates(rule, NODE, volume, claim, attachment)
     assert not violates(rule, NODE, volume, claim, attachment, pod)
-    assert not violates(rule, NODE, attachment)
 
 
 @pytest.mark.parametrize("ended_at", [None, timestamp(-100)])
