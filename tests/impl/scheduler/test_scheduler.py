@@ -215,6 +215,10 @@ def test_a_pod_is_bound_when_it_has_its_volume() -> None:
     bound = {"metadata": {"annotations": {"pv.kubernetes.io/bind-completed": "yes"}}, "spec": {"volumeName": "disk"}}
     world.client.patch(f"{claims}/data", bound)
     world.settle()
+    assert world.places() == {"db": ""}
+    disk = {"capacity": {"storage": "1Gi"}, "accessModes": ["ReadWriteOnce"], "hostPath": {"path": "/disk"}}
+    world.client.create("disk", "/api/v1/persistentvolumes", spec=disk)
+    world.settle()
     assert world.places() == {"db": "a"}
 
 
