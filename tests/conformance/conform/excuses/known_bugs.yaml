@@ -257,3 +257,16 @@ bugs:
   - create Pod third: {metadata: *web, spec: *app}
   - create Pod fourth: {metadata: *web, spec: *app}
   - delete Pod web: {}
+  modes_of_reserved_volume_are_ignored:
+  - volume-filters
+  - 1
+  - create StorageClass local: {provisioner: kubernetes.io/no-provisioner, volumeBindingMode: WaitForFirstConsumer}
+  - create PersistentVolume disk:
+      spec:
+        capacity: {storage: 1Gi}
+        accessModes: [ReadOnlyMany]
+        storageClassName: local
+        csi: {driver: disks.example.com, volumeHandle: disk}
+        claimRef: {namespace: default, name: data}
+  - create PersistentVolumeClaim data: {spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}, storageClassName: local}}
+  - create Pod web: {spec: {<<: *app, volumes: [{name: data, persistentVolumeClaim: {claimName: data}}]}}

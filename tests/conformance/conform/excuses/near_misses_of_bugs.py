@@ -59,6 +59,11 @@ def hold_the_pods_instead(recording):
     return "web"
 
 
+def also_ignore_the_size(recording):
+    recording.edit("persistentvolumes *", {"spec": {"capacity": {"storage": "1Mi"}}})
+    return "disk"
+
+
 def hold_another_watch(recording):
     recording.faults = [(fault._replace(resource="pods"), position) for fault, position in recording.faults]
     return recording.select("replicasets.apps *", verb="create")[-1].key.name
@@ -139,6 +144,7 @@ ADDITIONS = {name: partial(add_twin, pattern) for name, pattern in TWINS.items()
 }
 """The edits that only add writes to the last step, which may also be a later one than that of the bug."""
 NEAR_MISSES = ADDITIONS | {
+    "modes_of_reserved_volume_are_ignored": also_ignore_the_size,
     "stale_slice_causes_backoff": hold_the_pods_instead,
     "zone_label_is_ignored": also_ignore_the_affinity_of_the_volume,
     "shared_port_is_freed": free_the_port_on_another_node,
