@@ -29,7 +29,7 @@ def account_for_campaign(campaign: GeneratedCampaign) -> Account:
         for name in excuse.properties:
             is_tolerated = name not in campaign.subject.forbidden and excuse.releases.include(campaign.runner.own_release)
             if is_tolerated and name in account.checked:
-                account.outside[name] = f"Kubernetes does not guarantee it: {excuse.effect}"
+                account.outside.setdefault(name, f"Kubernetes does not guarantee it: {excuse.effect}")
     return account
 
 
