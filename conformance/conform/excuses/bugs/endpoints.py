@@ -7,7 +7,16 @@ from kubeproof.conformance.conform.excuses.queries import get_wrong, is_right_wi
 from kubeproof.conformance.conform.excuses.scene import Scene
 from kubeproof.conformance.operators.harness.record import RecordedWrite
 from kubeproof.conformance.run.findings import ALL_RELEASES
-from kubeproof.conformance.systems.kubernetes.objects.fields import controller, has, has_ended, is_active, labels, uid
+from kubeproof.conformance.systems.kubernetes.objects.fields import (
+    Object,
+    controller,
+    has,
+    has_ended,
+    is_active,
+    labels,
+    namespace,
+    uid,
+)
 from kubeproof.conformance.systems.kubernetes.rules.readiness import SLICE_MANAGERS
 
 FAILURES_MIN = 3
@@ -63,10 +72,20 @@ def stale_slice_causes_backoff(finding: KeyedFinding, scene: Scene) -> bool:
     if not own:
         return False
     last = own[-1]
+    changes = [write for write in scene.recorded[last + 1 :] if _starts_sync(write, get_wrong(finding))]
     for fault, start in scene.faults.items():
         is_held = fault.kind == "hold" and fault.resource == scene.recorded[last].key.resource and start <= last
         # A later change starts a sync at once, so only those during the fault wait.
-        missed = [write for write in scene.recorded[last + 1 :] if write.step < fault.step + fault.span]
+        missed = [write for write in changes if write.step < fault.step + fault.span]
         if is_held and len(missed) >= FAILURES_MIN and is_right_without(finding, scene, missed):
             return True
     return False
+
+
+def _starts_sync(write: RecordedWrite, service: Object) -> bool:
+    """Whether a write changes a Service or one of its pods."""
+    versions = [value for value in (write.old, write.new) if value and namespace(value) == namespace(service)]
+    selector = service["spec"].get("selector")
+    if write.key.resource == "pods" and selector:
+        return any(selector.items() <= labels(pod).items() for pod in versions)
+    return uid(service) in map(uid, versions)

@@ -159,3 +159,11 @@ def test_the_release_has_the_bug_until_its_fix(name):
     expected = {name} if BUGS[name].releases.include(identify_release(run.operator, run.record)) else set()
     assert collect_excuses((run.operator, run.setup, run.record), KNOWN_BUGS) == expected
     assert collect_excuses(recording.replay(), KNOWN_BUGS) == expected
+
+
+def test_a_replica_set_that_has_created_a_pod_awaits_no_deletion():
+    recording = Recording.load("deletion_of_orphan_is_awaited")
+    creation = recording.select("pods *", replica=1, verb="create")[0]
+    recording.add(creation.key, creation.new, verb="create", actor=creation.actor, replica=1)
+    recording.write("replicasets.apps default/web", {"spec": {"replicas": 3}})
+    assert collect_excuses(recording.replay(), KNOWN_BUGS) == {None}
