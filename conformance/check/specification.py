@@ -33,7 +33,7 @@ from kubeproof.conformance.validation.formats.ndjson import EVENT_FIELDS, HEADER
 from kubeproof.conformance.validation.translation import CheckLog
 from kubeproof.models import catalogue
 from kubeproof.models.logic.deadline import limit_time
-from kubeproof.models.logic.specification import Specification
+from kubeproof.models.logic.specification import Mutant, Specification
 
 FORMAT = "specification"
 BYTES_TO_RECOGNISE = 256
@@ -41,23 +41,30 @@ _FIRST_FIELD = re.compile(rb'\s*\{\s*"(%s)"' % "|".join([*EVENT_FIELDS, *HEADER_
 
 
 @contextmanager
-def open_specification(name: str) -> Iterator[Specification]:
-    """Yield the specification that ships under this name, or that of FILE.py[:NAME]. Raises InvalidInput."""
+def open_specification(name: str, without: Sequence[str] = ()) -> Iterator[Specification]:
+    """Yield the specification that ships under this name, or that of FILE.py[:NAME]. Raises InvalidInput.
+
+    One that ships is yielded `without` some guards ("action.guard").
+    """
     if is_file_name(name):
         with import_specification(name) as found:
             yield found.spec
     elif name in catalogue.NAMES:
-        yield catalogue.load(name)
+        spec = catalogue.load(name)
+        yield spec.mutated(Mutant("", "", "", without=tuple(without))) if without else spec
     else:
         hint = suggest_similar(name, catalogue.NAMES)
         raise InvalidInput("--spec", None, f"expected FILE.py[:NAME] or a specification that ships, got {name!r}{hint}")
 
 
-def check_against(name: str, paths: Sequence[str], format_: str | None, limits: Limits) -> Result:
-    """Check the logs of one run, or real traces that have a translation, against the specification of this name."""
+def check_against(name: str, paths: Sequence[str], format_: str | None, limits: Limits, *, without: Sequence[str] = ()) -> Result:
+    """Check the logs of one run, or real traces that have a translation, against the specification of this name.
+
+    The guards in `without` are dropped, which tells whether they alone reject a trace (coverage/).
+    """
 
     def check_steps(texts: Sequence[_Text]) -> CheckedTrace:
-        with limit_time(limits.check_time), open_specification(name) as spec:
+        with limit_time(limits.check_time), open_specification(name, without) as spec:
             properties = [*spec.properties.values()]
             if not is_file_name(name):  # The others only support proofs, and are proven.
                 properties = [claim for claim in properties if claim.source]
@@ -65,7 +72,7 @@ def check_against(name: str, paths: Sequence[str], format_: str | None, limits: 
 
     def check_real(check_translation: Callable[[CheckLog], CheckedTrace]) -> CheckedTrace:
         # Only specifications that ship have translations, and their properties are proven for every run.
-        with limit_time(limits.check_time), open_specification(name) as spec:
+        with limit_time(limits.check_time), open_specification(name, without) as spec:
             return check_translation(lambda log: check_logs(spec, [log], limits, ()))
 
     def detect() -> tuple[str, Open]:

@@ -1,8 +1,8 @@
 """`kubeproof verify` for kubeproof itself: runs all the evidence that ships with it.
 
-That is the proofs of the specifications, the traces of Raft and of real components, the interaction tests of Raft, the quick
-scenarios, and a set of simulations. Each part gives one result, which holds if its outcome is the expected one: a scenario that
-must find a violation holds when it finds it. job.py covers `verify` in a user's repository.
+That is the proofs of the specifications and their real traces, the traces of Raft and of real components, the interaction tests
+of Raft, the quick scenarios, and a set of simulations. Each part gives one result, which holds if its outcome is the expected
+one: a scenario that must find a violation holds when it finds it. job.py covers `verify` in a user's repository.
 """
 
 from __future__ import annotations
@@ -21,6 +21,8 @@ import msgspec
 
 from kubeproof.conformance.catalogue import load_simulation
 from kubeproof.conformance.check import check_file
+from kubeproof.conformance.check.coverage.checking import check_coverage
+from kubeproof.conformance.check.coverage.claims import list_claimed
 from kubeproof.conformance.nodes.recorded_steps import replay_steps
 from kubeproof.conformance.proofs import work
 from kubeproof.conformance.proofs.prove import load_hints, prove
@@ -72,7 +74,8 @@ QUICK_SEEDS = 20
 QUICK_SIMULATED = ("etcd, all faults",)
 QUICK_SCENARIOS = ("etcd-crash", "election-failover", "cluster-binding", "failover")
 QUICK_TRACES = 2
-"""`--quick` replays this many traces of each real component."""
+"""`--quick` replays this many traces of each real component, and checks as many recordings and edits of a specification."""
+QUICK_COVERED = ("election", "mvcc", "api", "job")
 
 
 class RecordedRun(msgspec.Struct, forbid_unknown_fields=True):
@@ -105,6 +108,7 @@ def run_groups(
         yield "interaction files", run_interaction_scenarios(PACKAGE / "conformance/systems/raft/interaction/testdata", limits)
         per_component = QUICK_TRACES if is_quick else None
         yield "traces of real components", replay_real_traces(REAL, limits, executor, per_component)
+        yield "traces of specifications", check_specifications_on_traces(limits, executor, is_quick=is_quick)
         if is_quick:
             yield "explorations", explore_scenarios(QUICK_SCENARIOS, limits, executor)
             yield "simulations", run_simulations(QUICK_SEEDS, QUICK_SIMULATED, limits, executor)
@@ -194,6 +198,15 @@ def _replay_by_name(name: str, limits: Limits) -> Result:
 def replay_recording(path: Path, limits: Limits) -> Result:
     """Replay a recording of a real component on the reference."""
     return replay_steps(path, limits) if path.parent.name == "raft" else check_file(str(path), None, limits)
+
+
+def check_specifications_on_traces(
+    limits: Callable[[], Limits], executor: Executor | None, *, is_quick: bool
+) -> Iterator[Result]:
+    """Check that real traces cover the actions and guards that traces/specifications/ claims. Each specification has a result."""
+    names = [name for name in list_claimed() if not is_quick or name in QUICK_COVERED]
+    check = partial(check_coverage, sample=QUICK_TRACES if is_quick else None)
+    yield from map(Ahead("check", check, names, limits, executor), names)
 
 
 def run_interaction_scenarios(folder: Path, limits: Callable[[], Limits]) -> Iterator[Result]:

@@ -1,0 +1,90 @@
+"""Checks the claims about the real traces of a specification, in the way that `kubeproof check --spec` checks a user's."""
+
+from __future__ import annotations
+
+import time
+from pathlib import Path
+from tempfile import TemporaryDirectory
+
+from kubeproof.conformance.check.coverage.claims import FOLDER, Claims, Recording, load_claims, measure_coverage
+from kubeproof.conformance.check.coverage.edits import NotApplicable, apply_changes
+from kubeproof.conformance.check.specification import check_against
+from kubeproof.conformance.run.decision import Account, decide
+from kubeproof.conformance.run.details.check import CheckDetails
+from kubeproof.conformance.run.findings import Finding
+from kubeproof.conformance.run.gaps import GapKind
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.ndjson import read_text
+from kubeproof.conformance.run.properties import AS_EXPECTED
+from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
+from kubeproof.models import catalogue
+
+_UNFINISHED = (GapKind.LIMIT, GapKind.FAILED_WORK)
+
+
+def check_coverage(name: str, limits: Limits, *, sample: int | None = None, folder: Path = FOLDER) -> Result:
+    """Check all claims about a specification, or those about its first few recordings and guards."""
+    started = time.perf_counter()
+    subject = f"traces of {name}"
+    spec = catalogue.load(name)
+    account = Account()
+    try:
+        claims = load_claims(spec, folder)
+        recordings = claims.recordings[:sample]
+        guards = [*claims.guards][:sample]
+        for recording in recordings:
+            account.extend(check_recording(name, recording, limits, folder))
+        for guard in guards:
+            account.extend(check_edit(name, claims, guard, limits, folder))
+    except InvalidInput as error:
+        return error.make_result(subject, "check", CheckDetails(spec=name))
+    actions, all_guards = measure_coverage(spec, claims)
+    occurring = {action for recording in recordings for action in recording.actions}
+    message = f"{len(occurring)} of {actions.total} actions occur, {len(guards)} of {all_guards.total} guards reject an edit"
+    decision = decide(account)
+    details = CheckDetails(spec=name, recordings=len(recordings))
+    seconds = time.perf_counter() - started
+    return decision.make_result(subject, "check", details, message=decision.explain() or message, seconds=seconds)
+
+
+def check_recording(name: str, recording: Recording, limits: Limits, folder: Path = FOLDER) -> Account:
+    """Check that a recording holds, and that its actions occur."""
+    result = check_against(name, [str(folder / file) for file in recording.files], None, limits)
+    account = _expect(Verdict.HOLDS, result, recording.files[0])
+    if result.verdict is Verdict.HOLDS:
+        counts = result.get_details(CheckDetails).actions or {}
+        if missing := [action for action in recording.actions if not counts.get(action)]:
+            account.findings.append(Finding(AS_EXPECTED, f"{recording.files[0]} has no step of {', '.join(missing)}"))
+    return account
+
+
+def check_edit(name: str, claims: Claims, guard: str, limits: Limits, folder: Path = FOLDER) -> Account:
+    """Check that the specification rejects the edit for a guard, and accepts it without that guard. Raises InvalidInput."""
+    with TemporaryDirectory(prefix="kubeproof-") as temporary:
+        paths = write_edited(claims, guard, Path(temporary), folder)
+        account = _expect(Verdict.VIOLATED, check_against(name, paths, None, limits), f"the edit for {guard}")
+        weakened = check_against(name, paths, None, limits, without=[guard])
+    account.extend(_expect(Verdict.HOLDS, weakened, f"the edit for {guard}, without that guard"))
+    return account
+
+
+def write_edited(claims: Claims, guard: str, target: Path, folder: Path = FOLDER) -> list[str]:
+    """Write the file that the edit for a guard changes, and return all paths of its recording. Raises InvalidInput."""
+    edit = claims.guards[guard]
+    recording = claims.find_recording(edit.file)
+    assert recording is not None
+    original = folder / edit.file
+    edited = target / original.name.removesuffix(".gz")
+    try:
+        edited.write_bytes(apply_changes(read_text(str(original)).decode(), edit.changes).encode())
+    except NotApplicable as error:
+        raise InvalidInput(str(original), None, f"expected that the edit for {guard} fits: {error}") from None
+    return [str(edited if file == edit.file else folder / file) for file in recording.files]
+
+
+def _expect(verdict: Verdict, result: Result, what: str) -> Account:
+    if result.verdict is verdict:
+        return Account([AS_EXPECTED])
+    if unfinished := [gap._replace(properties=(AS_EXPECTED,)) for gap in result.gaps if gap.kind in _UNFINISHED]:
+        return Account(gaps=unfinished)
+    return Account(findings=[Finding(AS_EXPECTED, f"{what}: expected {verdict}, got {result.verdict}: {result.message}")])
