@@ -5,4 +5,5 @@ with the rules, but none of their checks.
 
 - `checking` is the entry point.
 - `leases` collects the writes of each Lease from the history, and `steps` translates them.
+- `identities` finds where two clients write one identity.
 """

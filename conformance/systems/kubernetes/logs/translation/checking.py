@@ -2,17 +2,20 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Sequence, Sized
+from itertools import chain
 
 from kubeproof.conformance.run.format import CheckedTrace, Recording
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.kubernetes.logs.bundles.check import check_inputs
 from kubeproof.conformance.systems.kubernetes.logs.check import replay_recordings
+from kubeproof.conformance.systems.kubernetes.logs.facts.processes import Actor
 from kubeproof.conformance.systems.kubernetes.logs.readers.sources import Sources
 from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Shared
-from kubeproof.conformance.systems.kubernetes.logs.translation.leases import Interference, Leases
-from kubeproof.conformance.systems.kubernetes.logs.translation.steps import Election, Pause
+from kubeproof.conformance.systems.kubernetes.logs.translation.identities import SharedIdentity, find_shared_identities
+from kubeproof.conformance.systems.kubernetes.logs.translation.leases import Interference, Leases, LeaseWrite
+from kubeproof.conformance.systems.kubernetes.logs.translation.steps import Election, Pause, split_at_new_durations
 from kubeproof.conformance.validation.translation import CheckLog, Translation, check_translation
 
 BY_PAUSE = "the specification explains that only by a pause, and guarantees nothing for a paused leader"
@@ -37,12 +40,19 @@ def translate(recordings: Iterable[Recording], limits: Limits) -> Translation:
     translation = Translation(files.events, remarks=files.remarks, files=paths)
     sequences = [sequence for sequence in leases.sequences if len(sequence.writes) > 1]
     pauses = []
-    for sequence in sequences:
+    untimed = []
+    for part in chain.from_iterable(map(split_at_new_durations, sequences)):
         limits.check()
-        election = Election(sequence, files.locate)
+        election = Election(part, files.locate)
         translation.logs.append(election.log)
         translation.assumptions += election.assumptions
         pauses += election.pauses
+        if part.has_bodies:
+            untimed += election.untimed
+    if untimed:
+        translation.remarks.append(_describe_untimed(untimed, files))
+    shared = [found for sequence in sequences for found in find_shared_identities(sequence, leases.processes.actors)]
+    _report_shared_identities(translation, shared, files)
     translation.gaps += _report_interferences(leases.interferences, files)
     if not sequences:
         translation.gaps.append(Gap(GapKind.UNCHECKED, NO_LEASES))
@@ -68,6 +78,35 @@ def _report_interferences(interferences: Iterable[Interference], files: Sources)
     return list(gaps.values())
 
 
+def _describe_untimed(takeovers: Sequence[LeaseWrite], files: Sources) -> str:
+    file, line = files.locate(takeovers[0].place)
+    what = f"the logs do not show how long {takeovers[0].sender} has waited for the Lease"
+    return f"{file}:{line}: {what}{_count_others(takeovers)}, so it is assumed to have expired"
+
+
+def _report_shared_identities(translation: Translation, shared: Sequence[SharedIdentity], files: Sources) -> None:
+    """Add a gap for each Lease whose holders take turns under one identity. If there is none, name the choice of one process."""
+    in_turns = {found.lease: found for found in reversed(shared) if found.is_in_turns}
+    for lease, identity, place, client, other, _ in in_turns.values():
+        file, line = files.locate(place)
+        what = f"{_name_clients(other, client)} renew Lease {lease} in turns, both as {identity}"
+        reason = f"{file}:{line}: {what}: if these are two processes, both lead; give each its own identity"
+        translation.gaps.append(Gap(GapKind.UNSETTLED, reason, place=(file, line)))
+    if shared and not in_turns:
+        lease, identity, place, client, other, _ = shared[0]
+        file, line = files.locate(place)
+        what = f"{_name_clients(other, client)} write Lease {lease} as {identity}{_count_others(shared)}"
+        translation.remarks.append(f"{file}:{line}: {what}, and are taken for one process that has restarted or reconnected")
+
+
+def _name_clients(first: Actor, second: Actor) -> str:
+    return f"two credentials of {first}" if str(first) == str(second) else f"{first} and {second}"
+
+
+def _count_others(cases: Sized) -> str:
+    return f" (and {len(cases) - 1:,} more like it)" if len(cases) > 1 else ""
+
+
 def _report_overlap(pause: Pause, files: Sources) -> Gap:
     """Return the gap for two active leaders, since the theorem about one leader does not cover a paused one."""
     file, line = files.locate(pause.activity.place)
@@ -78,8 +117,7 @@ def _report_overlap(pause: Pause, files: Sources) -> Gap:
 def _describe_pauses(pauses: list[Pause], files: Sources) -> str:
     lease, leader, duration_ms, activity = max(pauses, key=lambda pause: pause.activity.after_ms - pause.duration_ms)
     file, line = files.locate(activity.place)
-    others = f" (and {len(pauses) - 1:,} more like it)" if len(pauses) > 1 else ""
     return (
         f"{file}:{line}: {leader} writes {activity.after_ms / 1000:.1f} s after it renewed Lease {lease} for "
-        f"{duration_ms // 1000} s{others}: {BY_PAUSE}"
+        f"{duration_ms // 1000} s{_count_others(pauses)}: {BY_PAUSE}"
     )

@@ -11,8 +11,8 @@ Times are in milliseconds. One-letter keys are the specification's names of para
 
 from __future__ import annotations
 
-from collections.abc import Callable
-from dataclasses import dataclass
+from collections.abc import Callable, Iterator
+from dataclasses import dataclass, replace
 from typing import NamedTuple
 
 from kubeproof.conformance.systems.kubernetes.logs.translation.leases import (
@@ -48,6 +48,8 @@ class Election:
     def __init__(self, sequence: WriteSequence, locate: Callable[[int], tuple[str, int]]) -> None:
         self.pauses: list[Pause] = []
         self.assumptions = 0
+        self.untimed: list[LeaseWrite] = []
+        """The takeovers whose time the logs do not show. They count as late enough."""
         self._lease = sequence.lease
         self._locate = locate
         self._durations = _list_durations(sequence.writes)
@@ -118,6 +120,7 @@ class Election:
         if takeover.longest_wait_ms is not None:
             return takeover.longest_wait_ms
         self.assumptions += 1
+        self.untimed.append(takeover)
         return max(self._durations.values())
 
     # ---- requests
@@ -225,9 +228,23 @@ class Election:
 
 
 def _list_durations(writes: list[LeaseWrite]) -> dict[str, int]:
-    """Return the duration of each candidate's lease. The specification has one, so that is the shortest that it has written."""
-    written: dict[str, list[int]] = {write.sender: [] for write in writes if write.sender}
-    for write in writes:
-        if write.holder:
-            written[write.sender].append(write.duration_ms)
-    return {candidate: min(durations, default=SHORTEST_LEASE_MS) for candidate, durations in written.items()}
+    """Return the first duration that each candidate writes. Only the last write may have another, and nobody waits for that."""
+    durations = {write.sender: SHORTEST_LEASE_MS for write in writes if write.sender}
+    return durations | {write.sender: write.duration_ms for write in reversed(writes) if write.holder}
+
+
+def split_at_new_durations(sequence: WriteSequence) -> Iterator[WriteSequence]:
+    """Yield parts in which each candidate has one duration, as in the specification.
+
+    A write with another duration ends a part, which checks it, and starts the next.
+    """
+    durations: dict[str, int] = {}
+    part: list[LeaseWrite] = []
+    for write in sequence.writes:
+        if write.holder and durations.setdefault(write.sender, write.duration_ms) != write.duration_ms:
+            yield sequence._replace(writes=[*part, replace(write, last_activity=None)])
+            durations = {write.sender: write.duration_ms}
+            part = []
+        part.append(write)
+    if len(part) > 1:
+        yield sequence._replace(writes=part)

@@ -108,6 +108,42 @@ def test_an_absent_duration_is_unknown(tmp_path):
 
 
 @pytest.mark.parametrize(
+    ("durations", "verdict"),
+    [
+        ((2, 30), Verdict.VIOLATED),
+        ((30, 2), Verdict.HOLDS),
+        ((30, 2, 30, 30), Verdict.VIOLATED),
+        ((2, 30, 2, 2), Verdict.HOLDS),
+    ],
+)
+def test_a_takeover_waits_for_the_duration_that_it_replaces(durations, verdict, tmp_path):
+    logs = elect()
+    for seconds in durations:
+        logs.lease("user-a", LEASE, "a", seconds)
+    logs.lease("user-b", LEASE, "b", 30)
+    assert check_logs(logs, tmp_path).verdict is verdict
+
+
+def test_a_write_with_a_new_duration_is_checked(tmp_path):
+    logs = elect()
+    logs.lease("user-b", LEASE, "b", 2)
+    assert "guard free_or_own_or_expired" in check_logs(logs, tmp_path).message
+
+
+@pytest.mark.parametrize("differs", ["user", "address"])
+@pytest.mark.parametrize(
+    ("clients", "verdict", "says"), [("121", Verdict.UNKNOWN, "in turns, both as a"), ("1122", Verdict.HOLDS, "one process")]
+)
+def test_two_clients_under_one_identity_are_named(differs, clients, verdict, says, tmp_path):
+    logs = Logs()
+    for client in clients:
+        logs.lease(f"user-{client}" if differs == "user" else "user", LEASE, "a", 30)
+        logs.audit[-1]["sourceIPs"] = [f"192.0.2.{client if differs == 'address' else 9}"]
+    result = check_logs(logs, tmp_path)
+    assert (result.verdict, says in result.message) == (verdict, True), result.message
+
+
+@pytest.mark.parametrize(
     ("interfere", "says"),
     [
         (lambda logs: logs.delete("admin", "leases", LEASE), "admin deletes it"),
