@@ -5,6 +5,7 @@ specification accept or reject the step. So it shares only the readers with the 
 
 - `reading` is the entry point, and reads the files into `lines`.
 - `stretches` cuts the trace into the parts that the specification covers, and `origins` finds where each one can start.
+- `voters` finds the fixed members, and where the nodes disagree about them.
 - `steps` translates the events of one stretch. It keeps the nodes in `members`, and their messages in `traffic`.
 - `crashes` finds the steps that a crash has undone.
 """

@@ -11,10 +11,11 @@ from collections.abc import Sequence
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.raft.trace import raft_events as events
-from kubeproof.conformance.systems.raft.translation.lines import FIXED_MEMBERS, TraceLine, Uncovered
+from kubeproof.conformance.systems.raft.translation.lines import TraceLine, Uncovered
 from kubeproof.conformance.systems.raft.translation.origins import Origin, Origins, find_first_start
 from kubeproof.conformance.systems.raft.translation.steps import Stretch
 from kubeproof.conformance.systems.raft.translation.traffic import Traffic
+from kubeproof.conformance.systems.raft.translation.voters import find_change_of_voters, find_dissent, find_first_voters
 from kubeproof.conformance.validation.translation import Translation
 
 LINES_BETWEEN_LIMITS = 4096
@@ -24,7 +25,10 @@ NO_ORIGIN = "the trace has neither a common first start of its nodes, nor a lead
 def translate(lines: Sequence[TraceLine], limits: Limits) -> Translation:
     """Translate the events of all nodes, in which each message is sent before it is received."""
     translation = Translation(len(lines))
-    departures = _find_change_of_members(lines)
+    departures: list[Uncovered] = []
+    if voters := find_first_voters(lines):
+        departures += filter(None, [find_change_of_voters(lines, voters) or find_dissent(lines, voters)])
+        translation.remarks.append(f"the voters are taken to be {voters}, as the first candidate or leader has them")
     origins = Origins(lines)
     origin = find_first_start(lines) or origins.find_next(_find_common_start(lines))
     if absent := _find_absent_node(lines, origin):
@@ -79,29 +83,6 @@ def _find_common_start(lines: Sequence[TraceLine]) -> int:
         is_new_node = isinstance(line.event, events.Start) and not line.last
         starts.setdefault(line.file, 0 if is_new_node else position)
     return max(starts.values(), default=0)
-
-
-def _find_change_of_members(lines: Sequence[TraceLine]) -> list[Uncovered]:
-    """Return the first event that proposes a change, or at which a node leaves the voters of the first candidate or leader.
-
-    After a start or a snapshot, a node passes through other voters until it has applied its stored changes again.
-    """
-    in_office = (line for line in lines if line.is_leader or isinstance(line.event, events.BecomeCandidate))
-    first = next(in_office, None)
-    if first is None:
-        return []
-    caught_up = set()
-    for line in lines:
-        node = line.event.actor
-        if isinstance(line.event, events.ChangeConf):
-            return [Uncovered(line, f"node {node} proposes a change of members", FIXED_MEMBERS)]
-        if line.voters == first.voters:
-            caught_up.add(node)
-        elif not line.voters.incoming:
-            caught_up.discard(node)
-        elif node in caught_up:
-            return [Uncovered(line, f"the voters of node {node} change from {first.voters} to {line.voters}", FIXED_MEMBERS)]
-    return []
 
 
 def _summarize(departures: Sequence[Uncovered]) -> list[Gap]:

@@ -82,6 +82,20 @@ def test_a_leader_that_has_received_no_vote_does_not_hold(tmp_path):
     assert "needs a MsgVoteResp" in result.message
 
 
+@pytest.mark.parametrize("since", ["InitState", "BecomeCandidate", "BecomeLeader"])
+@pytest.mark.parametrize("others", [[], ["8", "9"]])
+def test_a_leader_with_voters_of_its_own_does_not_hold(since, others, tmp_path):
+    lines = deepcopy(simulate())
+    del lines[[line["event"]["name"] for line in lines].index("BecomeLeader") + 1 :]
+    leader = lines[-1]["event"]["nid"]
+    own = [line["event"] for line in lines if line["event"]["nid"] == leader]
+    result = check(write_trace(tmp_path / "trace", lines))
+    assert (result.verdict, "the voters are taken to be (1 2 3)" in result.message) == (Verdict.HOLDS, True)
+    for event in own[[event["name"] for event in own].index(since) :]:
+        event["conf"] = [[leader, *others], []]
+    assert check(write_trace(tmp_path / "trace", lines)).verdict in (Verdict.UNKNOWN, Verdict.VIOLATED)
+
+
 def test_a_file_for_each_node(tmp_path):
     assert check(*split_by_node(simulate(), tmp_path)).verdict is Verdict.HOLDS
     lines = plant("Commit", increase("state", "commit", 50))
