@@ -222,7 +222,7 @@ class Stretch:
     def _note_unreceived(self, poll: Poll, index: int, supporters: set[str]) -> None:
         response, leader, _ = poll
         for node in sorted(supporters):
-            if self.unreceived is None and not self._traffic.has_arrived(poll, index, node):
+            if self.unreceived is None and self._traffic.is_under_way(poll, index, node):
                 what = f"node {leader} needs a {response} of node {node} for its quorum, but has not received one"
                 self.unreceived = Uncovered(self._line, what, NO_RECEIPTS)
 

@@ -95,6 +95,10 @@ class Traffic:
         """Return whether a positive response of a node for at least this index has arrived."""
         return self._arrived[poll].get(node, -1) >= index
 
+    def is_under_way(self, poll: Poll, index: int, node: str) -> bool:
+        """Return whether a node has sent such a response, and it has not arrived."""
+        return self._sent[poll].get(node, -1) >= index and not self.has_arrived(poll, index, node)
+
     def rank_support(self, poll: Poll, index: int, node: str) -> tuple[bool, bool, str]:
         """Return a key that sorts first the nodes whose response for an index has arrived, then those that have sent one."""
         return not self.has_arrived(poll, index, node), self._sent[poll].get(node, -1) < index, node
