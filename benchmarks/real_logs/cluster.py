@@ -35,7 +35,7 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.serve.credentials import generate_certificate, write_certificate, write_kubeconfig
 from kubeproof.conformance.systems.kubernetes.logs.policy import AUDIT_POLICY
 from kubeproof.impl.apiserver.messages import Request, Response
-from kubeproof.impl.client.requests import SERVICE_ACCOUNTS, get, patch
+from kubeproof.impl.client.requests import NODES, SERVICE_ACCOUNTS, delete_by_name, get, patch
 from kubeproof.impl.control_plane.names import CONTROLLER_MANAGER, SCHEDULER
 from kubeproof.impl.node import Kubelet, Machine
 from kubeproof.impl.node.stand_in import StandIn
@@ -84,6 +84,13 @@ class RealCluster:
         """Reconnect a lost machine, and restart its kubelet."""
         machine.is_cut_off = False
         self._kubelets[machine.name].restart()
+
+    def remove_machines(self) -> None:
+        """Stop all kubelets, and delete their nodes."""
+        for machine in self.machines:
+            self.admin.handle(delete_by_name(NODES.path("", machine.name)))
+        self.machines.clear()
+        self._kubelets.clear()
 
     def run_for(self, seconds: float) -> None:
         """Let the kubelets work. Raises Inconclusive if a component has exited."""

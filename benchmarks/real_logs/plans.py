@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
 from contextlib import suppress
 from functools import cache
 from pathlib import Path
@@ -84,46 +84,80 @@ class ObjectCache:
                 yield key._replace(namespace=key.namespace and "default"), value
 
 
+class PlanNamespace:
+    """A namespace of the real cluster that stands for the default one of a plan. The plan `replaces` some components."""
+
+    def __init__(self, cluster: RealCluster, objects: ObjectCache, name: str, replaces: Collection[str]) -> None:
+        self.name = name
+        self._cluster = cluster
+        self._objects = objects
+        self._replaces = {*replaces}
+
+    def create(self) -> None:
+        """Create it, and wait until it accepts pods."""
+        self.send(requests.create(requests.NAMESPACES.everywhere, {"metadata": {"name": self.name}}))
+        self._cluster.wait_until_served(requests.SERVICE_ACCOUNTS.path(self.name, "default"))
+
+    def delete(self) -> None:
+        """Delete all its objects."""
+        self.send(requests.delete_by_name(requests.NAMESPACES.path("", self.name)))
+
+    def observe(self) -> Cluster:
+        """Return the real cluster with those attributes of the harness's cluster that moves and steps use."""
+        view = SimpleNamespace(
+            objects=dict(self._objects.list_objects(self.name)),
+            read=self.send,
+            machines=self._cluster.machines,
+            add_machine=self._cluster.add_machine,
+            revive_machine=self._cluster.revive_machine,
+            replacement=SimpleNamespace(names=self._replaces),
+            rules=SimpleNamespace(findings=()),
+            writes=(),
+            stay_awake=lambda _: None,
+        )
+        return cast(Cluster, view)
+
+    def send(self, request: Request) -> Response:
+        """Send a request of the plan as the administrator."""
+        path = request.path.replace("/namespaces/default/", f"/namespaces/{self.name}/")
+        body = re.sub(rb'("namespaces?": \[?)"default"', rb'\1"%s"' % self.name.encode(), request.body)
+        return self._cluster.admin.handle(request._replace(path=path, body=body))
+
+
 class RunningPlan:
-    """A plan whose steps are drawn as it runs. Its `namespace` stands for the default one of the grammar."""
+    """A plan whose steps are drawn as it runs."""
 
     def __init__(self, cluster: RealCluster, objects: ObjectCache, family: Family, number: int, seed: int, steps: int) -> None:
         self.family = family
-        self.namespace = f"{family.name}-{number}"
+        self.namespace = PlanNamespace(cluster, objects, f"{family.name}-{number}", family.replaces)
         self.step_count = 0
         self._has_ended = False
         self._cluster = cluster
-        self._objects = objects
         self._random = Random(seed)
         self._chooser = MoveChooser(family, seed, len(family.first) + steps, self._is_wanted)
 
     def set_up(self) -> None:
         """Create the namespace and the setup of the family. Another plan may have created the latter."""
-        self._send(requests.create(requests.NAMESPACES.everywhere, {"metadata": {"name": self.namespace}}))
-        self._cluster.wait_until_served(requests.SERVICE_ACCOUNTS.path(self.namespace, "default"))
+        self.namespace.create()
         if self.family.setup:
             for value in self.family.parts[self.family.setup]:
-                self._take(make_step(Move(self.family.setup, 0, value), self.family), self._observe())
+                self._take(make_step(Move(self.family.setup, 0, value), self.family), self.namespace.observe())
 
     def advance(self) -> None:
         """Take the next step. The plan ends when no move applies, and the steps of other plans are its waiting time."""
         if self._has_ended:
             return
-        view = self._observe()
+        view = self.namespace.observe()
         step = self._chooser.choose_step(view)
         self._has_ended = step is None
         if step and step.verb != "wait":
             self.step_count += 1
             self._take(step, view)
 
-    def delete_namespace(self) -> None:
-        """Delete all its objects."""
-        self._send(requests.delete_by_name(requests.NAMESPACES.path("", self.namespace)))
-
     def _take(self, step: Step, view: Cluster) -> None:
         with suppress(NotPossible):
             for request in list_requests(step, view):
-                self._send(request)
+                self.namespace.send(request)
 
     def _is_wanted(self, step: Step) -> bool:
         kind, _, name = step.target
@@ -132,23 +166,3 @@ class RunningPlan:
         if crashes_manager(step, self._cluster.version):
             return False
         return kind != "Node" or self._random.random() < NODE_MOVES
-
-    def _observe(self) -> Cluster:
-        """Return the real cluster with those attributes of the harness's cluster that moves and steps use."""
-        view = SimpleNamespace(
-            objects=dict(self._objects.list_objects(self.namespace)),
-            read=self._send,
-            machines=self._cluster.machines,
-            add_machine=self._cluster.add_machine,
-            revive_machine=self._cluster.revive_machine,
-            replacement=SimpleNamespace(names={*self.family.replaces}),
-            rules=SimpleNamespace(findings=()),
-            writes=(),
-            stay_awake=lambda _: None,
-        )
-        return cast(Cluster, view)
-
-    def _send(self, request: Request) -> Response:
-        path = request.path.replace("/namespaces/default/", f"/namespaces/{self.namespace}/")
-        body = re.sub(rb'("namespaces?": \[?)"default"', rb'\1"%s"' % self.namespace.encode(), request.body)
-        return self._cluster.admin.handle(request._replace(path=path, body=body))

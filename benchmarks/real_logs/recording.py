@@ -64,7 +64,7 @@ def record(folder: Path, families: Sequence[Family], seed: int, plan_count: int,
                 plan.advance()
                 cluster.run_for(ROUND_S / len(plans))
         for plan in plans[:DELETED_NAMESPACES]:
-            plan.delete_namespace()
+            plan.namespace.delete()
         cluster.run_for(REST_S)
         _take_snapshot(cluster, end)
     with log.open("rb") as whole, (folder / "running.log").open("wb") as running:

@@ -1,0 +1,16 @@
+"""Records the audit logs of traces/specifications/audit/ on the real Kubernetes: `python -m tools.audit_logs NAME...`.
+
+plans/NAME.yaml is a plan as for `kubeproof conform`, with `nodes`, `setup` and `steps`. It runs in the namespace NAME, on real
+components from the PATH and with the reference's kubelets. The names of one call share a cluster. These keys are added:
+
+    logged: [pods, jobs]        the resources whose events are kept, unchanged. Events of other namespaces are not
+    reads: true                 keeps their gets and lists, too
+    plan: scheduler/binding     takes the keys that it lacks from this plan of `conform`
+    steps:
+    - request: {method: PUT, path: /api/v1/namespaces/default/pods/a, body: {...}, content_type: application/json}
+
+In the body of a request, `$(PATH uid)` stands for that field of an object's metadata.
+
+After each step, the recorder waits until the logged resources are at rest. Names and line numbers differ in each recording, so
+check the edits of a new one with `python -m tools.trace_coverage`.
+"""

@@ -1,0 +1,115 @@
+"""Runs scenarios in a real cluster, one after the other, and cuts their events out of its audit log."""
+
+from __future__ import annotations
+
+import gzip
+import json
+import re
+import time
+from pathlib import Path
+from typing import BinaryIO
+
+from benchmarks.real_logs.cluster import NODE_NAMES, TURN_S, RealCluster
+from benchmarks.real_logs.plans import ObjectCache, PlanNamespace
+from kubeproof.conformance.conform.real.heartbeats import NAMESPACE as NODE_LEASES
+from kubeproof.conformance.operators.harness.inputs import Step
+from kubeproof.conformance.operators.harness.replacement import NODE_LIFECYCLE
+from kubeproof.conformance.operators.harness.steps import NotPossible, describe_step, explain_rejection, list_requests
+from kubeproof.impl.apiserver.messages import Request
+from kubeproof.impl.client.requests import PERSISTENT_VOLUMES, delete_by_name, get
+from tools.audit_logs.scenario import Scenario
+
+REST_S = 2.5
+"""The Job controller collects events for a second, and a container that ends works for another."""
+REST_MAX_S = 30
+NAMESPACE_DELAY_S = 6
+"""The namespace controller begins five seconds after a deletion."""
+
+
+class Recorder:
+    """Follows the `log` of a cluster."""
+
+    def __init__(self, cluster: RealCluster, log: BinaryIO) -> None:
+        self._cluster = cluster
+        self._log = log
+        self._objects = ObjectCache(cluster)
+        self._unfinished = b""
+
+    def record(self, scenario: Scenario, path: Path) -> None:
+        """Run a scenario, write its events, and remove its objects."""
+        self._read_lines()
+        namespace = PlanNamespace(self._cluster, self._objects, scenario.name, [NODE_LIFECYCLE])
+        namespace.create()
+        for name in NODE_NAMES[: scenario.nodes]:
+            self._cluster.add_machine(name, {})
+        lines = self._wait_for_rest(scenario)
+        for step in scenario.steps:
+            self._take(step, namespace)
+            if isinstance(step, Request) or step.rests:
+                lines += self._wait_for_rest(scenario)
+        lines += self._wait_for_rest(scenario)
+        path.write_bytes(gzip.compress(b"".join(lines), mtime=0))
+        print(f"recorded  {path.name}: {len(lines)} events of Kubernetes {self._cluster.version}", flush=True)
+        self._clear(namespace, scenario)
+
+    def _take(self, step: Step | Request, namespace: PlanNamespace) -> None:
+        """Take a step. A scenario may mean it to be rejected, so that is only printed."""
+        if isinstance(step, Step) and step.verb == "wait":
+            self._cluster.run_for(step.value["seconds"])
+            return
+        try:
+            requests = list_requests(step, namespace.observe()) if isinstance(step, Step) else [_fill_in(step, namespace)]
+        except NotPossible as error:
+            assert isinstance(step, Step)
+            print(f"skipped   {describe_step(step)}: {error}")
+            return
+        for request in requests:
+            response = namespace.send(request)
+            if response.code >= 300:
+                print(f"rejected  {request.method} {request.path}: {explain_rejection(response)}")
+
+    def _wait_for_rest(self, scenario: Scenario) -> list[bytes]:
+        """Return the scenario's new events, once there have been none for a while."""
+        lines: list[bytes] = []
+        start = latest = time.monotonic()
+        while time.monotonic() < min(latest + REST_S, start + REST_MAX_S):
+            self._cluster.run_for(TURN_S)
+            if new := [line for line in self._read_lines() if _is_kept(line, scenario)]:
+                lines += new
+                if not all(b'"resource":"leases"' in line for line in new):
+                    latest = time.monotonic()
+        return lines
+
+    def _read_lines(self) -> list[bytes]:
+        *lines, self._unfinished = (self._unfinished + self._log.read()).split(b"\n")
+        return [line + b"\n" for line in lines]
+
+    def _clear(self, namespace: PlanNamespace, scenario: Scenario) -> None:
+        """Remove what the next scenario could meet. The kubelets have to confirm the deletions of their pods first."""
+        namespace.delete()
+        for volume in self._cluster.admin.handle(get(PERSISTENT_VOLUMES.everywhere)).body["items"]:
+            self._cluster.admin.handle(delete_by_name(PERSISTENT_VOLUMES.path("", volume["metadata"]["name"])))
+        if self._cluster.machines:
+            self._cluster.run_for(NAMESPACE_DELAY_S)
+        self._wait_for_rest(scenario)
+        self._cluster.remove_machines()
+        self._wait_for_rest(scenario)
+
+
+def _fill_in(request: Request, namespace: PlanNamespace) -> Request:
+    """Replace each `$(PATH FIELD)` in the body by that field of the object's metadata."""
+
+    def read_field(match: re.Match[str]) -> str:
+        return str(namespace.send(get(match[1])).body["metadata"][match[2]])
+
+    return request._replace(body=re.sub(r"\$\((/\S+) (\w+)\)", read_field, request.body.decode()).encode())
+
+
+def _is_kept(line: bytes, scenario: Scenario) -> bool:
+    event = json.loads(line)
+    target = event.get("objectRef") or {}
+    if target.get("resource") == "namespaces":
+        return target.get("name") == scenario.name and event["verb"] not in ("get", "list", "watch")
+    if event["verb"] == "watch" or (event["verb"] in ("get", "list") and not scenario.has_reads):
+        return False
+    return target.get("resource") in scenario.logged and target.get("namespace", "") in ("", scenario.name, NODE_LEASES)
