@@ -24,7 +24,7 @@ from kubeproof.models.logic.obligations import all_names, axiom_names, obligatio
 from kubeproof.models.logic.specification import Axiom, Kind, Lemma, Mutant, Property, Script, Specification
 from kubeproof.models.logic.text import text
 from kubeproof.models.logic.theorems import Theorem
-from tools.manual import links
+from tools.manual import evidence, links
 from tools.manual.markdown import code, table
 
 FOLDER = Path(__file__).parents[2] / "docs" / "specifications"
@@ -54,25 +54,30 @@ def index(specs: list[Specification]) -> Iterator[str]:
         " [The chain of proofs](../proofs.md) explains both."
     )
     yield "`kubeproof prove NAME` proves what a specification says, for any number of elements; `kubeproof spec NAME` prints it."
-    rows = [
-        (
-            f"[{spec.name}]({spec.name}.md)",
-            spec.sentence,
-            _as_released(spec),
-            str(len(_promised(spec))),
-            str(sum(bool(theorem.source) for theorem in spec.theorems.values())),
-            str(len(spec.actions)),
-            f"{len(all_names(spec)):,}",
-        )
-        for spec in specs
-    ]
-    yield _table(("specification", "what it says", "as released", "properties", "liveness", "actions", "obligations"), rows)
+    rows = [(f"[{spec.name}]({spec.name}.md)", spec.sentence, _as_released(spec), f"{len(all_names(spec)):,}") for spec in specs]
+    yield _table(("specification", "what it says", "as released", "obligations"), rows)
+    yield "## Evidence"
+    yield (
+        "A proof is about its specification. It rests on the specifications below it, and on [hypotheses](#hypotheses)."
+        " A property that needs an unmet one is no guarantee of the release; each page says which properties do."
+        " `kubeproof explore --refines` checks the reference against a specification, in the models that the table names."
+    )
+    yield (
+        "The last two columns count what [real traces](../../traces/specifications/README.md) cover."
+        " An action is covered if it occurs in the run that explains a recording of the real components."
+        " A guard is covered if it alone rejects an edit of one. `kubeproof verify --shipped` checks both."
+        " Of the others, [no trace can show](#what-real-traces-do-not-cover) those that are not *open*."
+    )
+    yield _table(evidence.HEADS, evidence.list_evidence_rows(specs))
     yield "## Links"
     yield _table(("link", "what it proves", "guards", "obligations", "mutant below", "breaks above"), links.list_link_rows())
     yield "## Hypotheses"
     yield "A hypothesis is *unmet* if a release can break it with its default settings. Then what rests on it is no guarantee."
     yield "An *unproven link* is a claim about a layer below that no link proves. The other hypotheses are about the world."
     yield _table(("hypothesis", "what it says", "kind", "as released", "what rests on it"), links.list_hypothesis_rows(specs))
+    yield "## What real traces do not cover"
+    yield "An action stands for its guards, too. The reasons are model-labelled."
+    yield _table(("specification", "actions and guards", "why no trace shows them"), evidence.list_reason_rows(specs))
 
 
 def page(spec: Specification) -> Iterator[str]:
