@@ -24,6 +24,10 @@ _FOLDERS_OF_LOGS = {
 
 MOVED = {
     **{f"{_LOGS}.{name}": f"{_LOGS}.{folder}.{name}" for folder, names in _FOLDERS_OF_LOGS.items() for name in names.split()},
+    **{
+        f"conformance.conform.specifications.{name}": f"conformance.systems.kubernetes.oracles.{name}"
+        for name in ("cluster", "excerpt", "workloads")
+    },
     "conformance.conform.generated.known_bugs": "conformance.conform.excuses.bugs",
     "conformance.conform.generated.openings": "conformance.conform.excuses.bugs.openings",
     "conformance.systems.kubernetes.manifests.gaps": "conformance.systems.kubernetes.manifests.risks",

@@ -17,6 +17,7 @@ if TYPE_CHECKING:
     from kubeproof.conformance.explore.system import Model
     from kubeproof.conformance.refinement.maps import RefinementMap
     from kubeproof.conformance.run.format import AnyFormat
+    from kubeproof.conformance.validation.several import JointCheck
     from kubeproof.conformance.validation.translation import CheckTranslated
     from kubeproof.impl.bugs import Bug
 
@@ -30,6 +31,7 @@ class Subject(NamedTuple):
     - `bugs`: modules that declare documented bugs, which scenarios inject.
     - `formats`: the formats of traces that `kubeproof check` reads (run/format.py).
     - `translations`: by specification, the function that checks these formats against it (`check --spec`).
+    - `joint_check`: what replaces these where one reading of a trace serves many specifications.
     - `simulation`: the package whose `simulate` makes random Runs, and whose `remake` repeats one.
     """
 
@@ -40,6 +42,7 @@ class Subject(NamedTuple):
     formats: str | None = None
     simulation: str | None = None
     translations: Mapping[str, str] = {}
+    joint_check: str | None = None
 
 
 SUBJECTS = (
@@ -119,7 +122,7 @@ SUBJECTS = (
     Subject(
         "kubernetes",
         formats="conformance.systems.kubernetes.logs.formats:FORMATS",
-        translations={"election": "conformance.systems.kubernetes.logs.translation.checking:check_logs"},
+        joint_check="conformance.systems.kubernetes.logs.specifications.checking:JOINT_CHECK",
     ),
     Subject("manifests", formats="conformance.systems.kubernetes.manifests.incidents.formats:FORMATS"),
     Subject(
@@ -231,6 +234,15 @@ def load_translations(row: AnyFormat) -> dict[str, CheckTranslated]:
         if subject.translations and subject.formats and any(row is own for own in _import_object(subject.formats)):
             return {specification: _import_object(code) for specification, code in subject.translations.items()}
     return {}
+
+
+def load_joint_check(row: AnyFormat) -> JointCheck | None:
+    """Return the check of a format against many specifications at once, if it has one."""
+    for subject in SUBJECTS:
+        if subject.joint_check and subject.formats and any(row is own for own in _import_object(subject.formats)):
+            check: JointCheck = _import_object(subject.joint_check)
+            return check
+    return None
 
 
 def load_simulation(name: str) -> Any:

@@ -3,18 +3,18 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Iterator, Sequence
-from contextlib import contextmanager
+from collections.abc import Iterator, Sequence
+from contextlib import ExitStack, contextmanager
 from functools import partial
 from itertools import chain
 from pathlib import Path
 from typing import NamedTuple
 
 from kubeproof.conformance.check.check import Open, check_input, detect_format
-from kubeproof.conformance.check.translated import open_real_traces
+from kubeproof.conformance.check.translated import RealTraces, open_real_traces
 from kubeproof.conformance.proofs.custom_file import import_specification, is_file_name
 from kubeproof.conformance.run.folders import is_folder
-from kubeproof.conformance.run.format import CheckedTrace
+from kubeproof.conformance.run.format import CheckedTrace, LogOptions
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.names import suggest_similar
 from kubeproof.conformance.run.ndjson import (
@@ -30,7 +30,7 @@ from kubeproof.conformance.validation.checking import check_logs
 from kubeproof.conformance.validation.events import Event, Header
 from kubeproof.conformance.validation.formats.itf import is_itf, read_itf
 from kubeproof.conformance.validation.formats.ndjson import EVENT_FIELDS, HEADER_FIELDS, read_ndjson
-from kubeproof.conformance.validation.translation import CheckLog
+from kubeproof.conformance.validation.several import ALL
 from kubeproof.models import catalogue
 from kubeproof.models.logic.deadline import limit_time
 from kubeproof.models.logic.specification import Mutant, Specification
@@ -57,10 +57,20 @@ def open_specification(name: str, without: Sequence[str] = ()) -> Iterator[Speci
         raise InvalidInput("--spec", None, f"expected FILE.py[:NAME] or a specification that ships, got {name!r}{hint}")
 
 
-def check_against(name: str, paths: Sequence[str], format_: str | None, limits: Limits, *, without: Sequence[str] = ()) -> Result:
+def check_against(
+    name: str,
+    paths: Sequence[str],
+    format_: str | None,
+    limits: Limits,
+    *,
+    without: Sequence[str] = (),
+    cache_lag_s: float | None = None,
+    jobs: int = 1,
+) -> Result:
     """Check the logs of one run, or real traces that have a translation, against the specification of this name.
 
-    The guards in `without` are dropped, which tells whether they alone reject a trace (coverage/).
+    The name ALL stands for those that real traces of their format can show. The guards in `without` are dropped, which tells
+    whether they alone reject a trace (coverage/). `cache_lag_s` and `jobs` are as in `check_file`.
     """
 
     def check_steps(texts: Sequence[_Text]) -> CheckedTrace:
@@ -70,17 +80,23 @@ def check_against(name: str, paths: Sequence[str], format_: str | None, limits: 
                 properties = [claim for claim in properties if claim.source]
             return check_logs(spec, [_read_log(spec, text, limits) for text in texts], limits, properties)
 
-    def check_real(check_translation: Callable[[CheckLog], CheckedTrace]) -> CheckedTrace:
-        # Only specifications that ship have translations, and their properties are proven for every run.
-        with limit_time(limits.check_time), open_specification(name, without) as spec:
-            return check_translation(lambda log: check_logs(spec, [log], limits, ()))
+    def check_real(traces: RealTraces) -> CheckedTrace:
+        with limit_time(limits.check_time), ExitStack() as stack:
+            return traces.check([stack.enter_context(open_specification(each, without)) for each in traces.specifications])
 
     def detect() -> tuple[str, Open]:
         texts = [_open_text(path, limits) for path in paths]
         if format_ is None and all(text.has_steps(limits) for text in texts):
+            if name == ALL:
+                raise InvalidInput(
+                    paths[0], None, "expected a real trace with --spec all, such as an audit log: name one specification"
+                )
+            if cache_lag_s is not None:
+                raise InvalidInput(paths[0], None, "expected logs of Kubernetes with --cache-lag, got steps of a specification")
             return FORMAT, partial(check_steps, texts)
-        detected, check_translation = open_real_traces(name, [(text.path, text.chunks) for text in texts], format_, limits)
-        return detected, partial(check_real, check_translation)
+        inputs = [(text.path, text.chunks) for text in texts]
+        traces = open_real_traces(name, inputs, format_, limits, LogOptions(cache_lag_s=cache_lag_s, jobs=jobs))
+        return traces.format, partial(check_real, traces)
 
     return check_input(" ".join(paths), format_ or FORMAT, detect, limits)
 

@@ -2,34 +2,88 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from functools import partial
+from itertools import tee
+from typing import NamedTuple
 
-from kubeproof.conformance.catalogue import load_translations
+from kubeproof.conformance.catalogue import load_joint_check, load_translations
 from kubeproof.conformance.check.check import recognise_merged
-from kubeproof.conformance.run.format import CheckedTrace, Recording
+from kubeproof.conformance.run.format import CheckedTrace, LogOptions, Recording
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.names import suggest_similar
 from kubeproof.conformance.run.verdict import InvalidInput
-from kubeproof.conformance.validation.translation import CheckLog
+from kubeproof.conformance.validation.checking import check_logs
+from kubeproof.conformance.validation.events import Log
+from kubeproof.conformance.validation.several import ALL, sum_up
+from kubeproof.conformance.validation.translation import CheckTranslated
+from kubeproof.models import catalogue
+from kubeproof.models.logic.specification import Specification
+
+NAMES_SHOWN = 3
+"""An error lists the specifications of a format if it has at most so many."""
+
+
+class RealTraces(NamedTuple):
+    """Inputs of one format, the names of the specifications that are asked for, and the function that checks these."""
+
+    format: str
+    specifications: Sequence[str]
+    check: Callable[[Sequence[Specification]], CheckedTrace]
 
 
 def open_real_traces(
-    name: str, inputs: Sequence[tuple[str, Iterator[bytes] | None]], format_: str | None, limits: Limits
-) -> tuple[str, Callable[[CheckLog], CheckedTrace]]:
-    """Return the format of the inputs, and the function that checks their translation for the specification `name`.
+    name: str, inputs: Sequence[tuple[str, Iterator[bytes] | None]], format_: str | None, limits: Limits, options: LogOptions
+) -> RealTraces:
+    """Recognise inputs that are to be checked against the specification `name`, or against ALL.
 
     An input is a path, with its text if that is already being read. Raises InvalidInput.
     """
     found = [(path, *recognise_merged(path, format_, limits, chunks)) for path, chunks in inputs]
-    first = found[0][1]
-    translations = load_translations(first)
+    first_path, first, _, _ = found[0]
     for path, row, _, _ in found:
         if row is not first:
             raise InvalidInput(path, None, f"expected a trace of the format {first.name} with --merge, got {row.name}")
-    if name not in translations and inputs[0][1] is None:
-        raise InvalidInput(found[0][0], None, f"expected a file with steps of {name}, got a folder or an archive")
-    if name not in translations:
-        advice = " or ".join([*(f"--spec {other}" for other in translations), "no --spec"])
-        raise InvalidInput(found[0][0], None, f"expected steps of {name}, got the format {first.name}: check it with {advice}")
+    joint = load_joint_check(first)
+    translations = load_translations(first)
+    known = joint.names if joint else translations.keys()
+    names = [each for each in catalogue.NAMES if each in known and name in (each, ALL)]
+    if not names:
+        what = "a folder or an archive" if inputs[0][1] is None else f"the format {first.name}"
+        raise InvalidInput(first_path, None, _explain_mismatch(name, what, known))
     recordings = [Recording(path, blocks) for path, _, _, blocks in found]
-    return first.name, partial(translations[name], first.name, recordings, limits)
+    if joint:
+        return RealTraces(first.name, names, lambda specs: joint.check(specs, recordings, limits, options))
+    if options.cache_lag_s is not None:
+        raise InvalidInput(first_path, None, f"expected logs of Kubernetes with --cache-lag, got {first.name}")
+    check_each = partial(_check_each, translations, first.name, recordings, limits)
+    return RealTraces(first.name, names, lambda specs: sum_up(check_each(specs)) if name == ALL else check_each(specs)[name])
+
+
+def _explain_mismatch(name: str, what: str, known: Collection[str]) -> str:
+    if name == ALL:
+        return f"expected a trace that a specification is about, got {what}: check it with no --spec"
+    choices = [f"--spec {other}" for other in known] if len(known) <= NAMES_SHOWN else [f"--spec {ALL}"]
+    hint = "" if name in catalogue.NAMES else suggest_similar(name, [*known, ALL])
+    return f"expected steps of {name}, got {what}: check it with {' or '.join([*choices, 'no --spec'])}{hint}"
+
+
+def _check_each(
+    translations: Mapping[str, CheckTranslated],
+    format_: str,
+    recordings: Sequence[Recording],
+    limits: Limits,
+    specifications: Sequence[Specification],
+) -> dict[str, CheckedTrace]:
+    """Translate the inputs for one specification after the other. A pipe can be read only once, so each gets a copy."""
+    copies = [tee(blocks, len(specifications)) for _, blocks in recordings]
+    results = {}
+    for index, spec in enumerate(specifications):
+        own = [Recording(path, blocks[index]) for (path, _), blocks in zip(recordings, copies, strict=True)]
+        results[spec.name] = translations[spec.name](format_, own, limits, partial(_check_log, spec, limits))
+    return results
+
+
+def _check_log(spec: Specification, limits: Limits, log: Log) -> CheckedTrace:
+    # Only specifications that ship have translations, and their properties are proven for every run.
+    return check_logs(spec, [log], limits, ())

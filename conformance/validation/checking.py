@@ -83,7 +83,7 @@ def _describe_run(trace: Trace, run: Run, properties: Sequence[Property]) -> Che
 
 def describe_explanation(specification: str, actions: dict[str, int], assumed: RunAssumptions, logs: int = 1) -> list[str]:
     """Return the remarks about a run that explains a trace: how often it takes each action, and what it assumes."""
-    return [f"a run of {specification} explains the trace", _list_actions(actions), _list_assumptions(assumed, logs)]
+    return [f"a run of {specification} explains the trace", list_actions(actions), _list_assumptions(assumed, logs)]
 
 
 def _is_constraining(trace: Trace, observation: Observation, properties: Sequence[Property]) -> bool:
@@ -98,7 +98,8 @@ def _is_constraining(trace: Trace, observation: Observation, properties: Sequenc
     return bool(account_for_properties(trace.spec, properties, [action]).checked)
 
 
-def _list_actions(actions: dict[str, int]) -> str:
+def list_actions(actions: dict[str, int]) -> str:
+    """Return the remark about how often each action is taken."""
     taken = sorted((name for name in actions if actions[name]), key=lambda name: -actions[name])
     missing = [name for name in actions if not actions[name]]
     parts = [f"steps: {_abridge([f'{actions[name]:,} {name}' for name in taken]) or 'none'}"]

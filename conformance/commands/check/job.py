@@ -81,7 +81,7 @@ def _group_files(options: CheckOptions) -> list[list[str]]:
 
     if options.merge:
         return [options.files]
-    if options.spec is None and options.rules is None and options.release is None:
+    if options.rules is None and options.release is None:
         return group_paths(options.files)
     return [[path] for path in options.files]
 
@@ -93,7 +93,7 @@ def _check_trace(options: CheckOptions, processors: int, limits: Limits) -> Resu
     if options.spec is not None:
         from kubeproof.conformance.check.specification import check_against
 
-        return check_against(options.spec, options.files, options.format, limits)
+        return check_against(options.spec, options.files, options.format, limits, cache_lag_s=options.cache_lag, jobs=processors)
     if options.merge or len(options.files) > 1:
         return check_merged(
             options.files,

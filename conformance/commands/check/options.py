@@ -40,7 +40,7 @@ class CheckOptions(Options):
             if has_cluster:
                 flags.append("--ray")
             for flag in flags:
-                if flag not in ("--spec", "--format", "--merge"):
+                if flag not in ("--spec", "--format", "--merge", "--cache-lag"):
                     raise reject_option(flag, f"expected no {flag} with --spec")
         if has_cluster and (self.merge or "-" in self.files):
             problem = "expected files, and no --merge, with --ray: each file is checked by itself, on any machine"

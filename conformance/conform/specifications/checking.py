@@ -1,7 +1,6 @@
 """Checks the writes of one test of `kubeproof conform` against the formal specifications of the tested controllers.
 
-Each write is checked on its own. The relevant objects are mapped to a state of the specification, and the write must be an
-action from there, or change nothing that it mentions (a stutter). If the current objects do not justify the write, the stale
+Each write is checked on its own (systems/kubernetes/oracles/). If the current objects do not justify it, the stale
 states that the controller's cache may have had are tried. A rejection with a *caveat*, such as a feature that the specification
 does not model, counts as unchecked and not as violated.
 """
@@ -9,24 +8,21 @@ does not model, counts as unchecked and not as violated.
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
+from itertools import chain
 from typing import NamedTuple
 
-from kubeproof.conformance.conform.specifications.cluster import CLUSTER
-from kubeproof.conformance.conform.specifications.excerpt import Excerpt, Oracle
 from kubeproof.conformance.conform.specifications.views import Views
-from kubeproof.conformance.conform.specifications.workloads import WORKLOADS
 from kubeproof.conformance.operators.harness.record import Key, RecordedWrite, RuleFinding, Witness
-from kubeproof.conformance.refinement.judge import NotAllowed, StepChecker, World
+from kubeproof.conformance.refinement.judge import NotAllowed
 from kubeproof.conformance.run.details.evidence import FailedGuard
 from kubeproof.conformance.run.findings import Finding
 from kubeproof.conformance.systems.kubernetes.objects import sentences
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object
 from kubeproof.conformance.systems.kubernetes.objects.states import Objects
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
-from kubeproof.conformance.systems.kubernetes.scripted.execution import Step
+from kubeproof.conformance.systems.kubernetes.oracles.deciding import ORACLES, Decider, Decision
+from kubeproof.conformance.systems.kubernetes.oracles.excerpt import Oracle
 from kubeproof.impl.control_plane.names import ALL_ACCOUNTS, CONTROLLER_MANAGER, SCHEDULER, find_flag_names
-
-ORACLES = (*WORKLOADS, *CLUSTER)
 
 
 class Refinement(NamedTuple):
@@ -52,7 +48,7 @@ def check_refinement(setup: Mapping[Key, Object], writes: Sequence[RecordedWrite
     for oracle in ORACLES:
         if accounts.isdisjoint(oracle.controllers):
             continue
-        for index, decision in _Checker(oracle, views).decide_all():
+        for index, decision in _decide_all(oracle, views):
             if not decision.rejection:
                 checked.add(oracle.name)
                 continue
@@ -69,7 +65,7 @@ def check_refinement(setup: Mapping[Key, Object], writes: Sequence[RecordedWrite
 
 def is_action(oracle: Oracle, write: Write, objects: Objects) -> bool:
     """Whether a specification describes a write in a state, and has an action for it."""
-    decision = _Checker(oracle, Views({}, ())).decide(objects, write)
+    decision = Decider(oracle).decide(objects, write)
     return decision is not None and decision.rejection is None
 
 
@@ -80,65 +76,22 @@ def _make_finding(name: str, description: str, rejection: NotAllowed, write: Rec
     return Finding(name, f"{description}, but {rejection}", rejection.reason, (write.key,), write.step, (witness,), guard)
 
 
-class _Decision(NamedTuple):
-    """Why a specification rejects a write, or None if an action explains it."""
+def _decide_all(oracle: Oracle, views: Views) -> Iterator[tuple[int, Decision]]:
+    """Yield the index and the decision for each write of the oracle's controllers that is no stutter.
 
-    rejection: NotAllowed | None = None
-    caveat: str = ""
-
-
-class _Checker:
-    """Checks the writes of one test against one specification."""
-
-    def __init__(self, oracle: Oracle, views: Views) -> None:
-        self._oracle = oracle
-        self._views = views
-        self._judge = StepChecker(oracle.abstraction.specification, World({}, {}, {}))
-
-    def decide_all(self) -> Iterator[tuple[int, _Decision]]:
-        """Yield the index and the decision for each write of the oracle's controllers that is no stutter.
-
-        A write whose user agent names no controller may be one of them.
-        """
-        for index, write in enumerate(self._views.writes):
-            if write.actor != CONTROLLER_MANAGER and write.actor not in self._oracle.controllers:
-                continue
-            decision = self.decide(self._views.get_present(index), write)
-            if decision and decision.rejection:
-                decision = self._reconsider(index, decision)
-            if decision:
-                yield index, decision
-
-    def _reconsider(self, index: int, rejected: _Decision) -> _Decision:
-        """Return the decision about a write that the present state does not justify."""
-        write = self._views.writes[index]
-        for relabelled in self._views.list_relabelled(index):
-            if (decision := self.decide(self._views.get_present(index), relabelled)) and not decision.rejection:
-                return decision
-        caveat = rejected.caveat
-        for objects in self._views.list_stale(index, self._oracle.cached):
-            if (excerpt := self._oracle.select(objects, write)) is None:
-                continue
-            decision = self._explain(excerpt, objects) or _Decision()
-            if not decision.rejection:
-                return decision
-            caveat = caveat or decision.caveat
-        if write.actor == CONTROLLER_MANAGER:
-            caveat = "the user agent of the request names no controller"
-        return rejected._replace(caveat=caveat)
-
-    def decide(self, objects: Objects, write: Write) -> _Decision | None:
-        """Return the decision about a write in one state, or None if the specification says nothing about it."""
-        excerpt = self._oracle.select(objects, write)
-        return self._explain(excerpt, objects) if excerpt else None
-
-    def _explain(self, excerpt: Excerpt, objects: Objects) -> _Decision | None:
-        """Return None for a stutter."""
-        step = Step("write", excerpt.write, objects)
-        abstraction = self._oracle.abstraction([*excerpt.past, excerpt.write])
-        abstraction.resume(excerpt.past, step)
-        try:
-            actions = self._judge.check(abstraction.localize(abstraction.take([excerpt.write], step)))
-        except NotAllowed as error:
-            return _Decision(error, excerpt.caveat)
-        return _Decision() if actions else None
+    A write whose user agent names no controller may be one of them.
+    """
+    decider = Decider(oracle)
+    for index, write in enumerate(views.writes):
+        if write.actor != CONTROLLER_MANAGER and write.actor not in oracle.controllers:
+            continue
+        present = views.get_present(index)
+        decision = decider.decide(present, write)
+        if decision and decision.rejection:
+            relabelled = ((present, form) for form in views.list_relabelled(index))
+            stale = ((objects, write) for objects in views.list_stale(index, oracle.cached))
+            decision = decider.reconsider(decision, chain(relabelled, stale))
+            if write.actor == CONTROLLER_MANAGER:
+                decision = decision._replace(caveat="the user agent of the request names no controller")
+        if decision:
+            yield index, decision

@@ -11,9 +11,10 @@ from collections import defaultdict
 from collections.abc import Collection, Iterator, Mapping, Sequence
 
 from kubeproof.conformance.operators.harness.record import Key, RecordedWrite
-from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, labels, uid
+from kubeproof.conformance.systems.kubernetes.objects.fields import Object, uid
 from kubeproof.conformance.systems.kubernetes.objects.states import Objects, Store
 from kubeproof.conformance.systems.kubernetes.objects.writes import BINDS, Write
+from kubeproof.conformance.systems.kubernetes.oracles.deciding import is_accounted_for, relabel
 
 
 class Views:
@@ -43,25 +44,19 @@ class Views:
         """Yield a binding with the earlier labels that the scheduler may have had of its pod, since it names no version."""
         write = self.writes[index]
         recorded = self._recorded[index]
-        if write.change != BINDS:
-            return
-        for earlier in self._recorded[recorded.observed : index]:
-            if earlier.old and uid(earlier.old) == uid(write.value) and labels(earlier.old) != labels(write.value):
-                yield write._replace(old=earlier.old, new=write.value | {"metadata": earlier.old["metadata"]})
+        if write.change == BINDS:
+            olds = [earlier.old for earlier in self._recorded[recorded.observed : index]]
+            yield from relabel(write, [old for old in olds if old and uid(old) == uid(write.value)])
 
     def _rewind(self, index: int, kinds: Collection[str]) -> Iterator[Objects]:
-        """Undo one write after the other, as far as the replica may have missed them.
-
-        What its own controller has written stays, in whichever replica: to account for that is what specifications demand.
-        So does an eviction, which the budget lists until the controller has observed it.
-        """
+        """Undo one write after the other, as far as the replica may have missed them."""
         actor = self.writes[index].actor
         known = {self._recorded[index].key}
         changes: defaultdict[str, dict[tuple[str, str], Object | None]] = defaultdict(dict)
         for earlier in reversed(range(self._recorded[index].observed, index)):
             recorded = self._recorded[earlier]
             write = self.writes[earlier]
-            if recorded.verb == "evict" or (write.actor == actor and not _reports_earlier_spec(write)):
+            if recorded.verb == "evict" or is_accounted_for(write, actor):
                 known.add(recorded.key)
             elif write.kind in kinds and recorded.key not in known:
                 changes[write.kind][recorded.key.namespace, recorded.key.name] = write.old
@@ -72,13 +67,3 @@ def get_kind(key: Key) -> str:
     """Return the plural of a built-in kind. A custom one keeps its group, since it may have the same plural."""
     plural, _, group = key.resource.partition(".")
     return plural if "." not in group or group.endswith(".k8s.io") else key.resource
-
-
-def _reports_earlier_spec(write: Write) -> bool:
-    """Whether a write is a status for an outdated spec.
-
-    After a conflict, the ReplicaSet controller reads the object again, but writes the status that it computed from its cache.
-    """
-    observed = at(write.new, "status", "observedGeneration")
-    is_status = write.old is not None and at(write.old, "spec") == at(write.new, "spec")
-    return is_status and observed is not None and observed != at(write.new, "metadata", "generation")

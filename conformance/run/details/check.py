@@ -172,6 +172,19 @@ class RunAssumptions(Struct):
     """The constants and initial values that were open, and were read."""
 
 
+class SpecificationCounts(Struct):
+    """What became of the writes in logs of Kubernetes that one specification is about."""
+
+    accepted: int
+    """Its actions explain them."""
+    rejected: int
+    """It forbids them."""
+    undecided: int
+    """The logs lack what is needed to tell."""
+    outside: int
+    """They use a feature that it omits, a hypothesis excludes them, or a known flaw has caused them."""
+
+
 class CheckDetails(RejectionDetails):
     """The result of `kubeproof check` for a trace, a log or a folder."""
 
@@ -220,9 +233,11 @@ class CheckDetails(RejectionDetails):
     release: str | UnsetType = UNSET
     """The release of Kubernetes that the reference has stood in for."""
     spec: str | UnsetType = UNSET
-    """With `--spec`, the name of the specification."""
+    """With `--spec`, the name of the specification, or `all`."""
     actions: dict[str, int] | UnsetType = UNSET
-    """For each of its actions, the number of steps in the run that explains the trace."""
+    """For each of its actions, the number of steps in the run that explains the trace. With `all`, the keys are SPEC.ACTION."""
+    specifications: dict[str, SpecificationCounts] | UnsetType = UNSET
+    """For each specification that takes the writes in logs one by one, what became of them."""
     assumed: RunAssumptions | UnsetType = UNSET
     """The parts of `assumptions` in that run."""
     states: list[SpecificationState] | UnsetType = UNSET

@@ -7,11 +7,11 @@ import pytest
 from kubeproof.conformance.conform.campaign import select_hazards
 from kubeproof.conformance.conform.components import COMPONENTS
 from kubeproof.conformance.conform.scripts import list_scripts
-from kubeproof.conformance.conform.specifications.checking import ORACLES
 from kubeproof.conformance.conform.survey import FOR_FAILOVERS, select_for_survey
 from kubeproof.conformance.operators.harness.inputs import Fault
 from kubeproof.conformance.operators.ledger import Case
 from kubeproof.conformance.operators.plan import read_plan
+from kubeproof.conformance.systems.kubernetes.oracles.deciding import ORACLES
 from kubeproof.conformance.systems.kubernetes.rules.checker import load_all_rules
 from kubeproof.impl.control_plane.names import ACCOUNTS
 from tests.conformance.conform.reference_runs import run

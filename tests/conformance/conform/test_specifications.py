@@ -7,10 +7,10 @@ from copy import deepcopy
 import pytest
 
 from kubeproof.conformance.conform.specifications import check_refinement
-from kubeproof.conformance.conform.specifications.checking import ORACLES
 from kubeproof.conformance.operators.harness.inputs import Fault
 from kubeproof.conformance.operators.harness.record import OPERATOR, USER, Key, RecordedWrite
 from kubeproof.conformance.systems.kubernetes.objects.fields import at, is_deleted, labels, name, node_of, uid
+from kubeproof.conformance.systems.kubernetes.oracles.deciding import ORACLES
 from tests.conformance.conform.reference_runs import patch, pod, run, workload
 
 pytestmark = pytest.mark.long

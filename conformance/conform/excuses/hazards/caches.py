@@ -11,13 +11,14 @@ from math import inf
 
 from kubeproof.conformance.conform.excuses.queries import undo
 from kubeproof.conformance.conform.excuses.scene import Scene
-from kubeproof.conformance.conform.specifications.checking import ORACLES, is_action
+from kubeproof.conformance.conform.specifications.checking import is_action
 from kubeproof.conformance.operators.harness.faults import find_stale_position
 from kubeproof.conformance.operators.hazards import CONDITIONS_BY_FAULT
 from kubeproof.conformance.systems.kubernetes.objects.fields import at, node_of
 from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.objects.states import Objects
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
+from kubeproof.conformance.systems.kubernetes.oracles.deciding import ORACLES
 from kubeproof.conformance.systems.kubernetes.rules.checker import load_all_rules
 from kubeproof.conformance.systems.kubernetes.rules.placement import FILTERS, SchedulerCache
 

@@ -30,7 +30,7 @@ from kubeproof.conformance.systems.kubernetes.logs.readers.audit import AuditRea
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.reader import ComponentLogs
 from kubeproof.conformance.systems.kubernetes.logs.readers.sources import Source, Sources, open_source
 from kubeproof.conformance.systems.kubernetes.logs.readers.watches import ListReader, StreamReader, WatchReader
-from kubeproof.conformance.systems.kubernetes.logs.rules.controllers import select_rules_for_logs
+from kubeproof.conformance.systems.kubernetes.logs.rules.controllers import make_controllers, select_rules_for_logs
 from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Rule, Shared
 from kubeproof.conformance.systems.kubernetes.logs.snapshots.detection import is_snapshot, may_be_watch
 from kubeproof.conformance.systems.kubernetes.logs.snapshots.recorded import Recorded
@@ -68,7 +68,7 @@ def check_recordings(
     A limit may be raised, or be a gap after some findings.
     """
     settings = Settings(select_rules_for_logs() if rules is None else rules, cache_lag_s, scheduler_profiles)
-    checker = LogChecker([*map(_make_invariant_rule, invariants)], settings, allowed_hazards)
+    checker = LogChecker([*map(_make_invariant_rule, invariants)], partial(make_controllers, settings), allowed_hazards)
     components = ComponentLogs()
     sources, dumps = _open_all(recordings, components, limits, has_invariants=bool(invariants))
     has_lists = any(source.reader in (WatchReader, ListReader) for source in sources)
@@ -103,16 +103,15 @@ def check_recordings(
 
 
 def replay_recordings(
-    recordings: Iterable[Recording], limits: Limits, make_rule: Callable[[Shared], Rule]
+    recordings: Iterable[Recording], checker: LogChecker, limits: Limits, jobs: int
 ) -> tuple[Sources, list[str]]:
-    """Pass the history in some files to a further rule. Return their sources, and the paths of all that were understood."""
-    checker = LogChecker([make_rule], Settings(()))
+    """Pass the history in some files to a checker. Return their sources, and the paths of all that were understood."""
     components = ComponentLogs()
     sources, dumps = _open_all(recordings, components, limits, has_invariants=False)
     files = Sources(sources, components)
     try:
         with pause_collector():
-            _check_sorted(checker, files, None, 1, limits)
+            _check_sorted(checker, files, None, jobs, limits)
     except Malformed as error:
         raise InvalidInput(*files.locate(error.place), str(error)) from error
     return files, [*files.paths, *components.paths, *[dump.path for dump in dumps]]

@@ -43,7 +43,6 @@ from kubeproof.conformance.systems.kubernetes.logs.facts.processes import Proces
 from kubeproof.conformance.systems.kubernetes.logs.facts.reading import Audited, Context
 from kubeproof.conformance.systems.kubernetes.logs.facts.streams import Stream, Streams
 from kubeproof.conformance.systems.kubernetes.logs.history.history import History, Life, Version
-from kubeproof.conformance.systems.kubernetes.logs.history.tallies import Settings
 from kubeproof.conformance.systems.kubernetes.logs.readers.lines import DECODING_ERRORS
 from kubeproof.conformance.systems.kubernetes.logs.rules import RULES
 from kubeproof.conformance.systems.kubernetes.logs.rules.controllers import Controllers
@@ -60,7 +59,10 @@ class LogChecker:
     """Checks the events of each stream while they are read, and then all facts in the order of their versions."""
 
     def __init__(
-        self, more_rules: Iterable[Callable[[Shared], Rule]], settings: Settings, allowed_hazards: Collection[str] = ()
+        self,
+        more_rules: Iterable[Callable[[Shared], Rule]],
+        make_controllers: Callable[[Shared], Controllers],
+        allowed_hazards: Collection[str] = (),
     ) -> None:
         self.context = Context(
             Clocks(), Streams(self._check_event), Processes(), ExternalSorter("ended"), Audited(), ExternalSorter("ended")
@@ -68,7 +70,7 @@ class LogChecker:
         self.history = History(self.context.clocks, Coverage())
         self.findings = Findings(self.context.audited, {*TOLERATED, *allowed_hazards})
         self.shared = Shared(self.history, self.findings, self.context.processes, Agenda(), [], {}, self.context.audited)
-        self.controllers = Controllers(self.shared, self.context.audited, settings)
+        self.controllers = make_controllers(self.shared)
         self._heartbeats = Heartbeats(self.shared)
         rule_factories: list[Callable[[Shared], Rule]] = [*RULES, *more_rules]
         self._rules = [self._heartbeats, *[make_rule(self.shared) for make_rule in rule_factories], self.controllers]
@@ -85,6 +87,10 @@ class LogChecker:
         self._listings: list[Listing] = []
         self._outcomes: Iterator[Outcome] = iter(())
         self._outcome: Outcome | None = None
+
+    def add_rule(self, rule: Rule) -> None:
+        """Add a rule that its caller reads afterwards. It gets no `retired` objects."""
+        self._rules.insert(-1, rule)
 
     def _find_hooks(self, name: str, resource: str = "") -> Methods:
         return [method for rule in self._find_rules(resource) if (method := getattr(rule, name, None))]

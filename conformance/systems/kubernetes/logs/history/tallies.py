@@ -31,7 +31,7 @@ from kubeproof.conformance.systems.kubernetes.logs.history.notices import Change
 from kubeproof.conformance.systems.kubernetes.logs.history.patches import Ambiguous
 from kubeproof.conformance.systems.kubernetes.logs.history.ports import MAY_BE_FREED, SHARED_PORTS_FREED, HostPorts
 from kubeproof.conformance.systems.kubernetes.logs.history.screening import describe_invalid
-from kubeproof.conformance.systems.kubernetes.logs.history.timing import SKEW_S, Timing
+from kubeproof.conformance.systems.kubernetes.logs.history.timing import SKEW_S, SPARE_WRITES, Timing
 from kubeproof.conformance.systems.kubernetes.logs.history.webhooks import list_webhooks, undo_webhooks
 from kubeproof.conformance.systems.kubernetes.logs.history.writes import Invalid, WriteReconstructor
 from kubeproof.conformance.systems.kubernetes.objects.fields import READ_ERRORS, Object, name, namespace, node_of, owners
@@ -52,6 +52,7 @@ ORDERED_MAX = 5
 """Of up to this many writes in flight, every subset is tried as having come later."""
 RECORD = "add `kubeproof record kubernetes --all-fields`"
 IN_FLIGHT = f"other writes were in flight, and only a watch tells their order; {RECORD}"
+NO_SENDER = "no audit log tells who has written, and when"
 SIMULATED = Flags(scheduler_names=("default-scheduler", "second-scheduler"))
 """The scheduler of a simulated cluster may have these profiles."""
 
@@ -76,7 +77,8 @@ def _choose_postponed(in_flight: list[Version]) -> list[Sequence[Version]]:
 
 
 @cache
-def _describe_missing(kind: str) -> str:
+def describe_missing(kind: str) -> str:
+    """Say that the logs lack objects of a kind, and what to do about it."""
     return f"the logs lack {kind} that were created earlier, or bodies of writes: {RECORD}"
 
 
@@ -151,7 +153,10 @@ class Tallies:
     From its arguments it reads only what no longer changes once the logs are read, so a worker's copy of them suffices.
     """
 
+    spare_writes = SPARE_WRITES
+
     def __init__(self, settings: Settings, audited: Audited, clocks: Clocks) -> None:
+        self.rules = settings.rules
         self._settings = settings
         self._audited = audited
         self._clocks = clocks
@@ -159,7 +164,7 @@ class Tallies:
         self._store = RecordedStore(audited)
         flags = Flags(scheduler_names=("default-scheduler", *settings.profiles))
         self._cluster = History(flags=flags, skew_s=CLOCKS_DIFFER_S, store=self._store)
-        self._timing = Timing(self._cluster)
+        self._timing = Timing(self._cluster, self.spare_writes)
         self._writes = WriteReconstructor(clocks, self._cluster, self._timing, self._check, self._skip)
         self._ports = HostPorts()
         self._tallies = {rule.id: Tally() for rule in settings.rules}
@@ -240,21 +245,21 @@ class Tallies:
                 self._store.require_previous(write, self._cluster.count)
             finding = rule.holds(write, self._cluster)
         except Unrecorded as error:
-            tally.skipped[_describe_missing(str(error))] += 1
+            tally.skipped[describe_missing(str(error))] += 1
             return
         if isinstance(finding, Mismatch):
             if (rule.actors and not known_actor) or not (write.time or write.change == BINDS):
-                tally.skipped["no audit log tells who has written, and when"] += 1
+                tally.skipped[NO_SENDER] += 1
                 return
             missing = reading.missing
             doubt = self._reconsider(rule, write)
             if missing and doubt != "":  # A part of a rule can only prove a violation.
-                tally.skipped[_describe_missing(missing)] += 1
+                tally.skipped[describe_missing(missing)] += 1
                 return
             if doubt is not None:
                 self._add_suspect(rule, finding, write, place, doubt)
         if lacking := reading.doubt[0] if reading.doubt else reading.partial:
-            tally.skipped[_describe_missing(lacking)] += 1
+            tally.skipped[describe_missing(lacking)] += 1
         for kind, _ in reading.queries:
             tally.kinds.add(kind)
         if finding is not None:
@@ -282,17 +287,23 @@ class Tallies:
                 return None
             doubt = self._try_orders(rule, write)
         except Unrecorded as missing:
-            return _describe_missing(str(missing))
+            return describe_missing(str(missing))
         finally:
             cluster.observed = cluster.read = usual
         if doubt != "":
             return doubt
         if reading.doubt:
-            kind, key = reading.doubt
-            return f"the logs may lack a recent version of {describe_named_object(kind, '/'.join(key))}; {RECORD}"
+            return self._describe_doubt()
         if is_slow or not is_kept:
             return "its sync may have started long before; raise --cache-lag"
         return ""
+
+    def _describe_doubt(self) -> str:
+        """Name an object that the rule has read, and of which the logs may lack a version. Without one, return ""."""
+        if self._store.reading.doubt is None:
+            return ""
+        kind, key = self._store.reading.doubt
+        return f"the logs may lack a recent version of {describe_named_object(kind, '/'.join(key))}; {RECORD}"
 
     def _try_orders(self, rule: Rule, write: Write) -> str | None:
         """Run a rule as if writes in flight had come later. The result is that of `_reconsider`."""
@@ -341,7 +352,7 @@ class Tallies:
         suspect = Suspect(
             resource=write.kind,
             name="/".join(keys[0]),
-            sentence=describe(violation, write),
+            sentence=self._describe_violation(violation, write),
             place=place,
             actor=write.actor,
             time=write.time,
@@ -360,6 +371,9 @@ class Tallies:
             has_bound_pods=any(_is_bound_pod(version.write) and version.write.value is not write.value for version in read),
         )
         suspects.append(suspect)
+
+    def _describe_violation(self, violation: Mismatch, write: Write) -> str:
+        return describe(violation, write)
 
     def _examine_ports(self, violation: Mismatch, write: Write, doubt: str) -> tuple[Mismatch, str]:
         """Return a violation with the code of the known bug if that has freed each port, or with a doubt if it may have."""
@@ -385,7 +399,7 @@ class Tallies:
         if kind == "pods":
             self._ports.last_skipped = self._cluster.now
         for id_ in {rule.id for change in changes for rule in self._checker.about(kind, actor or None, change)}:
-            self._tallies[id_].skipped[_describe_missing(kind)] += 1
+            self._tallies[id_].skipped[describe_missing(kind)] += 1
 
     def _compute_current_lag_s(self) -> float:
         return max(self.lag_s, self._cluster.now - self._horizon) if self._cluster.now < self._disturbed_until else self.lag_s

@@ -46,7 +46,8 @@ def _is_swept(write: Write) -> bool:
 class Timing:
     """Adds writes to a history, remembers their requests, and moves the window of the states that caches may have."""
 
-    def __init__(self, history: History) -> None:
+    def __init__(self, history: History, spare_writes: int = SPARE_WRITES) -> None:
+        self._spare_writes = spare_writes
         self._history = history
         self._timed = {0: _Timed(-inf, 0, None)}
         """By the number of each state that the history has, the write that has led to it."""
@@ -80,7 +81,7 @@ class Timing:
         observed = history.observed
         while observed + 1 < history.count and (self._timed[observed + 1].time <= time or history.count - observed > lagging_max):
             observed += 1
-        history.forget_until(-inf, history.count - observed + SPARE_WRITES)
+        history.forget_until(-inf, history.count - observed + self._spare_writes)
         while self._oldest < history.observed:
             del self._timed[self._oldest]
             self._oldest += 1

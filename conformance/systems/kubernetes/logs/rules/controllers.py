@@ -20,7 +20,6 @@ from kubeproof.conformance.systems.kubernetes.logs.facts.findings import LogFind
 from kubeproof.conformance.systems.kubernetes.logs.facts.objects import EVENTS, Pod
 from kubeproof.conformance.systems.kubernetes.logs.facts.properties import MAX_SUSPECTED, ONE_LEADER, PROPERTIES
 from kubeproof.conformance.systems.kubernetes.logs.facts.providers import GKE
-from kubeproof.conformance.systems.kubernetes.logs.facts.reading import Audited
 from kubeproof.conformance.systems.kubernetes.logs.history.completeness import Completeness, find_edges, find_filter
 from kubeproof.conformance.systems.kubernetes.logs.history.history import TOO_FEW_VERSIONS, Life, Version
 from kubeproof.conformance.systems.kubernetes.logs.history.notices import (
@@ -46,6 +45,7 @@ from kubeproof.conformance.systems.kubernetes.logs.history.timing import SKEW_S
 from kubeproof.conformance.systems.kubernetes.logs.history.writes import Invalid
 from kubeproof.conformance.systems.kubernetes.logs.rules import rule as of_logs
 from kubeproof.conformance.systems.kubernetes.logs.rules.hazards import (
+    UNFENCED,
     Handover,
     blame_webhooks,
     match_former_leader,
@@ -66,10 +66,16 @@ RENEW_DEADLINE_S = 10.0
 """A leader remains active for this long after its renewal has failed (--leader-elect-renew-deadline)."""
 COMPONENT_LEASES = frozenset(f"kube-system/{component}" for component in (*MANAGERS, SCHEDULER))
 NEAR_HANDOVER = "a former leader may still have been active, and may have made this write or confused its sender"
+LOST_WRITES = "the store has lost writes"
 CODED_HAZARDS = ZONE_LABEL_IGNORED, SUCCESSOR_EVICTED, SUCCESSOR_LOSES_TOKEN, SHARED_PORTS_FREED
 """The code of a suspect says whether one of these has caused it."""
 IGNORED_RESOURCES = frozenset({EVENTS, "leases"})
 """Most writes are of these, and no rule that needs nothing but writes reads them."""
+
+
+def make_controllers(settings: Settings, shared: of_logs.Shared) -> Controllers:
+    """Return the adapter for the rules of some settings."""
+    return Controllers(shared, Tallies(settings, shared.audited, shared.history.clocks))
 
 
 def select_rules_for_logs() -> list[Rule]:
@@ -88,19 +94,18 @@ class Controllers(of_logs.Rule):
 
     on_heartbeat = "note_heartbeat"
 
-    def __init__(self, shared: of_logs.Shared, audited: Audited, settings: Settings) -> None:
+    def __init__(self, shared: of_logs.Shared, tallies: Tallies) -> None:
         super().__init__(shared)
-        self.rules = settings.rules
+        self.rules = tallies.rules
         self.unchecked: dict[str, str] = {}
         self.excused: list[LogFinding] = []
         self.unconfirmed: dict[str, list[Suspect]] = {}
         self.pauses: list[float] = []
         """The times at which a leader has renewed its Lease too late, so that its caches may be behind."""
         self._renewed: dict[str, float] = {}
-        self._audited = audited
         self._unordered: set[str] = set()
         """The kinds with writes that have neither a version nor a start, as on GKE. Others may react before such a write ends."""
-        self._tallies = Tallies(settings, audited, self.clocks)
+        self._tallies = tallies
         self._consumer: Consumer[Notice, Summary] = self._tallies
         self._summary = Summary({}, Completeness((0, 0)))
         self._sequencer = Sequencer(self.history, self._announce_version, self._announce_outcome)
@@ -163,6 +168,9 @@ class Controllers(of_logs.Rule):
     def end(self) -> None:
         self._sequencer.finish()
         self._summary = self._consumer.finish()
+        self._conclude()
+
+    def _conclude(self) -> None:
         for rule in self.rules:
             tally = self._summary.tallies[rule.id]
             for suspect in tally.suspects + tally.doubtful + tally.mutated:
@@ -184,12 +192,12 @@ class Controllers(of_logs.Rule):
         """Where the audit logs were cut. It may be used only after the last fact."""
         namespaces = self.history.iter_live("namespaces")
         terminating = {last.life.name[1:] for last in namespaces if last.object and last.object.metadata.deletion_timestamp}
-        return find_edges(self._audited, self.clocks)._replace(terminating=terminating)
+        return find_edges(self.audited, self.clocks)._replace(terminating=terminating)
 
     @cached_property
     def filter(self) -> Filter:
         """What the audit logs may omit. It may be used only after the last fact."""
-        return find_filter(self._audited, self.processes)
+        return find_filter(self.audited, self.processes)
 
     def has_skipped(self, rule: Rule) -> bool:
         """Whether the logs have a write that a rule is about, but lack what it needs."""
@@ -202,7 +210,7 @@ class Controllers(of_logs.Rule):
         self._consumer.take(announce_version(version, request, self._sequencer.now, outcomes))
 
     def _announce_outcome(self, outcome: Outcome) -> None:
-        if self._audited.provider == GKE:
+        if self.audited.provider == GKE:
             self._unordered.add(outcome.resource)
         self._consumer.take(Responded(self._sequencer.now, outcome))
 
@@ -218,26 +226,15 @@ class Controllers(of_logs.Rule):
     def _report(self, rule: Rule, tally: Tally, suspect: Suspect) -> None:
         if not self.history.has_lost_nothing():
             return
-        involved = {self.processes.actors[actor].process for actor in (suspect.sender, *suspect.writers)}
-        handover = Handover(involved, self._list_former_leaders(suspect))
-        finding = match_former_leader(make_finding(rule.id, suspect, suspect.sentence, (suspect.place, "this write")), handover)
-        known = match_hazards(blame_webhooks(finding, suspect.webhooks), suspect.code, *CODED_HAZARDS)
+        finding = self._find_excuse(rule.id, suspect)
         if finding.excuse:
             self.findings.add(finding)
-            self.excused.append(finding)
             tally.skipped[finding.excuse.effect] += 1
-        elif known.excuse:
-            self.findings.add(known)
-            tally.skipped[known.excuse.effect] += 1
+            if finding.excuse.id == UNFENCED:
+                self.excused.append(finding)
         elif rule is only_own_pods_are_bound and self._is_other_scheduler(suspect.sender):
             tally.skipped["another scheduler has bound them; name its profile with --scheduler-profile"] += 1
-        elif doubt := suspect.doubt or self._find_incomplete(suspect.kinds, suspect.first, suspect.last, suspect.scopes):
-            self.unconfirmed.setdefault(rule.id, []).append(suspect._replace(doubt=doubt))
-        elif handover.former_leaders or self._may_hide_former_leader(suspect):
-            self.unconfirmed.setdefault(rule.id, []).append(suspect._replace(doubt=NEAR_HANDOVER))
-        elif self._may_lack_cause(suspect):
-            self.unconfirmed.setdefault(rule.id, []).append(suspect._replace(doubt=AT_END))
-        elif doubt := self._find_filtered(suspect):
+        elif doubt := self._find_doubt(suspect):
             self.unconfirmed.setdefault(rule.id, []).append(suspect._replace(doubt=doubt))
         else:
             justifies = f"no state of the {suspect.lag_s:.0f} s before justifies this write; --cache-lag sets that time"
@@ -245,6 +242,23 @@ class Controllers(of_logs.Rule):
                 justifies = "if kube-scheduler has a profile of that name, say so with --scheduler-profile"
             justifies = self.edges.qualify(justifies, suspect.time)
             self.violated(rule.id, suspect, suspect.sentence, *suspect.about, (suspect.place, justifies))
+
+    def _find_excuse(self, id_: str, suspect: Suspect) -> LogFinding:
+        """Return the finding of a suspect, with an excuse if a former leader, a webhook or a known flaw has caused it."""
+        involved = {self.processes.actors[actor].process for actor in (suspect.sender, *suspect.writers)}
+        handover = Handover(involved, self._list_former_leaders(suspect))
+        finding = match_former_leader(make_finding(id_, suspect, suspect.sentence, (suspect.place, "this write")), handover)
+        if finding.excuse:
+            return finding
+        return match_hazards(blame_webhooks(finding, suspect.webhooks), suspect.code, *CODED_HAZARDS)
+
+    def _find_doubt(self, suspect: Suspect) -> str:
+        """Return why the logs do not prove that a suspect is wrong, or ""."""
+        if doubt := suspect.doubt or self._find_incomplete(suspect.kinds, suspect.first, suspect.last, suspect.scopes):
+            return doubt
+        if self._list_former_leaders(suspect) or self._may_hide_former_leader(suspect):
+            return NEAR_HANDOVER
+        return AT_END if self._may_lack_cause(suspect) else self._find_filtered(suspect)
 
     def _may_lack_cause(self, suspect: Suspect) -> bool:
         """Whether a write is at the end of the audit logs, and no watch shows what was in flight."""
@@ -292,7 +306,7 @@ class Controllers(of_logs.Rule):
         """Say of which kinds neither watches nor audit logs have all writes between two revisions, or return ""."""
         is_ordered = self.clocks.shown_s < SKEW_S
         if is_ordered and self._summary.complete.covers(first, last, scopes):
-            kinds = kinds - (self._audited.with_bodies - self._unordered)
+            kinds = kinds - (self.audited.with_bodies - self._unordered)
         lacking = ", ".join(kind for kind in sorted(kinds) if not self.history.coverage.covers(kind, "", first - 1, last))
         if not lacking:
             return ""
@@ -303,7 +317,7 @@ class Controllers(of_logs.Rule):
     def _find_lack(self, tally: Tally) -> str:
         """Return why a rule cannot be reported as holding, or ""."""
         if not self.history.has_lost_nothing():
-            return "the store has lost writes"
+            return LOST_WRITES
         if tally.skipped:
             why = tally.skipped.most_common(1)[0][0]
             count = tally.skipped.total()

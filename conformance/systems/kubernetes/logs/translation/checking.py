@@ -1,43 +1,26 @@
-"""Reads logs of Kubernetes for `kubeproof check --spec election`, and translates each of their Leases."""
+"""Translates each Lease in logs of Kubernetes for `kubeproof check --spec election`, and names what that leaves out."""
 
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence, Sized
 from itertools import chain
 
-from kubeproof.conformance.run.format import CheckedTrace, Recording
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.systems.kubernetes.logs.bundles.check import check_inputs
-from kubeproof.conformance.systems.kubernetes.logs.check import replay_recordings
 from kubeproof.conformance.systems.kubernetes.logs.facts.processes import Actor
 from kubeproof.conformance.systems.kubernetes.logs.readers.sources import Sources
-from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Shared
 from kubeproof.conformance.systems.kubernetes.logs.translation.identities import SharedIdentity, find_shared_identities
 from kubeproof.conformance.systems.kubernetes.logs.translation.leases import Interference, Leases, LeaseWrite
 from kubeproof.conformance.systems.kubernetes.logs.translation.steps import Election, Pause, split_at_new_durations
-from kubeproof.conformance.validation.translation import CheckLog, Translation, check_translation
+from kubeproof.conformance.validation.translation import Translation
 
 BY_PAUSE = "the specification explains that only by a pause, and guarantees nothing for a paused leader"
 NO_LEASES = "the logs have no two consecutive writes of an election's Lease: audit `leases` at the level RequestResponse"
 
 
-def check_logs(_format: str, inputs: Sequence[Recording], limits: Limits, check_log: CheckLog) -> CheckedTrace:
-    """Check the Leases in files, folders and archives against the specification."""
-    return check_inputs(inputs, lambda recordings: check_translation(translate(recordings, limits), check_log), (), limits)
-
-
-def translate(recordings: Iterable[Recording], limits: Limits) -> Translation:
-    """Translate files that belong to one history."""
-    collectors: list[Leases] = []
-
-    def make_collector(shared: Shared) -> Leases:
-        collectors.append(Leases(shared))
-        return collectors[0]
-
-    files, paths = replay_recordings(recordings, limits, make_collector)
-    leases = collectors[0]
-    translation = Translation(files.events, remarks=files.remarks, files=paths)
+def translate_leases(leases: Leases, files: Sources, limits: Limits) -> Translation:
+    """Translate the Leases that were collected from some files."""
+    translation = Translation(files.events)
     sequences = [sequence for sequence in leases.sequences if len(sequence.writes) > 1]
     pauses = []
     untimed = []

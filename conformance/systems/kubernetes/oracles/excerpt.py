@@ -1,6 +1,6 @@
-"""The types that connect a real controller's write to a formal specification, for `kubeproof conform`.
+"""The types that connect a real controller's write to a formal specification, in a test or in a log.
 
-A specification models one workload, one budget or one node, while a test's cluster has many. An `Excerpt` is the slice that
+A specification models one workload, one budget or one node, while a cluster has many. An `Excerpt` is the slice that
 matters for one write. Refinement mappings consume writes and not states, so its objects are given as a synthetic history that
 creates them. An `Oracle` pairs a mapping with the function that selects its excerpts; workloads.py and cluster.py list them.
 """
@@ -32,12 +32,16 @@ class Oracle(NamedTuple):
 
     `select` returns the excerpt for a write to some objects, or None if the specification is not about it. The controller may
     act on earlier versions of the `cached` kinds. It has to read all others from the API server, or write with their version.
+    In logs, it gets only these `changes` of these `kinds`; empty means all. It `needs` such writes, which is said in words.
     """
 
     abstraction: type[Abstraction]
     controllers: Collection[str]
     select: Callable[[Objects, Write], Excerpt | None]
     cached: Collection[str] = ()
+    kinds: Collection[str] = ()
+    changes: Collection[str] = ()
+    needs: str = ""
 
     @property
     def name(self) -> str:

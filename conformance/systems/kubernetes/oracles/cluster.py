@@ -1,6 +1,6 @@
 """Connects real writes to the specifications of disruption budgets, garbage collection, volume binding and scheduling.
 
-`kubeproof conform` checks each write of a controller against its formal specification (checking.py). A specification describes
+Each write of a controller is checked against its formal specification (deciding.py). A specification describes
 only a small part of a cluster, such as one budget with its pods. So each `_select_` function cuts that part, an `Excerpt`, out
 of the cluster, or returns None if the specification does not cover the write. The table at the end pairs them with refinement
 mappings and controllers. workloads.py does the same for workloads.
@@ -9,8 +9,8 @@ mappings and controllers. workloads.py does the same for workloads.
 from __future__ import annotations
 
 import json
+from functools import partial
 
-from kubeproof.conformance.conform.specifications.excerpt import Excerpt, Oracle, create_all, create_removed
 from kubeproof.conformance.systems.kubernetes.objects.fields import (
     Object,
     at,
@@ -22,7 +22,8 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import (
     uid,
 )
 from kubeproof.conformance.systems.kubernetes.objects.states import Objects
-from kubeproof.conformance.systems.kubernetes.objects.writes import BINDS, SCHEDULER, Write
+from kubeproof.conformance.systems.kubernetes.objects.writes import BINDS, SCHEDULER, UPDATES, Write
+from kubeproof.conformance.systems.kubernetes.oracles.excerpt import Excerpt, Oracle, create_all, create_removed
 from kubeproof.conformance.systems.kubernetes.refinement.ownership import COLLECTOR, Ownership, is_orphaning
 from kubeproof.conformance.systems.kubernetes.refinement.scripted.conditional_binding import ConditionalBinding
 from kubeproof.conformance.systems.kubernetes.refinement.scripted.disruption import BUDGETS, Disruption
@@ -124,10 +125,20 @@ def _select_node(objects: Objects, write: Write) -> Excerpt | None:
     return Excerpt(create_all("pods", pods), write, caveat)
 
 
+_OF_BINDINGS = partial(
+    Oracle, controllers=[SCHEDULER], kinds=["pods"], changes=[BINDS], needs="bindings, with their pods and nodes"
+)
 CLUSTER = (
-    Oracle(Disruption, ["disruption-controller"], _select_budget, ("pods",)),
-    Oracle(Ownership, [COLLECTOR], _select_family),
-    Oracle(VolumeBinding, ["persistent-volume-binder", SCHEDULER], _select_volumes),
-    Oracle(ConditionalBinding, [SCHEDULER], _select_node, ("pods", "nodes")),
-    Oracle(Filters, [SCHEDULER], _select_placement, ("pods", "nodes", "namespaces")),
+    Oracle(Disruption, ["disruption-controller"], _select_budget, ["pods"], [BUDGETS], needs="a budget that allows a disruption"),
+    Oracle(Ownership, [COLLECTOR], _select_family, needs="writes of the garbage collector"),
+    Oracle(
+        VolumeBinding,
+        ["persistent-volume-binder", SCHEDULER],
+        _select_volumes,
+        kinds=(VOLUMES, CLAIMS),
+        changes=[UPDATES],
+        needs="a volume that is bound or released",
+    ),
+    _OF_BINDINGS(ConditionalBinding, select=_select_node, cached=("pods", "nodes")),
+    _OF_BINDINGS(Filters, select=_select_placement, cached=("pods", "nodes", "namespaces")),
 )

@@ -1,14 +1,15 @@
 """Connects real writes to the specifications of ReplicaSets, Deployments, StatefulSets and Jobs.
 
-`kubeproof conform` checks each write of a controller against its formal specification (checking.py). A specification describes
-a single workload, while a plan may have many. So each `_select_` function cuts the affected workload and its pods, an
+Each write of a controller is checked against its formal specification (deciding.py). A specification describes
+a single workload, while a cluster may have many. So each `_select_` function cuts the affected workload and its pods, an
 `Excerpt`, out of the cluster, or returns None if the specification does not cover the write. The table at the end pairs them
 with refinement mappings and controllers.
 """
 
 from __future__ import annotations
 
-from kubeproof.conformance.conform.specifications.excerpt import Excerpt, Oracle, create_all
+from functools import partial
+
 from kubeproof.conformance.systems.kubernetes.objects.fields import (
     Object,
     at,
@@ -24,7 +25,8 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import (
     uid,
 )
 from kubeproof.conformance.systems.kubernetes.objects.states import Objects
-from kubeproof.conformance.systems.kubernetes.objects.writes import Write
+from kubeproof.conformance.systems.kubernetes.objects.writes import CREATES, DELETES, Write
+from kubeproof.conformance.systems.kubernetes.oracles.excerpt import Excerpt, Oracle, create_all
 from kubeproof.conformance.systems.kubernetes.refinement.availability import Availability
 from kubeproof.conformance.systems.kubernetes.refinement.job import TRACKING, Job
 from kubeproof.conformance.systems.kubernetes.refinement.replica_set import ReplicaSetWrites
@@ -184,11 +186,28 @@ def _fail_if_deleted(pod: Object, listed: set[str]) -> Object:
 
 
 DEPLOYMENT_KINDS = ("deployments", "replicasets", "pods")
+_OF_DEPLOYMENTS = partial(Oracle, controllers=["deployment-controller"], cached=DEPLOYMENT_KINDS, kinds=["replicasets"])
 WORKLOADS = (
-    Oracle(ReplicaSetWrites, ["replicaset-controller"], _select_replica_set, ("replicasets", "pods")),
-    Oracle(Surge, ["deployment-controller"], _select_surge, DEPLOYMENT_KINDS),
-    Oracle(Availability, ["deployment-controller"], _select_availability, DEPLOYMENT_KINDS),
-    Oracle(RollingUpdate, ["deployment-controller"], _select_recreation, DEPLOYMENT_KINDS),
-    Oracle(StatefulSet, ["statefulset-controller"], _select_stateful_pod, ("statefulsets",)),
-    Oracle(Job, ["job-controller"], _select_job, ("jobs", "pods")),
+    Oracle(
+        ReplicaSetWrites,
+        ["replicaset-controller"],
+        _select_replica_set,
+        cached=("replicasets", "pods"),
+        kinds=["pods"],
+        changes=(CREATES, DELETES),
+        needs="a ReplicaSet whose controller creates or deletes pods",
+    ),
+    _OF_DEPLOYMENTS(Surge, select=_select_surge, needs="a Deployment that scales a ReplicaSet up"),
+    _OF_DEPLOYMENTS(Availability, select=_select_availability, needs="a rolling update that scales an old ReplicaSet down"),
+    _OF_DEPLOYMENTS(RollingUpdate, select=_select_recreation, needs="a rollout of a Deployment with the strategy Recreate"),
+    Oracle(
+        StatefulSet,
+        ["statefulset-controller"],
+        _select_stateful_pod,
+        cached=("statefulsets",),
+        kinds=["pods"],
+        changes=(CREATES, DELETES),
+        needs="a StatefulSet whose controller creates or deletes pods",
+    ),
+    Oracle(Job, ["job-controller"], _select_job, ("jobs", "pods"), kinds=("jobs", "pods"), needs="a Job with `completions`"),
 )

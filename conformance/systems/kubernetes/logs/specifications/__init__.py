@@ -1,0 +1,9 @@
+"""Checks the logs of a control plane against the proven specifications, for `kubeproof check LOG --spec NAME`.
+
+The logs are replayed once, as for a plain `check`, but with oracles in the place of the rules about controllers:
+
+- checking.py is the entry point, and registry.py lists the oracles, whose types are in oracle.py.
+- tallies.py gives each reconstructed write to its oracles, and asks of a rejected one what the logs may lack.
+- caches.py has the stale states on which a controller may have acted.
+- score.py collects the decisions about one specification, and turns them into its result.
+"""

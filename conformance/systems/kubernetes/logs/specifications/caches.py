@@ -1,0 +1,124 @@
+"""Reconstructs from logs the stale states on which a controller may have acted.
+
+An informer delivers the writes of one kind in their order, and nothing limits its lag. So a cache may have any earlier state of
+each kind, and only evidence rules one out: the controller has seen the object that it writes, and accounts for its own writes.
+Only the objects that an oracle has read are taken back, so the work does not grow with the rest of the cluster.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from functools import partial
+from itertools import islice, product
+
+from kubeproof.conformance.refinement.judge import StepChecker
+from kubeproof.conformance.systems.kubernetes.logs.facts.objects import describe_named_object
+from kubeproof.conformance.systems.kubernetes.logs.history.gaps import RecordedStore
+from kubeproof.conformance.systems.kubernetes.logs.specifications.oracle import WriteOracle
+from kubeproof.conformance.systems.kubernetes.objects.fields import Object, uid
+from kubeproof.conformance.systems.kubernetes.objects.history import History
+from kubeproof.conformance.systems.kubernetes.objects.states import Key, Objects, Version, iter_version_chain, make_object_key
+from kubeproof.conformance.systems.kubernetes.objects.writes import BINDS, UPDATES, Write
+from kubeproof.conformance.systems.kubernetes.oracles.deciding import Decider, Decision, is_accounted_for, relabel
+from kubeproof.conformance.systems.kubernetes.oracles.excerpt import Oracle
+
+MAX_STATES = 2000
+"""So many states are tried for one write."""
+SET_LAG = "--cache-lag limits the age of caches"
+
+Undone = Mapping[Key, Object | None]
+"""The objects of one kind that a cache has in an earlier version."""
+
+
+def adapt_oracle(oracle: Oracle) -> WriteOracle:
+    """Return the oracle for logs that accepts a write if any state of the caches justifies it."""
+    decide = partial(_decide, oracle)
+    return WriteOracle(oracle.name, decide, oracle.needs, oracle.kinds, oracle.controllers, oracle.changes)
+
+
+def _decide(oracle: Oracle, checker: StepChecker, write: Write, history: History) -> Decision | None:
+    decider = Decider(oracle, checker)
+    decision = decider.decide(history.before, write)
+    if decision is None or not decision.rejection:
+        return decision
+    caches = _Caches(write, history, oracle.cached)
+    alternatives = caches.iter_alternatives()
+    decision = decider.reconsider(decision, islice(alternatives, MAX_STATES))
+    if not decision.rejection:
+        return decision
+    if next(alternatives, None):
+        return decision._replace(doubt=f"its caches may have had more than {MAX_STATES:,} states; {SET_LAG}")
+    return decision._replace(doubt=caches.doubt)
+
+
+class _Caches:
+    """The caches of some kinds that the sender of the latest write may have had. `doubt` names a state that the logs lack."""
+
+    def __init__(self, write: Write, history: History, kinds: Collection[str]) -> None:
+        assert isinstance(history.store, RecordedStore)
+        self.doubt = ""
+        self._write = write
+        self._history = history
+        self._store = history.store
+        latest = self._store.latest[write.kind][make_object_key(write.value)]
+        self._written = latest
+        self._earlier = [
+            version for version in iter_version_chain(latest.previous) if uid(version.write.value) == uid(write.value)
+        ]
+        self._observed = dict.fromkeys(kinds, history.observed)
+        """By kind, the number of the earliest state that its cache may have."""
+        # A controller may update an object from the response to its own creation. It has any other from its cache.
+        if write.kind in kinds and self._earlier and (self._earlier[-1].write.actor != write.actor or write.change != UPDATES):
+            first = self._earlier[-1]
+            if self._store.is_creation(first):
+                self._observed[write.kind] = max(history.observed, first.number)
+
+    def iter_alternatives(self) -> Iterator[tuple[Objects, Write]]:
+        """Yield the states and the forms of the write, the most recent first. One may show that further objects matter."""
+        forms = [self._write]
+        if self._write.change == BINDS:
+            forms += relabel(self._write, [version.write.value for version in self._earlier])
+        yield from ((self._history.before, form) for form in forms[1:])
+        count = 0
+        while len(missed := self._list_missed()) > count:
+            count = len(missed)
+            for undone in _iter_undone(missed):
+                yield from ((Objects(undone, self._store, self._history.count - 1), form) for form in forms)
+
+    def _list_missed(self) -> list[Version]:
+        """Return the writes of the objects that were read which a cache may lack, the latest first."""
+        read = [latest for latest in self._store.list_read(self._store.reading) if latest.write.kind in self._observed]
+        missed = [version for latest in read if latest is not self._written for version in self._iter_missed(latest)]
+        return sorted(missed, key=lambda version: -version.number)
+
+    def _iter_missed(self, latest: Version) -> Iterator[Version]:
+        kind = latest.write.kind
+        observed = self._observed[kind]
+        for version in iter_version_chain(latest):
+            if version.number <= observed or is_accounted_for(version.write, self._write.actor):
+                is_known = self._store.is_known_since(kind, latest.key, max(observed, version.number))
+                break
+            yield version
+        else:
+            is_known = self._store.is_creation(version) and self._store.is_known_since(kind, latest.key, version.number)
+        if not is_known and not self.doubt:
+            what = describe_named_object(kind, "/".join(latest.key))
+            self.doubt = f"its cache may have had a version of {what} that the logs lack; {SET_LAG}"
+
+
+def _iter_undone(missed: Sequence[Version]) -> Iterator[Mapping[str, Undone]]:
+    """Yield what caches have that lack some of these writes: first with one lag for all kinds, then with a lag for each."""
+    lags: defaultdict[str, list[Undone]] = defaultdict(lambda: [{}])
+    tried = set()
+    for version in missed:
+        of_kind = lags[version.write.kind]
+        of_kind.append({**of_kind[-1], version.key: version.write.old})
+        tried.add(tuple((kind, len(own) - 1) for kind, own in lags.items()))
+        yield {kind: own[-1] for kind, own in lags.items()}
+    for kind, own in lags.items():
+        yield from ({kind: undone} for lag, undone in enumerate(own) if lag and ((kind, lag),) not in tried)
+    for chosen in product(*[range(len(own)) for own in lags.values()]):
+        lagging = tuple((kind, lag) for kind, lag in zip(lags, chosen, strict=True) if lag)
+        if len(lagging) > 1 and lagging not in tried:
+            yield {kind: lags[kind][lag] for kind, lag in lagging}

@@ -1,0 +1,60 @@
+"""The entry point of `kubeproof check LOG --spec NAME`: replays the logs once for all specifications that are asked for."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Sequence
+from functools import partial
+
+from kubeproof.conformance.run.format import CheckedTrace, LogOptions, Recording
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.systems.kubernetes.logs.bundles.check import check_inputs
+from kubeproof.conformance.systems.kubernetes.logs.check import replay_recordings
+from kubeproof.conformance.systems.kubernetes.logs.judge import LogChecker
+from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Rule, Shared
+from kubeproof.conformance.systems.kubernetes.logs.specifications.registry import OF_VERSIONS, OF_WRITES
+from kubeproof.conformance.systems.kubernetes.logs.specifications.score import Score
+from kubeproof.conformance.systems.kubernetes.logs.specifications.tallies import Writers
+from kubeproof.conformance.systems.kubernetes.logs.translation.checking import translate_leases
+from kubeproof.conformance.systems.kubernetes.logs.translation.leases import Leases
+from kubeproof.conformance.validation.checking import check_logs
+from kubeproof.conformance.validation.several import JointCheck, sum_up
+from kubeproof.conformance.validation.translation import check_translation
+from kubeproof.models.logic.specification import Specification
+
+ELECTION = "election"
+"""It has no oracle. Each Lease is translated to a trace, for which a run is searched (translation/)."""
+_NEEDS = {oracle.name: oracle.needs for oracle in (*OF_WRITES, *OF_VERSIONS)}
+
+
+def _check_inputs(
+    specifications: Sequence[Specification], inputs: Sequence[Recording], limits: Limits, options: LogOptions
+) -> CheckedTrace:
+    return check_inputs(inputs, partial(_check_recordings, specifications, limits, options), (), limits)
+
+
+def _check_recordings(
+    specifications: Sequence[Specification], limits: Limits, options: LogOptions, recordings: Iterable[Recording]
+) -> CheckedTrace:
+    scores = {each.name: Score(each) for each in specifications if each.name != ELECTION}
+    rules: list[Callable[[Shared], Rule]] = [
+        partial(each.make_rule, scores[each.name]) for each in OF_VERSIONS if each.name in scores
+    ]
+    election = next((each for each in specifications if each.name == ELECTION), None)
+    oracles = [oracle for oracle in OF_WRITES if oracle.name in scores]
+    checker = LogChecker(rules, partial(Writers, oracles, scores, options.cache_lag_s))
+    leases = Leases(checker.shared)
+    if election:
+        checker.add_rule(leases)
+    files, paths = replay_recordings(recordings, checker, limits, options.jobs)
+
+    results = {name: score.build_result(files, _NEEDS[name]) for name, score in scores.items()}
+    if election:
+        translation = translate_leases(leases, files, limits)
+        results[ELECTION] = check_translation(translation, lambda log: check_logs(election, [log], limits, ()))
+    result, *others = results.values()
+    if others:
+        result = sum_up(results)
+    return result._replace(remarks=[*result.remarks, *files.remarks], files=paths)
+
+
+JOINT_CHECK = JointCheck((*_NEEDS, ELECTION), _check_inputs)

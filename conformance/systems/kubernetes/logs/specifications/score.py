@@ -1,0 +1,169 @@
+"""Collects what logs show of one specification, and turns that into its result."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterable, Iterator, Sequence
+from typing import Any, NamedTuple
+
+from kubeproof.conformance.refinement.judge import NotAllowed
+from kubeproof.conformance.run.decision import Account
+from kubeproof.conformance.run.details.check import CheckDetails, SpecificationCounts
+from kubeproof.conformance.run.details.evidence import Evidence, FailedGuard
+from kubeproof.conformance.run.findings import Excuse
+from kubeproof.conformance.run.format import CheckedTrace, TraceFinding
+from kubeproof.conformance.run.gaps import Gap, GapKind
+from kubeproof.conformance.run.verdict import shortened
+from kubeproof.conformance.systems.kubernetes.logs.facts.findings import Citation, ObjectName
+from kubeproof.conformance.systems.kubernetes.logs.facts.properties import KEPT
+from kubeproof.conformance.systems.kubernetes.logs.readers.sources import Sources
+from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
+from kubeproof.conformance.validation.checking import list_actions
+from kubeproof.conformance.validation.explanation.rejection import FOLLOWS
+from kubeproof.models.logic.specification import Specification
+
+ADVICE = (
+    "Look up the guard with `kubeproof spec {name}`, and check the logs without --spec, which names the guarantee that is "
+    "broken. If the writer is Kubernetes' own, report the cited lines."
+)
+
+
+class Rejection(NamedTuple):
+    """A write that no action explains. `what` says who has done what to which object, and `why` what forbids it.
+
+    `code` is "action.guard" if a guard does. `evidence` are further lines, or remarks on its own.
+    """
+
+    place: int
+    about: ObjectName
+    what: str
+    why: str
+    code: str
+    evidence: Sequence[Citation] = ()
+
+    @classmethod
+    def of(cls, place: int, about: ObjectName, what: str, error: NotAllowed) -> Rejection:
+        """Return the rejection of a write by a checker of steps."""
+        return cls(place, about, what, str(error), error.reason)
+
+
+class Score:
+    """The decisions about the writes in logs. `notes` say what was chosen in their favour."""
+
+    def __init__(self, specification: Specification) -> None:
+        self.specification = specification
+        self.notes: list[str] = []
+        self.invalid: list[Citation] = []
+        """The invalid objects that have kept writes from being checked."""
+        self._counts = SpecificationCounts(0, 0, 0, 0)
+        self._actions = Counter[str]()
+        self._skipped = Counter[str]()
+        self._omitted = Counter[str]()
+        self._violations: list[Rejection] = []
+        self._doubted: list[tuple[Rejection, str]] = []
+        self._excused: list[tuple[Rejection, Excuse[Any]]] = []
+        self._excluded: list[tuple[Rejection, str]] = []
+
+    def accept(self, actions: Iterable[str], writes: int = 1) -> None:
+        """Count writes that these actions explain."""
+        self._counts.accepted += writes
+        self._actions.update(actions)
+
+    def skip(self, lack: str, writes: int = 1) -> None:
+        """Count writes for which the logs lack something."""
+        self._counts.undecided += writes
+        self._skipped[lack] += writes
+
+    def omit(self, caveat: str, writes: int = 1) -> None:
+        """Count writes that use something which the specification does not describe."""
+        self._counts.outside += writes
+        self._omitted[caveat] += writes
+
+    def reject(self, rejection: Rejection, *, doubt: str = "", excuse: Excuse[Any] | None = None, hypothesis: str = "") -> None:
+        """Count a write that the specification forbids.
+
+        It is no violation if the logs leave a `doubt`, if a known flaw is its `excuse`, or if it breaks a `hypothesis`, as it
+        does at a guard that stands for one.
+        """
+        if assumed := self.specification.find_hypothesis(rejection.code):
+            hypothesis = assumed.name
+        if excuse:
+            self._counts.outside += 1
+            _keep(self._excused, (rejection, excuse))
+        elif doubt:
+            self._counts.undecided += 1
+            _keep(self._doubted, (rejection, doubt))
+        elif hypothesis:
+            self._counts.outside += 1
+            _keep(self._excluded, (rejection, hypothesis))
+        else:
+            self._counts.rejected += 1
+            _keep(self._violations, rejection)
+
+    def build_result(self, files: Sources, needs: str) -> CheckedTrace:
+        """Return the result of a check against this specification alone."""
+        name = self.specification.name
+        account = Account(findings=[self._make_finding(rejection, files) for rejection in self._violations])
+        account.findings += [self._make_finding(rejection, files)._replace(excuse=excuse) for rejection, excuse in self._excused]
+        account.gaps += self._list_gaps(files)
+        actions = {action: self._actions[action] for action in self.specification.actions}
+        remarks = [*self._list_exceptions(files), *self._list_unchecked()]
+        if self._excused or self._excluded or not self._counts.accepted:
+            account.outside[FOLLOWS] = remarks[0] if remarks else f"{name} needs {needs}"
+        else:
+            account.checked.append(FOLLOWS)
+        if self._counts.accepted:
+            explained = f"{name} explains {format_count(self._counts.accepted, 'write')}"
+            remarks = [explained, *remarks, *self.notes, list_actions({key: count for key, count in actions.items() if count})]
+        details = CheckDetails(spec=name, actions=actions, specifications={name: self._counts})
+        return CheckedTrace(files.events, account, remarks=remarks, details=details)
+
+    def _make_finding(self, rejection: Rejection, files: Sources) -> TraceFinding:
+        name = self.specification.name
+        file, line = files.locate(rejection.place)
+        action, _, guard = rejection.code.partition(".")
+        message = f"{rejection.what}, but in {name}, {rejection.why}"
+        evidence = [Evidence(*files.locate(place), what) for place, what in rejection.evidence]
+        return TraceFinding(
+            FOLLOWS,
+            f"{file}:{line}: {message}" if files.are_several else message,
+            rejection.code,
+            (rejection.about,),
+            None if files.are_several else line,
+            [Evidence(file, line, rejection.what), *evidence],
+            FailedGuard(name, action, guard) if guard else None,
+            ADVICE.format(name=name),
+        )
+
+    def _list_gaps(self, files: Sources) -> Iterator[Gap]:
+        for rejection, doubt in self._doubted:
+            what = f"{rejection.what}, but in {self.specification.name}, {rejection.why}"
+            reason = f"{_cite(rejection.place, files)}: {what}. That proves nothing: {doubt}"
+            yield Gap(GapKind.UNSETTLED, reason, (FOLLOWS,), files.locate(rejection.place))
+        for place, problem in self.invalid:
+            yield Gap(GapKind.UNREAD, f"{_cite(place, files)}: {shortened(problem)}", (FOLLOWS,), files.locate(place))
+
+    def _list_exceptions(self, files: Sources) -> Iterator[str]:
+        """Yield the first write that a hypothesis excludes, and the first that a known flaw has caused."""
+        name = self.specification.name
+        for rejection, hypothesis in self._excluded[:1]:
+            outside = f"outside the claim of {name}, which assumes {hypothesis}"
+            yield f"{_cite(rejection.place, files)}: {rejection.what}. That is {outside}: {rejection.why}"
+        for rejection, excuse in self._excused[:1]:
+            yield f"{_cite(rejection.place, files)}: {rejection.what}, which {name} forbids: {excuse.effect}"
+
+    def _list_unchecked(self) -> Iterator[str]:
+        for lack, _ in self._skipped.most_common(1):
+            yield f"{format_count(self._skipped.total(), 'write')} could not be checked: {lack}"
+        for caveat, count in self._omitted.most_common():
+            yield f"outside the claim of {self.specification.name}, since {caveat}: {format_count(count, 'write')}"
+
+
+def _keep(kept: list[Any], item: object) -> None:
+    if len(kept) < KEPT:
+        kept.append(item)
+
+
+def _cite(place: int, files: Sources) -> str:
+    file, line = files.locate(place)
+    return f"{file}:{line}" if files.are_several else f"line {line}"

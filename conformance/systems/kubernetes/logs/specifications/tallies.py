@@ -1,0 +1,151 @@
+"""Gives the writes that are reconstructed from logs to the oracles, in the place of the rules about controllers.
+
+Each oracle runs as such a rule. So all that the logs may lack, and all that Kubernetes is known to allow, applies to it, too:
+history/tallies.py examines a rejected write, and rules/controllers.py decides at the end whether the logs prove it.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import contextmanager
+from dataclasses import dataclass, field
+from functools import partial
+
+from kubeproof.conformance.refinement.judge import StepChecker
+from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import Clocks
+from kubeproof.conformance.systems.kubernetes.logs.facts.findings import ObjectName
+from kubeproof.conformance.systems.kubernetes.logs.facts.reading import Audited
+from kubeproof.conformance.systems.kubernetes.logs.history.gaps import Reading
+from kubeproof.conformance.systems.kubernetes.logs.history.history import REMEMBERED
+from kubeproof.conformance.systems.kubernetes.logs.history.tallies import NO_SENDER, Settings, Tallies, Tally, describe_missing
+from kubeproof.conformance.systems.kubernetes.logs.rules.controllers import LOST_WRITES, Controllers
+from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Shared
+from kubeproof.conformance.systems.kubernetes.logs.specifications.oracle import WriteOracle
+from kubeproof.conformance.systems.kubernetes.logs.specifications.score import Rejection, Score
+from kubeproof.conformance.systems.kubernetes.objects.history import History
+from kubeproof.conformance.systems.kubernetes.objects.sentences import compose_sentence, describe_object_change
+from kubeproof.conformance.systems.kubernetes.objects.states import Unrecorded
+from kubeproof.conformance.systems.kubernetes.objects.writes import Write
+from kubeproof.conformance.systems.kubernetes.oracles.deciding import Decision, make_step_checker
+from kubeproof.conformance.systems.kubernetes.rules.rule import WRITE, Check, Mismatch, Rule
+
+_BUT = "\n"
+"""In the sentence of a suspect, it separates the write from what forbids it."""
+
+
+@dataclass(slots=True)
+class _Tally(Tally):
+    """The writes that a specification has `accepted`, with their actions, and those that it does not describe."""
+
+    accepted: int = 0
+    actions: Counter[str] = field(default_factory=Counter)
+    caveats: Counter[str] = field(default_factory=Counter)
+
+
+class _Tallies(Tallies):
+    """Without a lag in the settings, an oracle may use every state that is remembered."""
+
+    spare_writes = REMEMBERED
+
+    def __init__(
+        self, oracles: Sequence[WriteOracle], scores: Mapping[str, Score], lag_s: float | None, audited: Audited, clocks: Clocks
+    ) -> None:
+        checkers = {name: make_step_checker(score.specification) for name, score in scores.items()}
+        rules = [self._make_rule(oracle, checkers[oracle.name]) for oracle in oracles]
+        super().__init__(Settings(rules, lag_s), audited, clocks)
+        self._own = {rule.id: _Tally() for rule in rules}
+        self._tallies = {**self._own}
+        self._decision = Decision()
+        """The latest decision of an oracle."""
+
+    def _make_rule(self, oracle: WriteOracle, checker: StepChecker) -> Rule:
+        holds = partial(self._decide, oracle, checker)
+        return Rule(holds, oracle.name, "", "", "", tuple(oracle.kinds) or (WRITE,), oracle.actors, oracle.changes)
+
+    def _decide(self, oracle: WriteOracle, checker: StepChecker, write: Write, history: History) -> Check:
+        with self._widen_window():
+            decision = oracle.decide(checker, write, history)
+        self._decision = decision or Decision()
+        if decision is None:
+            return None
+        if decision.rejection is None:
+            return True
+        return Mismatch("", str(decision.rejection), code=decision.rejection.reason)
+
+    @contextmanager
+    def _widen_window(self) -> Iterator[None]:
+        cluster = self._cluster
+        usual = cluster.observed
+        if self._settings.lag_s is None:
+            cluster.observed = 0
+        try:
+            yield
+        finally:
+            cluster.observed = usual
+
+    def _run_rule(self, rule: Rule, write: Write, place: int, known_actor: str) -> None:
+        tally = self._own[rule.id]
+        self._store.reading = reading = Reading(self._cluster.observed)
+        try:
+            if write.old is not None:
+                self._store.require_previous(write, self._cluster.count)
+            check = rule.holds(write, self._cluster)
+        except Unrecorded as error:
+            tally.skipped[describe_missing(str(error))] += 1
+            return
+        decision = self._decision
+        if check is None:
+            return
+        if rule.actors and not known_actor:
+            tally.skipped[NO_SENDER] += 1
+        elif decision.caveat:
+            tally.caveats[decision.caveat] += 1
+        elif isinstance(check, Mismatch) and (doubt := self._reconsider(rule, write)) is not None:
+            self._add_suspect(rule, check, write, place, doubt or decision.doubt)
+        elif reading.doubt:
+            tally.skipped[describe_missing(reading.doubt[0])] += 1
+        else:
+            tally.accepted += 1
+            tally.actions.update(self._decision.actions)
+
+    def _reconsider(self, rule: Rule, write: Write) -> str | None:
+        if self._settings.lag_s is not None:
+            return super()._reconsider(rule, write)
+        try:
+            doubt = self._try_orders(rule, write)
+        except Unrecorded as missing:
+            return describe_missing(str(missing))
+        return self._describe_doubt() if doubt == "" else doubt
+
+    def _describe_violation(self, violation: Mismatch, write: Write) -> str:
+        what = compose_sentence(write.actor or "a client", [describe_object_change(write.old, write.new)])
+        return f"{what}{_BUT}{violation.got}"
+
+
+class Writers(Controllers):
+    """Has the oracles decide about the writes, and adds the outcome to the `scores` of their specifications."""
+
+    def __init__(self, oracles: Sequence[WriteOracle], scores: Mapping[str, Score], lag_s: float | None, shared: Shared) -> None:
+        super().__init__(shared, _Tallies(oracles, scores, lag_s, shared.audited, shared.history.clocks))
+        self._scores = scores
+
+    def _conclude(self) -> None:
+        for name, tally in self._summary.tallies.items():
+            assert isinstance(tally, _Tally)
+            score = self._scores[name]
+            if not self.history.has_lost_nothing():
+                score.skip(LOST_WRITES, tally.accepted + len(tally.suspects))
+                continue
+            score.accept(tally.actions.elements(), tally.accepted)
+            for lack, count in tally.skipped.items():
+                score.skip(lack, count)
+            for caveat, count in tally.caveats.items():
+                score.omit(caveat, count)
+            if invalid := self.invalid.get(name):
+                score.invalid.append(invalid)
+            for suspect in tally.suspects + tally.doubtful + tally.mutated:
+                what, _, why = suspect.sentence.rpartition(_BUT)
+                about = ObjectName(suspect.resource, suspect.name)
+                rejection = Rejection(suspect.place, about, what, why, suspect.code, suspect.about)
+                score.reject(rejection, doubt=self._find_doubt(suspect), excuse=self._find_excuse(name, suspect).excuse)

@@ -1,0 +1,102 @@
+"""Checks one write against a specification, in the stored state and in the stale states that its sender may have had.
+
+The relevant objects are mapped to a state of the specification. The write must be an action from there, or change nothing that
+the specification mentions (a stutter).
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from typing import NamedTuple
+
+from kubeproof.conformance.refinement.judge import NotAllowed, StepChecker, World
+from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, labels
+from kubeproof.conformance.systems.kubernetes.objects.states import Objects
+from kubeproof.conformance.systems.kubernetes.objects.writes import Write
+from kubeproof.conformance.systems.kubernetes.oracles.cluster import CLUSTER
+from kubeproof.conformance.systems.kubernetes.oracles.excerpt import Excerpt, Oracle
+from kubeproof.conformance.systems.kubernetes.oracles.workloads import WORKLOADS
+from kubeproof.conformance.systems.kubernetes.scripted.execution import Step
+from kubeproof.models.logic.specification import Specification
+
+ORACLES = (*WORKLOADS, *CLUSTER)
+
+
+class Decision(NamedTuple):
+    """The `actions` that explain a write, or why a specification rejects it.
+
+    A rejection with a `caveat`, such as a feature that the specification does not model, is outside its claim. One with a `doubt`
+    may be due to something that the input lacks.
+    """
+
+    actions: tuple[str, ...] = ()
+    rejection: NotAllowed | None = None
+    caveat: str = ""
+    doubt: str = ""
+
+
+def make_step_checker(specification: Specification) -> StepChecker:
+    """Return a checker for steps that bring their own elements and rigid relations."""
+    return StepChecker(specification, World({}, {}, {}))
+
+
+class Decider:
+    """Checks writes with an oracle."""
+
+    def __init__(self, oracle: Oracle, checker: StepChecker | None = None) -> None:
+        self._oracle = oracle
+        self._checker = checker or make_step_checker(oracle.abstraction.specification)
+
+    def decide(self, objects: Objects, write: Write) -> Decision | None:
+        """Return the decision about a write in one state, or None if the specification says nothing about it."""
+        excerpt = self._oracle.select(objects, write)
+        return self._explain(excerpt, objects) if excerpt else None
+
+    def reconsider(self, rejected: Decision, alternatives: Iterable[tuple[Objects, Write]]) -> Decision:
+        """Return the decision about a rejected write, given other states and forms in which its sender may have seen it."""
+        caveat = rejected.caveat
+        for objects, write in alternatives:
+            excerpt = self._oracle.select(objects, write)
+            if excerpt is None:
+                continue
+            decision = self._explain(excerpt, objects) or Decision()
+            if not decision.rejection:
+                return decision
+            caveat = caveat or decision.caveat
+        return rejected._replace(caveat=caveat)
+
+    def _explain(self, excerpt: Excerpt, objects: Objects) -> Decision | None:
+        """Return None for a stutter."""
+        step = Step("write", excerpt.write, objects)
+        abstraction = self._oracle.abstraction([*excerpt.past, excerpt.write])
+        abstraction.resume(excerpt.past, step)
+        try:
+            actions = self._checker.check(abstraction.localize(abstraction.take([excerpt.write], step)))
+        except NotAllowed as error:
+            return Decision(rejection=error.with_traceback(None), caveat=excerpt.caveat)
+        return Decision(actions) if actions else None
+
+
+def relabel(binding: Write, earlier: Iterable[Object]) -> Iterator[Write]:
+    """Yield a binding with the other labels of its pod's earlier versions. The scheduler names no version."""
+    for pod in earlier:
+        if labels(pod) != labels(binding.value):
+            yield binding._replace(old=pod, new=binding.value | {"metadata": pod["metadata"]})
+
+
+def is_accounted_for(write: Write, actor: str) -> bool:
+    """Whether a controller has to act as if its cache had a write.
+
+    Specifications demand that of its own writes. An eviction is listed in the budget until the controller has observed it.
+    """
+    return write.request.path.endswith("/eviction") or (write.actor == actor and not _reports_earlier_spec(write))
+
+
+def _reports_earlier_spec(write: Write) -> bool:
+    """Whether a write is a status for an outdated spec.
+
+    After a conflict, the ReplicaSet controller reads the object again, but writes the status that it computed from its cache.
+    """
+    observed = at(write.new, "status", "observedGeneration")
+    is_status = write.old is not None and at(write.old, "spec") == at(write.new, "spec")
+    return is_status and observed is not None and observed != at(write.new, "metadata", "generation")
