@@ -7,13 +7,13 @@ its own actions, arguments, messages and states on top of it, as raft_events.py 
 
 from __future__ import annotations
 
-import json as std_json
 import os
 from collections.abc import Callable, Iterable, Iterator
 from typing import Annotated, Any, Generic, Literal, Protocol, TypeVar
 
 from msgspec import Meta, Struct, field, json
 
+from kubeproof.conformance.run.duplicate_keys import require_single_keys
 from kubeproof.conformance.run.format import CheckedTrace, Checker, Format, Reader
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.ndjson import LineDecoder, read_blocks, split_first_line
@@ -144,7 +144,7 @@ _HEADER = 'the header of a Run, {"kubeproof":"run","version":1,"system":...}'
 def _read_header(path: str, number: int, line: bytes) -> Header:
     if not _is_header(line):
         raise InvalidInput(path, number, f"expected {_HEADER}" + ("" if line else ", got an empty file"))
-    _require_single_fields(path, number, line)
+    require_single_keys(path, number, line)
     LineDecoder[_Mark](path, _Mark).decode_line(line, number)
     header = LineDecoder[Header](path, Header).decode_line(line, number)
     assert header is not None
@@ -169,12 +169,12 @@ class _EventDecoder(LineDecoder[AnyEvent]):
         try:
             event = super().decode_line(line, number)
         except InvalidInput as error:
-            _require_single_fields(self.name, number, line)
+            require_single_keys(self.name, number, line)
             if _is_header(line):
                 raise InvalidInput(self.name, number, "expected an event, got a second header") from error
             raise
         if event is not None and self._encoder.encode(event) != line:
-            _require_single_fields(self.name, number, line)
+            require_single_keys(self.name, number, line)
         return event
 
 
@@ -199,26 +199,3 @@ def make_run_format(
             return False
 
     return Format("run", recognises, open_, f'"kubeproof":"run" (the header of a Run of {system})', system)
-
-
-class _DuplicateField(Exception):
-    """An object has a duplicate field, whose name is the message."""
-
-
-def _require_single_fields(path: str, number: int, line: bytes) -> None:
-    """Raise InvalidInput if an object in the line has a duplicate field. Lines that are not JSON are rejected elsewhere."""
-    try:
-        # msgspec has no hook that sees duplicate fields. Numbers stay text, because their values do not matter here.
-        std_json.loads(line, object_pairs_hook=_reject_duplicates, parse_int=str, parse_float=str)
-    except _DuplicateField as error:
-        raise InvalidInput(path, number, f"expected each field once, got {str(error)!r} twice") from error
-    except (ValueError, RecursionError):
-        return
-
-
-def _reject_duplicates(pairs: list[tuple[str, object]]) -> None:
-    seen: set[str] = set()
-    for name, _ in pairs:
-        if name in seen:
-            raise _DuplicateField(name)
-        seen.add(name)

@@ -13,6 +13,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from functools import partial
 from typing import Any, NamedTuple
 
+from kubeproof.conformance.run.duplicate_keys import may_have_lost_keys, require_single_keys
 from kubeproof.conformance.run.names import explain_unknown_value
 from kubeproof.conformance.run.verdict import InvalidInput, shortened
 from kubeproof.conformance.validation.evaluation.trace import is_constant
@@ -53,6 +54,8 @@ def read_itf(spec: Specification, path: str, text: bytes) -> list[Header | Event
     """Return the first state as a header, and each further one as an event. Raises InvalidInput."""
     try:
         document = json.loads(text)
+        if may_have_lost_keys(text, json.dumps(document).encode()):
+            require_single_keys(path, 1, text)
     except (ValueError, RecursionError) as error:
         raise InvalidInput(
             path, getattr(error, "lineno", None), f"expected ITF, which is JSON: {getattr(error, 'msg', error)}"
@@ -244,7 +247,7 @@ def _decode(value: Any, constants: Sequence[str]) -> Any:
         case {"#tup": list(items)}:
             return _Tuple([*map(decode, items)])
         case {"#map": list(pairs)} if all(isinstance(pair, list) and len(pair) == 2 for pair in pairs):
-            return _Map([(decode(key), decode(inner)) for key, inner in pairs])
+            return _make_map([(decode(key), decode(inner)) for key, inner in pairs])
         case {"tag": str(tag), "value": payload} if len(value) == 2:
             return _Variant(_match_name(tag, constants) or tag, decode(payload))
         case dict() if not any(key.startswith("#") for key in value):
@@ -254,6 +257,15 @@ def _decode(value: Any, constants: Sequence[str]) -> Any:
         case str() | int() | float():
             return value
     raise ValueError(f"expected a value of ITF, got {json.dumps(value)}")
+
+
+def _make_map(pairs: list[tuple[Any, Any]]) -> _Map:
+    keys = set()
+    for key, _ in pairs:
+        if (name := _name_element(key)) in keys:
+            raise ValueError(f"#map: expected each key once, got {name} twice")
+        keys.add(name)
+    return _Map(pairs)
 
 
 def _match_name(name: str, known: Iterable[str]) -> str | None:

@@ -8,7 +8,9 @@ from fractions import Fraction
 from typing import Annotated, Any
 
 from msgspec import UNSET, Meta, Struct, UnsetType
+from msgspec.json import encode
 
+from kubeproof.conformance.run.duplicate_keys import may_have_lost_keys, require_single_keys
 from kubeproof.conformance.run.names import explain_unknown_key
 from kubeproof.conformance.run.ndjson import LineDecoder
 from kubeproof.conformance.run.verdict import InvalidInput, shortened
@@ -18,7 +20,7 @@ EVENT_FIELDS = ("action", "args", "state", "changed", "unchanged", "step")
 HEADER_FIELDS = ("sorts", "initial", "hidden", "gap")
 
 
-class _Line(Struct, forbid_unknown_fields=True, gc=False):
+class _Line(Struct, forbid_unknown_fields=True, omit_defaults=True, gc=False):
     action: str | UnsetType | None = UNSET
     args: dict[str, Any] | None = None
     state: dict[str, Any] | None = None
@@ -32,9 +34,23 @@ class _Line(Struct, forbid_unknown_fields=True, gc=False):
     meta: Any = None
 
 
+class _Decoder(LineDecoder[_Line]):
+    """Also rejects a line that has a key twice."""
+
+    def _decode_whole(self, block: bytes, count: int) -> list[_Line | None] | None:
+        lines = super()._decode_whole(block, count)
+        return None if lines is None or may_have_lost_keys(block, encode(lines)) else lines
+
+    def decode_line(self, line: bytes, number: int) -> _Line | None:
+        decoded = super().decode_line(line, number)
+        if may_have_lost_keys(line, encode(decoded)):
+            require_single_keys(self.name, number, line)
+        return decoded
+
+
 def read_ndjson(path: str, blocks: Iterable[bytes]) -> Iterator[Header | Event]:
     """Yield the headers and events in blocks of whole lines. Raises InvalidInput."""
-    decoder = LineDecoder[_Line](path, _Line)
+    decoder = _Decoder(path, _Line)
     try:
         for block in blocks:
             for first, lines in decoder.decode(block):
