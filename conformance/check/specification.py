@@ -78,7 +78,7 @@ def check_against(
             properties = [*spec.properties.values()]
             if not is_file_name(name):  # The others only support proofs, and are proven.
                 properties = [claim for claim in properties if claim.source]
-            return check_logs(spec, [_read_log(spec, text, limits) for text in texts], limits, properties)
+            return check_logs(spec, [_read_log(spec, text, limits) for text in texts], limits, properties, suggests_header=True)
 
     def check_real(traces: RealTraces) -> CheckedTrace:
         with limit_time(limits.check_time), ExitStack() as stack:

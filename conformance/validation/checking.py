@@ -19,9 +19,10 @@ from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.verdict import shortened
 from kubeproof.conformance.validation.evaluation.matching import Run
 from kubeproof.conformance.validation.evaluation.properties import account_for_properties
-from kubeproof.conformance.validation.evaluation.trace import Observation, Trace, is_constant, resolve_trace
+from kubeproof.conformance.validation.evaluation.trace import Observation, Trace, resolve_trace
 from kubeproof.conformance.validation.events import Log
-from kubeproof.conformance.validation.explanation.obstacles import format_value
+from kubeproof.conformance.validation.explanation.choices import describe_choices
+from kubeproof.conformance.validation.explanation.elements import suggest_elements
 from kubeproof.conformance.validation.explanation.rejection import FOLLOWS, Unexplained, explain_rejection
 from kubeproof.conformance.validation.search.deciding import Decider
 from kubeproof.conformance.validation.search.depth_first import Outcome
@@ -32,9 +33,17 @@ ACTIONS_SHOWN = 12
 
 
 def check_logs(
-    spec: Specification, logs: Sequence[Log], limits: Limits, properties: Sequence[Property] | None = None
+    spec: Specification,
+    logs: Sequence[Log],
+    limits: Limits,
+    properties: Sequence[Property] | None = None,
+    *,
+    suggests_header: bool = False,
 ) -> CheckedTrace:
-    """Check whether some run explains the logs and has the properties, by default all. Raises InvalidInput and LimitReached."""
+    """Check whether some run explains the logs and has the properties, by default all. Raises InvalidInput and LimitReached.
+
+    `suggests_header` is for logs that the user has written: a rejection then says if a further element would remove it.
+    """
     if properties is None:
         properties = [*spec.properties.values()]
     with pause_collector():
@@ -51,6 +60,8 @@ def check_logs(
         checked = _describe_run(trace, outcome.run, properties)
     elif outcome.is_exhaustive:
         checked = _describe_rejection(trace, outcome, properties)
+        if suggests_header:
+            checked = checked._replace(remarks=[*suggest_elements(trace, outcome, properties, limits)])
     else:
         checked = _describe_doubt(trace, outcome, properties, reason)
     return checked._replace(details=checked.details | CheckDetails(spec=spec.name))
@@ -74,10 +85,7 @@ def _describe_run(trace: Trace, run: Run, properties: Sequence[Property]) -> Che
     account = Account([FOLLOWS])
     account.extend(account_for_properties(trace.spec, properties, filter(None, counts)))
     remarks = describe_explanation(trace.spec.name, actions, assumed, len(trace.logs))
-    if constants := [
-        f"{symbol.name} = {format_value(value)}" for (symbol, _), value in run.initial.items() if is_constant(symbol)
-    ]:
-        remarks.append(f"open constants: {_abridge(constants)}")
+    remarks += describe_choices(run)
     return CheckedTrace(trace.length, account, sum(astuple(assumed)), remarks, details)
 
 

@@ -113,6 +113,8 @@ class Trace:
     """The actions that a run may take."""
     spare: Universes = field(default_factory=dict)
     """The elements that only `sorts` names."""
+    listed: frozenset[Sort] = frozenset()
+    """The sorts of which a header lists elements."""
 
     def list_candidates(self, sort: Sort) -> Iterable[Any]:
         """Return the elements for an open value. Spare ones come first, as a constant such as `absent` is mostly one of them."""
@@ -150,9 +152,9 @@ def resolve_trace(spec: Specification, logs: Iterable[Log], *, takes_any_action:
             resolver.initial.add(symbol, (), symbol.name)
     hidden = [*resolver.hidden] if resolver.gap != 0 else []
     spare = {sort: sorted(declared - resolver.elements[sort]) for sort, declared in resolver.declared.items() if not sort.ordered}
-    return Trace(
-        spec, resolver.origin, universes, resolver.initial, [*filter(None, resolved)], hidden, resolver.gap, actions, spare
-    )
+    listed = frozenset(sort for sort, declared in resolver.declared.items() if declared)
+    events = [*filter(None, resolved)]
+    return Trace(spec, resolver.origin, universes, resolver.initial, events, hidden, resolver.gap, actions, spare, listed)
 
 
 def resolve_facts(spec: Specification, state: Named, universes: Universes) -> Facts:

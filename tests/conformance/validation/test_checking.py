@@ -37,7 +37,8 @@ def encode(lines):
 
 def check(spec, *logs, limits=None):
     """Return the decision, its message with the remarks, and the details."""
-    checked = check_logs(spec, [read_ndjson(f"log{at}", [encode(log)]) for at, log in enumerate(logs)], limits or Limits())
+    records = [read_ndjson(f"log{at}", [encode(log)]) for at, log in enumerate(logs)]
+    checked = check_logs(spec, records, limits or Limits(), suggests_header=True)
     decision = decide(checked.account)
     return decision, "; ".join(filter(None, [decision.explain(), *checked.remarks])), checked.details
 
