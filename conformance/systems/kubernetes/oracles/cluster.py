@@ -15,7 +15,6 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import (
     Object,
     at,
     finalizers,
-    has_ended,
     is_deleted,
     node_of,
     owners,
@@ -23,15 +22,22 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import (
 )
 from kubeproof.conformance.systems.kubernetes.objects.states import Objects
 from kubeproof.conformance.systems.kubernetes.objects.writes import BINDS, SCHEDULER, UPDATES, Write
+from kubeproof.conformance.systems.kubernetes.oracles.capacity import Capacity
 from kubeproof.conformance.systems.kubernetes.oracles.excerpt import Excerpt, Oracle, create_all, create_removed
 from kubeproof.conformance.systems.kubernetes.refinement.ownership import COLLECTOR, Ownership, is_orphaning
-from kubeproof.conformance.systems.kubernetes.refinement.scripted.conditional_binding import ConditionalBinding
 from kubeproof.conformance.systems.kubernetes.refinement.scripted.disruption import BUDGETS, Disruption
 from kubeproof.conformance.systems.kubernetes.refinement.scripted.filters import Filters
-from kubeproof.conformance.systems.kubernetes.refinement.scripted.shares import has_whole_processors
 from kubeproof.conformance.systems.kubernetes.refinement.scripted.volume_binding import VolumeBinding
+from kubeproof.conformance.systems.kubernetes.rules.placement import (
+    SchedulerCache,
+    find_anti_affinity_keys,
+    find_conflict_candidates,
+    list_host_ports,
+    list_port_holders,
+    share_a_domain,
+)
 from kubeproof.conformance.systems.kubernetes.rules.readiness import find_covered_pods
-from kubeproof.conformance.systems.kubernetes.rules.volumes import CLAIMS, VOLUMES, get_claim_uid
+from kubeproof.conformance.systems.kubernetes.rules.volumes import CLAIMS, VOLUMES, get_bound_volume, get_claim_uid
 from kubeproof.impl.apiserver.messages import Request
 
 ANY_KIND = "objects"
@@ -62,11 +68,12 @@ def _select_budget(objects: Objects, write: Write) -> Excerpt | None:
 
 
 def _select_family(objects: Objects, write: Write) -> Excerpt | None:
-    """Return an object with its owners and dependents. It counts as removed once its deletion begins, unless it orphans them."""
+    """Select an object, its owners, and the dependents that it orphans. Otherwise it is removed once its deletion begins."""
     old = write.old
     if old is None or (is_deleted(old) and not is_orphaning(old)):
         return None
-    past = create_all(ANY_KIND, [old, *objects.list_dependents(uid(old))])
+    dependents = objects.list_dependents(uid(old)) if is_orphaning(old) else []
+    past = create_all(ANY_KIND, [old, *dependents])
     for reference in owners(old):
         owner = objects.find_owner(old, reference)
         if owner is None or (is_deleted(owner) and "foregroundDeletion" in finalizers(owner)):
@@ -84,21 +91,36 @@ def _select_family(objects: Objects, write: Write) -> Excerpt | None:
 
 
 def _select_volumes(objects: Objects, write: Write) -> Excerpt | None:
-    """Select all volumes and claims, for an update of one of them."""
+    """Select an updated volume with the claims that it names, or an updated claim with the volumes that it names."""
     if write.kind not in (VOLUMES, CLAIMS) or write.old is None or write.new is None:
         return None
-    volumes = objects.all(VOLUMES)
-    claims = objects.all(CLAIMS)
-    present = {*map(uid, claims)}
-    if get_claim_uid(write.new) != get_claim_uid(write.old) and get_claim_uid(write.new) not in {"", *present}:
-        return None  # The claim was in the binder's cache, and is removed by now. Nothing is left to compare the volume with.
-    past = [*create_all(VOLUMES, volumes), *create_all(CLAIMS, claims)]
-    for claim in sorted({*map(get_claim_uid, volumes)} - {"", *present}):
-        past += create_removed(CLAIMS, claim)
+    if write.kind == CLAIMS:
+        if get_bound_volume(write.new) == get_bound_volume(write.old):
+            return None
+        volume = objects.get(VOLUMES, get_bound_volume(write.new), "") if get_bound_volume(write.new) else None
+        return Excerpt([*create_all(VOLUMES, filter(None, [volume])), *create_all(CLAIMS, [write.old])], write)
+    is_reserved_anew = get_claim_uid(write.new) not in ("", get_claim_uid(write.old))
+    if get_claim_uid(write.new) == get_claim_uid(write.old) and at(write.new, "status", "phase") != "Released":
+        return None
+    named = write.new if is_reserved_anew else write.old
+    claim = _find_claim(objects, named)
+    past = create_all(VOLUMES, [write.old])
+    if claim is None:
+        # If the claim was in the binder's cache and is removed by now, nothing is left to compare the volume with.
+        return None if is_reserved_anew else Excerpt([*past, *create_removed(CLAIMS, get_claim_uid(named))], write)
     is_provisioned = at(write.new, "metadata", "annotations", "pv.kubernetes.io/provisioned-by")
-    has_lost = any(uid(claim) == get_claim_uid(write.new) and _names_another(claim, write.new) for claim in claims)
+    has_lost = uid(claim) == get_claim_uid(write.new) and _names_another(claim, write.new)
     caveat = "it releases no provisioned volume whose claim has got another" if is_provisioned and has_lost else ""
-    return Excerpt(past, write, caveat)
+    return Excerpt([*past, *create_all(CLAIMS, [claim])], write, caveat)
+
+
+def _find_claim(objects: Objects, volume: Object) -> Object | None:
+    """Return the claim for which a volume is reserved, unless it is removed."""
+    if not get_claim_uid(volume):
+        return None
+    reference = volume["spec"]["claimRef"]
+    claim = objects.get(CLAIMS, reference.get("name", ""), reference.get("namespace", ""))
+    return claim if claim and uid(claim) == get_claim_uid(volume) else None
 
 
 def _names_another(claim: Object, volume: Object) -> bool:
@@ -108,25 +130,46 @@ def _names_another(claim: Object, volume: Object) -> bool:
 # ---- scheduling
 
 
-def _select_placement(objects: Objects, write: Write) -> Excerpt | None:
-    """Select all bound pods, for a binding."""
-    if write.change != BINDS:
+def _select_rivals(objects: Objects, write: Write) -> Excerpt | None:
+    """Select for a binding the bound pods that have one of its host ports, or an anti-affinity between them and its pod."""
+    pod = write.value
+    node = objects.get("nodes", node_of(pod)) if write.change == BINDS else None
+    if node is None:
         return None
-    pods = [pod for pod in objects.all("pods") if node_of(pod) and not has_ended(pod)]
-    return Excerpt(create_all("pods", pods), write)
+    holders = list_port_holders(pod, objects) if list_host_ports(pod) else []
+    rivals = {uid(other): other for other in holders}
+    for other in find_conflict_candidates(pod, node, SchedulerCache(objects, objects)):
+        keys = find_anti_affinity_keys(pod, other, objects) | find_anti_affinity_keys(other, pod, objects)
+        if any(share_a_domain(key, node, objects.get("nodes", node_of(other))) for key in keys):
+            rivals[uid(other)] = other
+    return Excerpt(create_all("pods", rivals.values()), write, _name_profile(pod))
 
 
 def _select_node(objects: Objects, write: Write) -> Excerpt | None:
     """Select the pods of the target node, for a binding."""
-    if write.change != BINDS:
+    node = objects.get("nodes", node_of(write.value)) if write.change == BINDS else None
+    if node is None:
         return None
-    pods = [pod for pod in objects.list_on_node("pods", node_of(write.new)) if not has_ended(pod)]
-    caveat = "" if has_whole_processors([*pods, write.value]) else "its mapping has only whole processors"
-    return Excerpt(create_all("pods", pods), write, caveat)
+    pods = SchedulerCache(objects, objects).find_neighbours(write.value, node)
+    return Excerpt(create_all("pods", pods), write, _name_profile(write.value))
+
+
+def _name_profile(pod: Object) -> str:
+    return "" if is_for_default_scheduler(pod) else "it has only the default scheduler, and another may lack a filter"
+
+
+def is_for_default_scheduler(pod: Object) -> bool:
+    """Whether a pod names the default profile of kube-scheduler."""
+    return at(pod, "spec", "schedulerName") in (None, "default-scheduler")
 
 
 _OF_BINDINGS = partial(
-    Oracle, controllers=[SCHEDULER], kinds=["pods"], changes=[BINDS], needs="bindings, with their pods and nodes"
+    Oracle,
+    controllers=[SCHEDULER],
+    kinds=["pods"],
+    changes=[BINDS],
+    monotone=["pods"],
+    needs="bindings, with their pods and nodes",
 )
 CLUSTER = (
     Oracle(Disruption, ["disruption-controller"], _select_budget, ["pods"], [BUDGETS], needs="a budget that allows a disruption"),
@@ -135,10 +178,11 @@ CLUSTER = (
         VolumeBinding,
         ["persistent-volume-binder", SCHEDULER],
         _select_volumes,
+        cached=[VOLUMES],
         kinds=(VOLUMES, CLAIMS),
         changes=[UPDATES],
         needs="a volume that is bound or released",
     ),
-    _OF_BINDINGS(ConditionalBinding, select=_select_node, cached=("pods", "nodes")),
-    _OF_BINDINGS(Filters, select=_select_placement, cached=("pods", "nodes", "namespaces")),
+    _OF_BINDINGS(Capacity, select=_select_node, cached=("pods", "nodes")),
+    _OF_BINDINGS(Filters, select=_select_rivals, cached=("pods", "nodes", "namespaces")),
 )

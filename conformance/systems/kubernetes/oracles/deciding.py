@@ -12,8 +12,8 @@ from typing import NamedTuple
 from kubeproof.conformance.refinement.judge import NotAllowed, StepChecker, World
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, labels
 from kubeproof.conformance.systems.kubernetes.objects.states import Objects
-from kubeproof.conformance.systems.kubernetes.objects.writes import Write
-from kubeproof.conformance.systems.kubernetes.oracles.cluster import CLUSTER
+from kubeproof.conformance.systems.kubernetes.objects.writes import BINDS, Write
+from kubeproof.conformance.systems.kubernetes.oracles.cluster import CLUSTER, is_for_default_scheduler
 from kubeproof.conformance.systems.kubernetes.oracles.excerpt import Excerpt, Oracle
 from kubeproof.conformance.systems.kubernetes.oracles.workloads import WORKLOADS
 from kubeproof.conformance.systems.kubernetes.scripted.execution import Step
@@ -26,13 +26,14 @@ class Decision(NamedTuple):
     """The `actions` that explain a write, or why a specification rejects it.
 
     A rejection with a `caveat`, such as a feature that the specification does not model, is outside its claim. One with a `doubt`
-    may be due to something that the input lacks.
+    may be due to something that the input lacks. An accepted write may need a cache that is `lag_s` behind.
     """
 
     actions: tuple[str, ...] = ()
     rejection: NotAllowed | None = None
     caveat: str = ""
     doubt: str = ""
+    lag_s: float = 0.0
 
 
 def make_step_checker(specification: Specification) -> StepChecker:
@@ -87,9 +88,14 @@ def relabel(binding: Write, earlier: Iterable[Object]) -> Iterator[Write]:
 def is_accounted_for(write: Write, actor: str) -> bool:
     """Whether a controller has to act as if its cache had a write.
 
-    Specifications demand that of its own writes. An eviction is listed in the budget until the controller has observed it.
+    Specifications demand that of its own writes, if it has got their responses. Another scheduler may have the same name.
+    An eviction is listed in the budget until the controller has observed it.
     """
-    return write.request.path.endswith("/eviction") or (write.actor == actor and not _reports_earlier_spec(write))
+    if write.request.path.endswith("/eviction"):
+        return True
+    if write.change == BINDS and not is_for_default_scheduler(write.value):
+        return False
+    return write.actor == actor and write.is_acknowledged and not _reports_earlier_spec(write)
 
 
 def _reports_earlier_spec(write: Write) -> bool:

@@ -33,6 +33,7 @@ class Oracle(NamedTuple):
     `select` returns the excerpt for a write to some objects, or None if the specification is not about it. The controller may
     act on earlier versions of the `cached` kinds. It has to read all others from the API server, or write with their version.
     In logs, it gets only these `changes` of these `kinds`; empty means all. It `needs` such writes, which is said in words.
+    Further objects of the `monotone` kinds could justify no write, so logs that lack some can still prove it wrong.
     """
 
     abstraction: type[Abstraction]
@@ -41,6 +42,7 @@ class Oracle(NamedTuple):
     cached: Collection[str] = ()
     kinds: Collection[str] = ()
     changes: Collection[str] = ()
+    monotone: Collection[str] = ()
     needs: str = ""
 
     @property

@@ -317,7 +317,7 @@ def share_a_domain(key: str, node: Object, other: Object | None) -> bool:
     return key in labels(node) and labels(node)[key] == labels(other).get(key)
 
 
-def _find_conflict_candidates(pod: Object, node: Object, cache: SchedulerCache) -> Iterator[Object]:
+def find_conflict_candidates(pod: Object, node: Object, cache: SchedulerCache) -> Iterator[Object]:
     """Yield the pods that may conflict with a pod by the anti-affinity of either. A host name is taken to identify one node."""
     terms = items(pod, "spec", "affinity", "podAntiAffinity", REQUIRED)
     if any(term["topologyKey"] == HOSTNAME for term in terms):
@@ -342,7 +342,7 @@ def anti_affinity_is_kept(pod: Object, node: Object, cache: SchedulerCache) -> C
                 return Mismatch(f"another {key} than that of {namespace(other)}/{name(other)}", labels(node)[key])
         return True if keys else None
 
-    result = for_all(_find_conflict_candidates(pod, node, cache), check)
+    result = for_all(find_conflict_candidates(pod, node, cache), check)
     return True if result is None and at(pod, "spec", "affinity", "podAntiAffinity", REQUIRED) else result
 
 

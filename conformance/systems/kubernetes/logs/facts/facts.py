@@ -70,6 +70,8 @@ class Request(Struct, array_like=True, gc=False):
     replicas: int | None = None
     """The replicas in the response of the subresource `scale`."""
     admission: Admission | None = None
+    options: bytes = b""
+    """The body of an accepted deletion or eviction, if the audit policy logs it."""
 
 
 class Sighting(Struct, array_like=True, gc=False, tag=0):

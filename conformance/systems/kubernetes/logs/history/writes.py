@@ -385,6 +385,8 @@ class WriteReconstructor:
             write = write._replace(actor=self._presume_actor(write))
         else:
             sent = _make_request(request.verb, request.subresource)
+            if request.options:
+                sent = Request(sent.method, sent.path, body=request.options)
             write = Write(request.sender, kind, old, new, sent, revision, history.now, is_acknowledged)
             if request.is_new and not self._begin:
                 self._begin = revision

@@ -216,6 +216,8 @@ class AuditReader:
             return (_read_dry_run(event, reference, request, resource, response, body),)
         if verb == "deletecollection":
             return _read_delete_collection(event, reference, request, resource, response, body)
+        if verb == "delete" or reference.subresource == "eviction":
+            request.options = bytes(event.request_object)
         if is_mutated(annotations := bytes(event.annotations)):
             request.admission = Admission(bytes(event.request_object), annotations)
         found = _read_write(reference, request, resource, response, content, body, status.code)

@@ -8,7 +8,7 @@ Only the objects that an oracle has read are taken back, so the work does not gr
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Collection, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from functools import partial
 from itertools import islice, product
 
@@ -27,14 +27,11 @@ MAX_STATES = 2000
 """So many states are tried for one write."""
 SET_LAG = "--cache-lag limits the age of caches"
 
-Undone = Mapping[Key, Object | None]
-"""The objects of one kind that a cache has in an earlier version."""
-
 
 def adapt_oracle(oracle: Oracle) -> WriteOracle:
     """Return the oracle for logs that accepts a write if any state of the caches justifies it."""
     decide = partial(_decide, oracle)
-    return WriteOracle(oracle.name, decide, oracle.needs, oracle.kinds, oracle.controllers, oracle.changes)
+    return WriteOracle(oracle.name, decide, oracle.needs, oracle.kinds, oracle.controllers, oracle.changes, oracle.monotone)
 
 
 def _decide(oracle: Oracle, checker: StepChecker, write: Write, history: History) -> Decision | None:
@@ -46,7 +43,7 @@ def _decide(oracle: Oracle, checker: StepChecker, write: Write, history: History
     alternatives = caches.iter_alternatives()
     decision = decider.reconsider(decision, islice(alternatives, MAX_STATES))
     if not decision.rejection:
-        return decision
+        return decision._replace(lag_s=caches.lag_s)
     if next(alternatives, None):
         return decision._replace(doubt=f"its caches may have had more than {MAX_STATES:,} states; {SET_LAG}")
     return decision._replace(doubt=caches.doubt)
@@ -58,6 +55,8 @@ class _Caches:
     def __init__(self, write: Write, history: History, kinds: Collection[str]) -> None:
         assert isinstance(history.store, RecordedStore)
         self.doubt = ""
+        self.lag_s = 0.0
+        """How far the latest alternative is behind."""
         self._write = write
         self._history = history
         self._store = history.store
@@ -83,8 +82,12 @@ class _Caches:
         count = 0
         while len(missed := self._list_missed()) > count:
             count = len(missed)
-            for undone in _iter_undone(missed):
-                yield from ((Objects(undone, self._store, self._history.count - 1), form) for form in forms)
+            for lacking in _choose_lacking(missed):
+                self.lag_s = self._write.time - min(version.write.time or self._write.time for version in lacking)
+                undone: defaultdict[str, dict[Key, Object | None]] = defaultdict(dict)
+                for version in lacking:
+                    undone[version.write.kind][version.key] = version.write.old
+                yield from ((Objects(dict(undone), self._store, self._history.count - 1), form) for form in forms)
 
     def _list_missed(self) -> list[Version]:
         """Return the writes of the objects that were read which a cache may lack, the latest first."""
@@ -107,18 +110,15 @@ class _Caches:
             self.doubt = f"its cache may have had a version of {what} that the logs lack; {SET_LAG}"
 
 
-def _iter_undone(missed: Sequence[Version]) -> Iterator[Mapping[str, Undone]]:
-    """Yield what caches have that lack some of these writes: first with one lag for all kinds, then with a lag for each."""
-    lags: defaultdict[str, list[Undone]] = defaultdict(lambda: [{}])
-    tried = set()
-    for version in missed:
-        of_kind = lags[version.write.kind]
-        of_kind.append({**of_kind[-1], version.key: version.write.old})
-        tried.add(tuple((kind, len(own) - 1) for kind, own in lags.items()))
-        yield {kind: own[-1] for kind, own in lags.items()}
-    for kind, own in lags.items():
-        yield from ({kind: undone} for lag, undone in enumerate(own) if lag and ((kind, lag),) not in tried)
-    for chosen in product(*[range(len(own)) for own in lags.values()]):
-        lagging = tuple((kind, lag) for kind, lag in zip(lags, chosen, strict=True) if lag)
-        if len(lagging) > 1 and lagging not in tried:
-            yield {kind: lags[kind][lag] for kind, lag in lagging}
+def _choose_lacking(missed: Sequence[Version]) -> Iterator[Sequence[Version]]:
+    """Yield the writes that caches may lack together: with one lag for all kinds, with one kind behind, and with any lags."""
+    yield from (missed[:count] for count in range(1, len(missed) + 1))
+    kinds = dict.fromkeys(version.write.kind for version in missed)
+    if len(kinds) == 1:
+        return
+    by_kind = [[version for version in missed if version.write.kind == kind] for kind in kinds]
+    for own in by_kind:
+        yield from (own[:count] for count in range(1, len(own) + 1))
+    for counts in product(*[range(len(own) + 1) for own in by_kind]):
+        if sum(map(bool, counts)) > 1:
+            yield [version for own, count in zip(by_kind, counts, strict=True) for version in own[:count]]

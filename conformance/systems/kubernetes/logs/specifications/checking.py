@@ -53,7 +53,7 @@ def _check_recordings(
         results[ELECTION] = check_translation(translation, lambda log: check_logs(election, [log], limits, ()))
     result, *others = results.values()
     if others:
-        result = sum_up(results)
+        result = sum_up(results, [remark for score in scores.values() for remark in score.list_exceptions(files)])
     return result._replace(remarks=[*result.remarks, *files.remarks], files=paths)
 
 

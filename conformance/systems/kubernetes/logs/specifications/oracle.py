@@ -27,6 +27,7 @@ class WriteOracle(NamedTuple):
     kinds: Collection[str] = ()
     actors: Collection[str] = ()
     changes: Collection[str] = ()
+    monotone: Collection[str] = ()
 
 
 class VersionOracle(NamedTuple):

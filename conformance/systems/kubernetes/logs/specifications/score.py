@@ -53,6 +53,8 @@ class Score:
     def __init__(self, specification: Specification) -> None:
         self.specification = specification
         self.notes: list[str] = []
+        self.warnings: list[Citation] = []
+        """Accepted writes that a user should know of."""
         self.invalid: list[Citation] = []
         """The invalid objects that have kept writes from being checked."""
         self._counts = SpecificationCounts(0, 0, 0, 0)
@@ -107,7 +109,7 @@ class Score:
         account.findings += [self._make_finding(rejection, files)._replace(excuse=excuse) for rejection, excuse in self._excused]
         account.gaps += self._list_gaps(files)
         actions = {action: self._actions[action] for action in self.specification.actions}
-        remarks = [*self._list_exceptions(files), *self._list_unchecked()]
+        remarks = [*self.list_exceptions(files), *self._list_unchecked()]
         if self._excused or self._excluded or not self._counts.accepted:
             account.outside[FOLLOWS] = remarks[0] if remarks else f"{name} needs {needs}"
         else:
@@ -143,14 +145,16 @@ class Score:
         for place, problem in self.invalid:
             yield Gap(GapKind.UNREAD, f"{_cite(place, files)}: {shortened(problem)}", (FOLLOWS,), files.locate(place))
 
-    def _list_exceptions(self, files: Sources) -> Iterator[str]:
-        """Yield the first write that a hypothesis excludes, and the first that a known flaw has caused."""
+    def list_exceptions(self, files: Sources) -> Iterator[str]:
+        """Yield the first write that a hypothesis excludes, the first that a known flaw has caused, and the warnings."""
         name = self.specification.name
         for rejection, hypothesis in self._excluded[:1]:
             outside = f"outside the claim of {name}, which assumes {hypothesis}"
             yield f"{_cite(rejection.place, files)}: {rejection.what}. That is {outside}: {rejection.why}"
         for rejection, excuse in self._excused[:1]:
             yield f"{_cite(rejection.place, files)}: {rejection.what}, which {name} forbids: {excuse.effect}"
+        for place, warning in self.warnings:
+            yield f"{_cite(place, files)}: {warning}"
 
     def _list_unchecked(self) -> Iterator[str]:
         for lack, _ in self._skipped.most_common(1):

@@ -21,6 +21,7 @@ from kubeproof.conformance.systems.kubernetes.logs.history.history import REMEMB
 from kubeproof.conformance.systems.kubernetes.logs.history.tallies import NO_SENDER, Settings, Tallies, Tally, describe_missing
 from kubeproof.conformance.systems.kubernetes.logs.rules.controllers import LOST_WRITES, Controllers
 from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Shared
+from kubeproof.conformance.systems.kubernetes.logs.specifications.caches import SET_LAG
 from kubeproof.conformance.systems.kubernetes.logs.specifications.oracle import WriteOracle
 from kubeproof.conformance.systems.kubernetes.logs.specifications.score import Rejection, Score
 from kubeproof.conformance.systems.kubernetes.objects.history import History
@@ -41,6 +42,8 @@ class _Tally(Tally):
     accepted: int = 0
     actions: Counter[str] = field(default_factory=Counter)
     caveats: Counter[str] = field(default_factory=Counter)
+    stalest: tuple[float, int] = (0.0, 0)
+    """The greatest lag of a cache that an accepted write needs, and the place of that write."""
 
 
 class _Tallies(Tallies):
@@ -61,7 +64,17 @@ class _Tallies(Tallies):
 
     def _make_rule(self, oracle: WriteOracle, checker: StepChecker) -> Rule:
         holds = partial(self._decide, oracle, checker)
-        return Rule(holds, oracle.name, "", "", "", tuple(oracle.kinds) or (WRITE,), oracle.actors, oracle.changes)
+        return Rule(
+            holds,
+            oracle.name,
+            "",
+            "",
+            "",
+            tuple(oracle.kinds) or (WRITE,),
+            oracle.actors,
+            oracle.changes,
+            monotone=oracle.monotone,
+        )
 
     def _decide(self, oracle: WriteOracle, checker: StepChecker, write: Write, history: History) -> Check:
         with self._widen_window():
@@ -86,7 +99,7 @@ class _Tallies(Tallies):
 
     def _run_rule(self, rule: Rule, write: Write, place: int, known_actor: str) -> None:
         tally = self._own[rule.id]
-        self._store.reading = reading = Reading(self._cluster.observed)
+        self._store.reading = reading = Reading(self._cluster.observed, rule.monotone)
         try:
             if write.old is not None:
                 self._store.require_previous(write, self._cluster.count)
@@ -103,11 +116,12 @@ class _Tallies(Tallies):
             tally.caveats[decision.caveat] += 1
         elif isinstance(check, Mismatch) and (doubt := self._reconsider(rule, write)) is not None:
             self._add_suspect(rule, check, write, place, doubt or decision.doubt)
-        elif reading.doubt:
-            tally.skipped[describe_missing(reading.doubt[0])] += 1
+        elif lacking := reading.doubt[0] if reading.doubt else reading.partial:
+            tally.skipped[describe_missing(lacking)] += 1
         else:
             tally.accepted += 1
             tally.actions.update(self._decision.actions)
+            tally.stalest = max(tally.stalest, (self._decision.lag_s, place))
 
     def _reconsider(self, rule: Rule, write: Write) -> str | None:
         if self._settings.lag_s is not None:
@@ -138,6 +152,11 @@ class Writers(Controllers):
                 score.skip(LOST_WRITES, tally.accepted + len(tally.suspects))
                 continue
             score.accept(tally.actions.elements(), tally.accepted)
+            lag_s, place = tally.stalest
+            if lag_s > self.lag_s:
+                score.warnings.append(
+                    (place, f"{name} allows this write only from a cache that is {lag_s:,.0f} s old; {SET_LAG}")
+                )
             for lack, count in tally.skipped.items():
                 score.skip(lack, count)
             for caveat, count in tally.caveats.items():
