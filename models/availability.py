@@ -11,6 +11,7 @@ surge.py.
 from __future__ import annotations
 
 from kubeproof.models.control_plane import NO_FENCING, ONE_WRITER
+from kubeproof.models.hypotheses import CONTROLLER_STATUS, OWN_PODS, OWN_SETS, ROLLING
 from kubeproof.models.logic import ANY, Action, Element, Formula, Hypothesis, Release, Specification, View, exists, forall
 from kubeproof.models.logic.specification import Script, Steps
 
@@ -39,17 +40,29 @@ availability = Specification(
             " overlooks the pods that another has yet to delete, as in `reductions_are_not_counted` (rolling.go,"
             " cleanupUnhealthyReplicas). Otherwise it acts as specified.",
         ),
-        unmet=(NO_FENCING,),
+        unmet=(NO_FENCING, "With minReadySeconds, a ReplicaSet can delete an available pod and keep one that is only ready."),
     ),
+    hypotheses=(ROLLING, OWN_SETS, OWN_PODS, CONTROLLER_STATUS),
 )
 
 STATUS = Hypothesis(
     "observed_availability",
     "the Deployment observes which pods are available; a failure that it has not observed yet counts as a later one",
 )
-ROLLS = Hypothesis("steady_rollout", "replicas and the limits do not change, and a ReplicaSet deletes its unavailable pods first")
+ROLLS = Hypothesis("steady_rollout", "`replicas`, the limits and minReadySeconds do not change")
+REDUCTIONS = Hypothesis(
+    "reductions_counted", "the Deployment counts the available pods that its reduced ReplicaSets have yet to delete", unmet=True
+)
+UNAVAILABLE_FIRST = Hypothesis(
+    "unavailable_pods_go_first",
+    "a ReplicaSet deletes its unavailable pods first; with minReadySeconds it may keep a pod that is only ready instead of an"
+    " available one, because of its node or its pod-deletion-cost",
+    unmet=True,
+)
 
-needed = availability.relation("needed", Replica, rigid=True, says="there are replicas - maxUnavailable of them")
+needed = availability.relation(
+    "needed", Replica, rigid=True, says="there are replicas - maxUnavailable of them, or one less if both limits round to 0"
+)
 available = availability.relation("available", Pod)
 pending = availability.relation("pending", Reduction, says="the ReplicaSet has not deleted the pod yet")
 excused = availability.relation("excused", Pod, ghost=True, says="it has failed by itself since the latest reduction")
@@ -108,9 +121,10 @@ def reductions_are_covered(p: Pod, x: Reduction) -> Formula:
     return covered & (pending(x) >> rolling()) & ~(available(p) & excused(p))
 
 
-@availability.invariant(source="Deployment, maxUnavailable", assumes=(ONE_WRITER, STATUS, ROLLS))
+@availability.invariant(source="Deployment, maxUnavailable", assumes=(ONE_WRITER, STATUS, ROLLS, REDUCTIONS, UNAVAILABLE_FIRST))
 def enough_are_available() -> Formula:
-    """Once the update takes available pods, replicas - maxUnavailable remain, less those that fail after its latest reduction."""
+    """Once the update takes available pods, replicas - maxUnavailable remain, less those that fail after its latest reduction.
+    If maxSurge and maxUnavailable both round to 0, the latter counts as 1."""
     return rolling() >> (n_needed() <= n_available() + n_excused())
 
 

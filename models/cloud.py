@@ -11,7 +11,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from kubeproof.models.control_plane import NO_FENCING, ONE_WRITER
+from kubeproof.models.control_plane import KNOWN_OUTCOMES, NO_FENCING, ONE_WRITER
 from kubeproof.models.logic import ANY, Action, Element, Formula, Hypothesis, Release, Specification, View, exists, forall
 from kubeproof.models.logic.specification import Script, Steps
 
@@ -69,6 +69,18 @@ FINALIZERS = Hypothesis(
     "when the controller requests a load balancer, the finalizer that it has cached has not been removed since",
     unmet=True,
     guards=("cloud.request_balancer.removal_is_observed",),
+)
+TIMELY = Hypothesis(
+    "timely_cloud_calls",
+    "only calls for which a worker still waits change a load balancer",
+    unmet=True,
+    guards=("load_balancers.complete_ensure.is_awaited",),
+)
+FINALIZER_STAYS = Hypothesis("cleanup_finalizer_stays", "no user removes the controller's finalizer from a Service")
+BY_UID = Hypothesis("node_deletions_by_uid", "the deletion of a node names its UID", unmet=True)
+PROVIDER_IDS = Hypothesis("true_provider_ids", "a node's providerID, or else its name, is that of its instance")
+ALLOCATED = Hypothesis(
+    "allocated_ranges", "only the controller sets podCIDRs, and always with the same --cluster-cidr and size of the mask"
 )
 RANGES = Hypothesis(
     "ranges_observed",
@@ -341,20 +353,22 @@ def ranges_may_not_overlap(n: Node, m: Node, r: Range) -> Formula:
 @cloud.corollary(
     using=["finalizer_precedes_balancer"],
     source="KEP-980, finalizer for load balancers; kubernetes#78124",
-    assumes=(ONE_WRITER, FINALIZERS),
+    assumes=(ONE_WRITER, FINALIZERS, TIMELY, FINALIZER_STAYS),
 )
 def balancer_has_service(s: Service) -> Formula:
     """A load balancer belongs to a Service that exists, be it one that is being deleted."""
     return balancer(s) >> present(s)
 
 
-@cloud.invariant(source="cloud-provider node_lifecycle_controller.go; kubernetes#81636", assumes=(CLOUD,))
+@cloud.invariant(source="cloud-provider node_lifecycle_controller.go; kubernetes#81636", assumes=(CLOUD, BY_UID, PROVIDER_IDS))
 def removed_node_has_no_instance(n: Node) -> Formula:
     """A cloud controller deletes a node only if its instance is deleted."""
     return removed(n) >> gone(instance(n))
 
 
-@cloud.corollary(using=["ranges_may_not_overlap"], source="kubernetes#127792", assumes=(ONE_WRITER, RANGES))
+@cloud.corollary(
+    using=["ranges_may_not_overlap"], source="kubernetes#127792", assumes=(ONE_WRITER, RANGES, KNOWN_OUTCOMES, ALLOCATED)
+)
 def ranges_do_not_overlap(n: Node, m: Node, r: Range) -> Formula:
     """No two nodes have the same pod range."""
     return (registered(n) & registered(m) & has_range(n, r) & has_range(m, r)) >> (n == m)

@@ -10,8 +10,8 @@ from __future__ import annotations
 
 from typing import Any
 
-from kubeproof.models.hypotheses import ATOMIC_WRITES
-from kubeproof.models.logic import ANY, Action, Element, Formula, Release, Specification, View, exists, forall
+from kubeproof.models.hypotheses import ATOMIC_WRITES, FINAL_PHASES, FIXED_RESOURCES
+from kubeproof.models.logic import ANY, Action, Element, Formula, Hypothesis, Release, Specification, View, exists, forall
 from kubeproof.models.logic.specification import Script, Steps
 
 
@@ -35,6 +35,12 @@ class Scheduler(Element):
     """A scheduler. All are active at the same time."""
 
 
+VERSIONED = Hypothesis(
+    "versioned_bindings",
+    "each pod gets its node by a binding that names the version of the node's load, and not by a nodeName; Kubernetes has none",
+    unmet=True,
+)
+
 conditional_binding = Specification(
     "conditional_binding",
     "If bindings name the version of the node's load, any number of schedulers keep to its capacity.",
@@ -49,7 +55,7 @@ conditional_binding = Specification(
             "It is a proposal. A binding of Kubernetes names no version of its node, so two schedulers can overcommit a node.",
         ),
     ),
-    hypotheses=(ATOMIC_WRITES,),
+    hypotheses=(ATOMIC_WRITES, VERSIONED, FIXED_RESOURCES, FINAL_PHASES),
 )
 
 node = conditional_binding.function("node", Share, to=Node, rigid=True)

@@ -20,7 +20,15 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
-from kubeproof.models.hypotheses import ATOMIC_WRITES, FENCING_TOKENS
+from kubeproof.models.hypotheses import (
+    ATOMIC_WRITES,
+    DEFAULT_FILTERS,
+    FENCING_TOKENS,
+    FINAL_PHASES,
+    FIXED_RESOURCES,
+    OWN_PODS,
+    SCHEDULED_PODS,
+)
 from kubeproof.models.logic import ANY, Action, Element, Formula, Hypothesis, Release, Specification, View, exists, forall
 from kubeproof.models.logic.specification import Script, Steps
 
@@ -468,13 +476,15 @@ def no_write_of_a_former_leader(v: Version, after: After) -> Formula:
     return is_applied(v, after) >> ~replaced(sender(v))
 
 
-@control_plane.invariant(source="ReplicaSet; KEP-5647; kubernetes#129795")
+@control_plane.invariant(source="ReplicaSet; KEP-5647; kubernetes#129795", assumes=(OWN_PODS, FINAL_PHASES))
 def no_surplus_pods(o: ReplicaSet) -> Formula:
     """A ReplicaSet has at most as many pods as replicas, unless these were reduced since it has last created one."""
     return lowered(o) | exists(Assignment, lambda m: at_most_replicas(o, may_exist, m))
 
 
-@control_plane.invariant(source="NodeResourcesFit; kubernetes#60469")
+@control_plane.invariant(
+    source="NodeResourcesFit; kubernetes#60469", assumes=(SCHEDULED_PODS, DEFAULT_FILTERS, FIXED_RESOURCES, FINAL_PHASES)
+)
 def capacity_is_kept() -> Formula:
     """The requests of all pods that are bound to a node, or may be, fit on it."""
     return exists(Assignment, lambda m: fit(may_take, m))

@@ -14,7 +14,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-from kubeproof.models.hypotheses import ATOMIC_WRITES
+from kubeproof.models.hypotheses import ATOMIC_WRITES, ORDERLY_RELEASE, UNIQUE_IDENTITIES
 from kubeproof.models.logic import (
     ANY,
     TRUE,
@@ -41,12 +41,17 @@ class Candidate(Element, ordered=True):
     """A process. The least is the best: it has the oldest emulated version, then binary, then LeaseCandidate."""
 
 
+GRANTS_ONLY = Hypothesis(
+    "coordinated_lease",
+    "only the controller and the candidates write the Lease, and all have the strategy OldestEmulationVersion",
+)
+
 coordinated_election = Specification(
     "coordinated_election",
     "At most one candidate acts as leader if clocks agree, and one does in the end if an expired Lease is granted anew.",
     (Candidate, Real),
     universes=({"candidate": 2}, {"candidate": 3}),
-    hypotheses=(ATOMIC_WRITES,),
+    hypotheses=(ATOMIC_WRITES, UNIQUE_IDENTITIES, GRANTS_ONLY),
     release=Release(
         "Kubernetes",
         differs=("A leader releases only its own Lease, and stops its work first; client-go does neither.",),
@@ -256,7 +261,7 @@ def lease_outlasts_work(n: Candidate) -> Formula:
 # ---- promised properties
 
 
-@spec.corollary(using=["state_is_consistent", "lease_outlasts_work"], source=KEP, assumes=(CLOCKS, TIMING))
+@spec.corollary(using=["state_is_consistent", "lease_outlasts_work"], source=KEP, assumes=(CLOCKS, TIMING, ORDERLY_RELEASE))
 def one_leader(n: Candidate, k: Candidate) -> Formula:
     """At most one candidate acts as leader, with or without the fix."""
     return (leads(n) & leads(k)) >> (n == k)

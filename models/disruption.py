@@ -13,6 +13,7 @@ it builds on the stored `disruptedPods`.
 from __future__ import annotations
 
 from kubeproof.models.control_plane import NO_FENCING, ONE_WRITER
+from kubeproof.models.hypotheses import CONTROLLER_STATUS
 from kubeproof.models.logic import ANY, Action, Element, Formula, Hypothesis, Release, Specification, View, exists, forall
 from kubeproof.models.logic.specification import Script, Steps
 
@@ -59,6 +60,17 @@ PROMPT_DELETIONS = Hypothesis(
     unmet=True,
     guards=("disruption.allow.is_not_disrupted",),
 )
+FIXED_BUDGET = Hypothesis(
+    "fixed_budget",
+    "the budget stays, and always needs as many pods: its spec does not change, nor the replicas of the workloads from which it"
+    " computes maxUnavailable or a percentage",
+)
+FIXED_SELECTION = Hypothesis(
+    "pods_stay_selected", "no pod loses a label that the budget selects; the controller does not notice that at once"
+)
+READY_RUN = Hypothesis(
+    "ready_pods_run", "a pod that is ready has the phase Running; the eviction of a pending or ended one ignores the budget"
+)
 
 needed = disruption.relation("needed", Place, rigid=True, says="there are desiredHealthy of them")
 allowance = disruption.relation("allowance", Place, says="there are disruptionsAllowed of them")
@@ -99,7 +111,7 @@ def become_healthy(do: Action, p: Pod) -> None:
 
 @disruption.action
 def fail(do: Action, p: Pod) -> None:
-    """A pod fails, or is deleted without an eviction."""
+    """A pod fails, or is deleted without an eviction: by a user, a workload, a preemption or a taint."""
     do.remove(healthy, p)
     do.remove(keeps, p, ANY)
     do.set(excused, lambda x: excused(x) | keeps(p, x))
@@ -195,10 +207,13 @@ def pods_count_once(p: Pod, x: Place, y: Place) -> Formula:
     return (keeps(p, x) & keeps(p, y)) >> (x == y)
 
 
-@disruption.invariant(source="PodDisruptionBudget; Eviction API", assumes=(STATUS, PROMPT_DELETIONS, ONE_WRITER))
+@disruption.invariant(
+    source="PodDisruptionBudget; Eviction API",
+    assumes=(STATUS, PROMPT_DELETIONS, ONE_WRITER, FIXED_BUDGET, FIXED_SELECTION, READY_RUN, CONTROLLER_STATUS),
+)
 def budget_is_kept(x: Place) -> Formula:
     """Once a disruption was allowed, each needed pod and each allowed disruption has a healthy pod, but for those that have
-    failed by themselves."""
+    failed by themselves, or were deleted without an eviction."""
     return counts(x) >> exists(Pod, lambda p: healthy(p) & keeps(p, x))
 
 

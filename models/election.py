@@ -24,7 +24,7 @@ from dataclasses import replace
 from fractions import Fraction
 from typing import Any
 
-from kubeproof.models.hypotheses import FENCING_TOKENS
+from kubeproof.models.hypotheses import FENCING_TOKENS, ORDERLY_RELEASE, UNIQUE_IDENTITIES
 from kubeproof.models.logic import (
     ANY,
     TRUE,
@@ -80,6 +80,7 @@ election = Specification(
         ),
         unmet=("The default durations of the control plane do not satisfy the timing if a response takes 3 seconds.",),
     ),
+    hypotheses=(UNIQUE_IDENTITIES,),
 )
 
 CLIENT_GO = "client-go leaderelection.go"
@@ -573,26 +574,26 @@ def work_is_bounded(n: Candidate) -> Formula:
 # ---- promised properties
 
 
-@election.invariant(source=CLIENT_GO, assumes=(TIMING, CLOCKS, ANSWERS))
+@election.invariant(source=CLIENT_GO, assumes=(TIMING, CLOCKS, ANSWERS, ORDERLY_RELEASE))
 def guarded_leader_holds(n: Candidate) -> Formula:
     """A candidate that acts as leader is the holder of the Lease, unless it was paused."""
     return (guarded(n) & ~was_paused(n)) >> holder(lease_version(), n)
 
 
-@election.invariant(source="client-go#728, KEP-5366")
+@election.invariant(source="client-go#728, KEP-5366", assumes=(ORDERLY_RELEASE,))
 def who_works_has_not_released(n: Candidate, r: Request) -> Formula:
     """While the guarded work of a candidate runs, none of its releases can be applied."""
     return (working(n) & sent(r) & empties(r) & (sender(r) == n)) >> (over(r) < lease_version())
 
 
-@election.invariant(source="the purpose of client-go leaderelection.go", assumes=(TIMING, CLOCKS, ANSWERS))
+@election.invariant(source="the purpose of client-go leaderelection.go", assumes=(TIMING, CLOCKS, ANSWERS, ORDERLY_RELEASE))
 def one_guarded_leader(n: Candidate, k: Candidate) -> Formula:
     """At most one candidate acts as leader, not counting those that were paused."""
     lead = guarded(n) & guarded(k) & ~was_paused(n) & ~was_paused(k)
     return lead >> (n == k)
 
 
-@election.invariant(source="client-go leaderelection.go, release")
+@election.invariant(source="client-go leaderelection.go, release", assumes=(ORDERLY_RELEASE,))
 def release_only_own(v: Version, n: Candidate) -> Formula:
     """Only the holder of the Lease releases it."""
     return emptied(v, n) >> holder(v, n)
@@ -608,7 +609,7 @@ def writes_are_of_holders(n: Candidate, v: Version) -> Formula:
     return write_of(n, v) >> holder(v, n)
 
 
-@election.invariant(source="Kleppmann, How to do distributed locking, 2016")
+@election.invariant(source="Kleppmann, How to do distributed locking, 2016", assumes=(FENCING_TOKENS,))
 def token_of_one_leader(v: Version, n: Candidate, k: Candidate) -> Formula:
     """Writes with the same fencing token come from the same candidate."""
     return (wrote(n, v) >> holder(v, n)) & ((wrote(n, v) & wrote(k, v)) >> (n == k))

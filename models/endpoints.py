@@ -15,7 +15,7 @@ from collections.abc import Callable
 from typing import Any
 
 from kubeproof.models.control_plane import NO_FENCING, ONE_WRITER
-from kubeproof.models.hypotheses import ATOMIC_WRITES, LISTS
+from kubeproof.models.hypotheses import ATOMIC_WRITES, FINAL_PHASES, LISTS
 from kubeproof.models.logic import (
     ENABLED,
     Action,
@@ -65,7 +65,6 @@ NODES = Hypothesis(
     "the controller has cached the node of each selected pod; it omits other pods, except with publishNotReadyAddresses",
     unmet=True,
 )
-FINAL_PHASES = Hypothesis("final_phases", "no client takes a pod out of the phase Succeeded or Failed, as no kubelet does")
 RETRIES = Hypothesis(
     "sync_succeeds", "a sync succeeds within 15 retries, after which the controller drops the Service", unmet=True
 )

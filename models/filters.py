@@ -7,6 +7,7 @@ filter for resources.
 
 from __future__ import annotations
 
+from kubeproof.models.hypotheses import DEFAULT_FILTERS, FINAL_PHASES, FIXED_LABELS, NAMESPACES_CACHED, SCHEDULED_PODS
 from kubeproof.models.logic import ANY, Action, Element, Formula, Hypothesis, Release, Specification, View, exists, forall
 from kubeproof.models.logic.specification import Script, Steps
 
@@ -46,6 +47,7 @@ filters = Specification(
             "If two pods of a node have the same host port, it counts as free when one of them is deleted.",
         ),
     ),
+    hypotheses=(SCHEDULED_PODS, DEFAULT_FILTERS),
 )
 
 COUNTED = Hypothesis(
@@ -58,7 +60,9 @@ COUNTED = Hypothesis(
 selects = filters.relation("selects", Pod, Node, rigid=True, says="by its node selector and its required node affinity")
 tainted = filters.relation("tainted", Node, Taint, rigid=True)
 tolerates = filters.relation("tolerates", Pod, Taint, rigid=True)
-same_port = filters.relation("same_port", Pod, Pod, rigid=True, says="they want the same host port")
+same_port = filters.relation(
+    "same_port", Pod, Pod, rigid=True, says="their containers or sidecars want the same host port, protocol and address"
+)
 repels = filters.relation("repels", Pod, Pod, Key, rigid=True, says="the first pod's anti-affinity has a term for the second")
 near = filters.relation("near", Node, Node, Key, rigid=True, says="the nodes have the same value of the key")
 same_machine = filters.relation(
@@ -128,19 +132,24 @@ def counted_are_apart(p: Pod, q: Pod, n: Node, m: Node, k: Key) -> Formula:
 
 @filters.corollary(using=("bound_are_counted", "counted_are_accepted"), source="NodeAffinity, TaintToleration, NodeUnschedulable")
 def nodes_are_acceptable(p: Pod, n: Node, t: Taint) -> Formula:
-    """A pod is on a node that it selects and whose taints it tolerates, as the scheduler has observed them."""
+    """A pod is on a node that it selects and whose taints NoSchedule and NoExecute it tolerates, as the scheduler has observed
+    them before the binding."""
     return bound(p, n) >> (selects(p, n) & (tainted(n, t) >> tolerates(p, t)))
 
 
-@filters.corollary(using=("bound_are_counted", "counted_are_apart"), source="NodePorts", assumes=(COUNTED,))
+@filters.corollary(using=("bound_are_counted", "counted_are_apart"), source="NodePorts", assumes=(COUNTED, FINAL_PHASES))
 def ports_are_exclusive(p: Pod, q: Pod, n: Node, m: Node) -> Formula:
-    """No two pods of a node have the same host port."""
+    """No two pods of a node have the same host port for the same protocol and address. Plain init containers do not count."""
     return (bound(p, n) & bound(q, m) & same_machine(n, m) & (p != q)) >> ~same_port(p, q)
 
 
-@filters.corollary(using=("bound_are_counted", "counted_are_apart"), source="InterPodAffinity", assumes=(COUNTED,))
+@filters.corollary(
+    using=("bound_are_counted", "counted_are_apart"),
+    source="InterPodAffinity",
+    assumes=(COUNTED, FINAL_PHASES, FIXED_LABELS, NAMESPACES_CACHED),
+)
 def domains_are_exclusive(p: Pod, q: Pod, n: Node, m: Node, k: Key) -> Formula:
-    """No pod is in the topology domain of one that its anti-affinity names, whichever came first."""
+    """No pod is in the topology domain of one that its required anti-affinity names, whichever came first."""
     return (bound(p, n) & bound(q, m) & (p != q) & near(n, m, k)) >> ~repels(p, q, k)
 
 

@@ -24,3 +24,52 @@ FENCING_TOKENS = Hypothesis(
 LISTS = Hypothesis(
     "consistent_lists", "the informer never goes back: its lists are consistent", unmet=True, like=("api.view_never_goes_back",)
 )
+CURRENT_CACHES = Hypothesis("caches_become_current", "in the end the controller's caches have the stored objects")
+
+# ---- workloads
+
+OWN_PODS = Hypothesis(
+    "own_pods",
+    "a workload has only the pods that its controller has created: it adopts none, and no other client changes the labels,"
+    " ownerReferences or finalizers that the controller has set",
+)
+OWN_SETS = Hypothesis(
+    "own_replica_sets", "only the Deployment creates, scales and relabels its ReplicaSets: it adopts none, and no user does that"
+)
+OWN_SIZES = Hypothesis(
+    "own_sizes_observed",
+    "the Deployment controller has observed the sizes that it has written, before it adds them up",
+    unmet=True,
+)
+ROLLING = Hypothesis("rolling_strategy", "the Deployment's strategy is RollingUpdate; Recreate removes all old pods first")
+CONTROLLER_STATUS = Hypothesis("status_of_controller", "no user writes the status that a controller maintains")
+FINAL_PHASES = Hypothesis("final_phases", "no client takes a pod out of the phase Succeeded or Failed, as no kubelet does")
+WORKLOAD_STAYS = Hypothesis("workload_stays", "neither the workload nor its namespace is being deleted")
+
+# ---- scheduling
+
+SCHEDULED_PODS = Hypothesis(
+    "scheduled_pods",
+    "this scheduler places all pods: none is created with a nodeName, is a static pod, or is bound by a user or by a scheduler"
+    " of another schedulerName",
+)
+DEFAULT_FILTERS = Hypothesis("default_filters", "the scheduler's profiles disable no filter, and ignore no resource")
+FIXED_RESOURCES = Hypothesis(
+    "fixed_resources",
+    "no pod is resized in place, and no node with pods loses allocatable resources or is replaced by a smaller one",
+)
+FIXED_LABELS = Hypothesis(
+    "fixed_labels", "pods and namespaces keep their labels, and each node has the topology keys of all terms, with fixed values"
+)
+NAMESPACES_CACHED = Hypothesis(
+    "namespaces_cached",
+    "the scheduler has cached each namespace that a namespaceSelector selects; it takes others for having no labels",
+    unmet=True,
+)
+
+# ---- elections
+
+ORDERLY_RELEASE = Hypothesis(
+    "orderly_release", "a candidate releases only a Lease that it holds, and only after its work has returned", unmet=True
+)
+UNIQUE_IDENTITIES = Hypothesis("unique_identities", "no two processes have the same holderIdentity")

@@ -12,6 +12,7 @@ its resourceVersion, so `count` and `finish` build on the stored status.
 from __future__ import annotations
 
 from kubeproof.models.control_plane import NO_FENCING, ONE_WRITER
+from kubeproof.models.hypotheses import CONTROLLER_STATUS, FINAL_PHASES, OWN_PODS
 from kubeproof.models.logic import Action, Element, Formula, Hypothesis, Release, Specification, View, exists, forall
 from kubeproof.models.logic.specification import Script, Steps
 
@@ -27,6 +28,12 @@ class Task(Element):
 class Lane(Element):
     """One unit of the parallelism."""
 
+
+BUILT_IN = Hypothesis("built_in_job_controller", "the Job has no managedBy that names another controller")
+FIXED_COUNTS = Hypothesis(
+    "fixed_job_counts", "the Job has `completions`, unlike a work queue, and neither they nor its `parallelism` change"
+)
+NOT_INDEXED = Hypothesis("no_indexes", "the Job's completionMode is NonIndexed; an Indexed one counts indexes, and not pods")
 
 job = Specification(
     "job",
@@ -44,6 +51,7 @@ job = Specification(
             "A pod that is being deleted can still succeed. Here it counts as failed.",
         ),
     ),
+    hypotheses=(BUILT_IN, FIXED_COUNTS, NOT_INDEXED, OWN_PODS, CONTROLLER_STATUS, FINAL_PHASES),
 )
 
 OWN_WRITES = Hypothesis(
@@ -58,6 +66,20 @@ OWN_STATUS = Hypothesis(
     "once the controller observes that a successful pod has lost its finalizer, it has observed the status that includes the pod",
     unmet=True,
     guards=("job.create.status_is_observed",),
+)
+NO_SUCCESS_POLICY = Hypothesis(
+    "no_success_policy", "the Job has no successPolicy, by which it is complete after fewer successes than `completions`"
+)
+UNINTERRUPTED = Hypothesis(
+    "uninterrupted_job",
+    "the Job is not suspended or deleted, and does not fail by its backoffLimit, activeDeadlineSeconds or podFailurePolicy;"
+    " then the controller stops counting the pods that are active",
+)
+DELETED_FAIL = Hypothesis(
+    "deleted_pods_fail",
+    "no pod succeeds after its deletion has started; unless the podReplacementPolicy is Failed, it counts as failed and is"
+    " replaced",
+    unmet=True,
 )
 
 created = job.relation("created", Pod)
@@ -209,12 +231,14 @@ def only_created_pods_work(p: Pod, t: Task, x: Lane) -> Formula:
 
 @job.invariant(source="Job, parallelism", assumes=(ONE_WRITER, OWN_WRITES), layer=1, using=("only_created_pods_work",))
 def parallelism_is_kept(p: Pod, q: Pod, x: Lane) -> Formula:
-    """At most `parallelism` pods are active: each has a lane for itself."""
+    """At most `parallelism` pods are active: each has a lane for itself. Terminating pods do not count."""
     alone = (active(q) & runs_in(p, x) & runs_in(q, x)) >> (p == q)
     return active(p) >> (exists(Lane, lambda y: runs_in(p, y)) & alone)
 
 
-@job.invariant(source="KEP-2307, Job tracking without lingering pods", assumes=(ONE_WRITER, OWN_WRITES))
+@job.invariant(
+    source="KEP-2307, Job tracking without lingering pods", assumes=(ONE_WRITER, OWN_WRITES, UNINTERRUPTED, DELETED_FAIL)
+)
 def successes_count_once(p: Pod) -> Formula:
     """No success is lost, and none is counted twice."""
     return (succeeded(p) >> is_known_success(p)) & ~twice(p)
@@ -222,7 +246,7 @@ def successes_count_once(p: Pod) -> Formula:
 
 @job.invariant(
     source="Job, completions",
-    assumes=(ONE_WRITER, OWN_WRITES, OWN_STATUS),
+    assumes=(ONE_WRITER, OWN_WRITES, OWN_STATUS, UNINTERRUPTED, DELETED_FAIL),
     layer=1,
     using=("only_created_pods_work", "successes_count_once"),
 )
@@ -232,9 +256,9 @@ def completions_not_exceeded(p: Pod, q: Pod, t: Task) -> Formula:
     return (active(p) | succeeded(p)) >> (exists(Task, lambda u: works_on(p, u)) & alone)
 
 
-@job.invariant(source="Job, the condition Complete", assumes=(ONE_WRITER,))
+@job.invariant(source="Job, the condition Complete", assumes=(ONE_WRITER, OWN_WRITES, NO_SUCCESS_POLICY))
 def complete_jobs_are_done(t: Task) -> Formula:
-    """A complete Job has had as many successes as completions."""
+    """A complete Job without a successPolicy has had as many successes as completions."""
     return complete() >> exists(Pod, lambda p: succeeded(p) & works_on(p, t))
 
 

@@ -49,8 +49,22 @@ kubelets = Specification(
 )
 
 FORCE = Hypothesis(
-    "no_forced_deletion", "no pod is deleted with a grace period of 0 before its containers have stopped", unmet=True
+    "no_forced_deletion",
+    "no pod is deleted with a grace period of 0, its own or that of the request, before its containers have stopped",
+    unmet=True,
 )
+PHASES = Hypothesis(
+    "phases_of_kubelets",
+    "a pod gets the phase Succeeded or Failed only when its containers have stopped; its deletion then waits for no kubelet",
+    unmet=True,
+)
+CURRENT_LISTS = Hypothesis(
+    "kubelet_lists_are_current",
+    "a kubelet's list has no pod that is removed",
+    unmet=True,
+    guards=("kubelets.observe.exists",),
+)
+NODE_NAMES = Hypothesis("unique_node_names", "no two machines run a kubelet under the same node name")
 
 # ---- the store
 
@@ -192,7 +206,7 @@ def removed_never_run(k: Kubelet, p: Pod) -> Formula:
 @kubelets.corollary(
     using=["store_is_consistent", "names_are_unique", "stopped_do_not_run", "removed_never_run"],
     source="StatefulSet, at most one pod with a given identity; kubernetes#59848",
-    assumes=(FORCE,),
+    assumes=(FORCE, PHASES, CURRENT_LISTS, NODE_NAMES),
 )
 def one_running_pod_per_identity(k: Kubelet, j: Kubelet, p: Pod, q: Pod) -> Formula:
     """At most one pod of an identity runs, on one node."""

@@ -10,7 +10,7 @@ finalizer, by which a deleted Service stays until it is synced, is in cloud.py.
 
 from __future__ import annotations
 
-from kubeproof.models.cloud import FINALIZERS
+from kubeproof.models.cloud import FINALIZERS, TIMELY
 from kubeproof.models.control_plane import NO_FENCING, ONE_WRITER
 from kubeproof.models.hypotheses import ATOMIC_WRITES
 from kubeproof.models.logic import (
@@ -64,12 +64,6 @@ SERIALIZED = Hypothesis(
     "the cloud applies the calls for one Service in the order in which the workers have read their nodes",
     unmet=True,
     guards=("load_balancers.update_backends.no_call_in_flight",),
-)
-TIMELY = Hypothesis(
-    "timely_cloud_calls",
-    "only calls for which a worker still waits change a load balancer",
-    unmet=True,
-    guards=("load_balancers.complete_ensure.is_awaited",),
 )
 PROVIDED = Hypothesis("balancers_provided", "the provider implements load balancers, and never responds ImplementedElsewhere")
 HANDLED = Hypothesis(

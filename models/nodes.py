@@ -1,9 +1,12 @@
-"""Node lifecycle: a node that renews its Lease in time is not evicted.
+"""Node lifecycle: a node that renews its Lease in time is not declared unreachable.
 
 For any number of nodes and renewals, and any durations. The controller measures on its own clock how long it has seen no
-renewal, and evicts a node after the grace period. That is exact for the renewals that it has seen. What has really happened
-also depends on how late its watch shows a renewal, for which the property assumes a bound. The bound matters only at an
-eviction, so a controller can meet it by reading the Lease again.
+renewal, and declares a node unreachable after the grace period, which is `evict` here. That is exact for the renewals that it
+has seen. What has really happened also depends on how late its watch shows a renewal, for which the property assumes a bound.
+The bound matters only at that moment, so a controller can meet it by reading the Lease again.
+
+Taints follow from the condition Ready, whoever writes it (taint_eviction.py). So a node that reports that it is not ready loses
+its pods, however punctually it renews its Lease.
 
 That no two pods of one identity run, whatever happens to nodes, is in kubelets.py.
 """
@@ -41,9 +44,15 @@ class Passage(Element):
     """An interval of time."""
 
 
+LATER_RENEWALS = Hypothesis(
+    "later_renewals",
+    "each version of a node's Lease has a later renewTime than all before it; the controller ignores others, such as those of a"
+    " kubelet whose clock was set back",
+)
+
 nodes = Specification(
     "nodes",
-    "The node lifecycle controller evicts no node that renews its Lease in time, if its watch has a bounded delay.",
+    "The node lifecycle controller declares no node unreachable that renews its Lease in time, if its watch has a bounded delay.",
     (Node, Renewal, Passage, Real),
     universes=({"node": 1, "renewal": 1, "passage": 1}, {"node": 1, "renewal": 2, "passage": 2}),
     release=Release(
@@ -55,11 +64,12 @@ nodes = Specification(
             ),
         ),
     ),
+    hypotheses=(LATER_RENEWALS,),
 )
 
 DELAY = Hypothesis(
     "prompt_watches",
-    "when the controller evicts a node, it has observed the node's renewals of the grace period, apart from the last `delay`",
+    "when the controller declares a node unreachable, it has observed the renewals of the grace period, but for the last `delay`",
     unmet=True,
     guards=("nodes.evict.seen_in_time",),
 )
@@ -68,7 +78,7 @@ zero = number(0)
 
 # ---- configuration
 
-grace = nodes.constant("grace", Real, "node-monitor-grace-period")
+grace = nodes.constant("grace", Real, "node-monitor-grace-period, or node-startup-grace-period if that is shorter")
 delay = nodes.constant("delay", Real, "the maximal time from a renewal until the controller observes it")
 node = nodes.function("node", Renewal, to=Node, rigid=True)
 length = nodes.function("length", Passage, to=Real, rigid=True)
@@ -83,8 +93,8 @@ age = nodes.function("age", Renewal, to=Real, says="the time since the renewal w
 leads = nodes.relation("leads", says="a controller is leader")
 seen = nodes.relation("seen", Renewal, says="the controller has observed the renewal, or became leader after it")
 silence = nodes.function("silence", Node, to=Real, says="the time since the controller has observed a renewal, or became leader")
-evicted = nodes.relation("evicted", Node, says="the node is tainted with NoExecute")
-wronged = nodes.relation("wronged", Node, ghost=True, says="the node was evicted, although it had renewed its Lease in time")
+evicted = nodes.relation("evicted", Node, says="the controller has declared it unreachable: its condition Ready is Unknown")
+wronged = nodes.relation("wronged", Node, ghost=True, says="it was declared unreachable, although it had renewed in time")
 
 nodes.init("renewals", forall(Renewal, lambda r: ~stored(r) & ~seen(r)))
 nodes.init("nodes", ~leads() & forall(Node, lambda n: ~evicted(n) & ~wronged(n)))
@@ -137,7 +147,7 @@ def renewed_in_time(r: Renewal, n: Node) -> Formula:
 
 @nodes.action
 def evict(do: Action, n: Node) -> None:
-    """The controller has observed no renewal during the grace period, and evicts the pods of the node."""
+    """The controller has observed no renewal during the grace period, and declares the node unreachable."""
     do.require(leads(), "leads")
     do.require(grace <= silence(n), "grace_period")
     do.require(forall(Renewal, lambda r: renewed_in_time(r, n) >> seen(r)), "seen_in_time")
@@ -163,13 +173,14 @@ def silence_began_after_seen(r: Renewal) -> Formula:
 
 @nodes.step(source="KEP-589; node_lifecycle_controller.go", strength=Strength.VIEW_RELATIVE)
 def evicted_was_silent(r: Renewal, after: After) -> Formula:
-    """The controller evicts a node only if it has observed no renewal during the grace period."""
+    """The controller declares a node unreachable only if it has observed no renewal during the grace period."""
     return (~evicted(node(r)) & after(evicted(node(r))) & seen(r)) >> (grace <= age(r))
 
 
 @nodes.invariant(source="KEP-589; kubernetes#32510", assumes=(DELAY,))
 def no_healthy_node_is_evicted(n: Node) -> Formula:
-    """A node is evicted only if it has not renewed its Lease during the grace period, apart from the last `delay`."""
+    """A node is declared unreachable only if it has not renewed its Lease during the grace period, apart from the last `delay`.
+    One that reports that it is not ready gets the taint not-ready nevertheless."""
     return ~wronged(n)
 
 

@@ -4,8 +4,9 @@ For any number of objects, owners and clients. An object lists the UIDs of its o
 a controller, reads an object, decides, and writes on condition that the object has not changed meanwhile. `unchanged` says so
 without versions: reading sets it, and every write to the object takes it back.
 
-An owner can be deleted in two ways. In the background its objects follow, unless they have another owner. With the policy
-Orphan, first all its objects lose the reference, then the owner is removed.
+An owner can be deleted in three ways. In the background its objects follow, unless they have another owner. In the foreground
+they are collected likewise, but while it still exists; that it waits for them is best effort, and is not promised. With the
+policy Orphan, first all its objects lose the reference, then the owner is removed. A later DELETE can change the policy.
 
 A garbage collector may look at any object, but has to look only at those in its work queue. The removal of an owner, and the
 collector's start, put objects there.
@@ -16,6 +17,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
+from kubeproof.models.hypotheses import CURRENT_CACHES
 from kubeproof.models.logic import (
     ANY,
     ENABLED,
@@ -43,6 +45,12 @@ class Client(Element):
     """A garbage collector, or a controller that deletes objects that it controls. Any number of them may run."""
 
 
+TRUE_REFERENCES = Hypothesis(
+    "true_references",
+    "an ownerReference has the apiVersion, kind and name of the object with its UID, which is in the same namespace or in none;"
+    " otherwise the garbage collector takes an owner that exists for absent, or never finds out",
+)
+
 ownership = Specification(
     "ownership",
     "Nothing with a live owner is collected, and orphans survive.",
@@ -53,8 +61,14 @@ ownership = Specification(
         unmet=(
             "An owner is looked up shortly before a reference is written, so one that is orphaning meanwhile can get an object.",
             "A controller's deletion names no version, so it can remove an object that the controller has just lost.",
+            (
+                "The garbage collector orphans only the objects in its graph. One that it has not observed yet, or whose kind it"
+                " has not discovered yet, is collected after its owner (kubernetes#26120)."
+            ),
+            "After a conflict the garbage collector deletes without a version, and can hit an object that has just got an owner.",
         ),
     ),
+    hypotheses=(TRUE_REFERENCES,),
 )
 
 After = Callable[[Any], Any]
@@ -62,11 +76,31 @@ CHECK = Hypothesis(
     "atomic_adoption",
     "an owner is looked up by its UID when the reference is written; Kubernetes does so shortly before (canAdoptFunc)",
     unmet=True,
+    guards=("ownership.add_owner.owner_is_not_deleted", "ownership.adopt.owner_is_not_deleted"),
 )
 VERSION = Hypothesis(
     "versioned_deletions",
     "a controller's deletion names the version of the object; in Kubernetes only the garbage collector's does",
     unmet=True,
+)
+GRAPH = Hypothesis(
+    "dependents_observed",
+    "when the garbage collector removes the finalizer `orphan`, it has observed all objects that list the owner",
+    unmet=True,
+    guards=("ownership.finish_orphaning.no_references",),
+)
+FIRST_TRY = Hypothesis(
+    "versioned_collections",
+    "the garbage collector's deletion names a version, also when it is repeated after a conflict over other fields",
+    unmet=True,
+)
+NO_LATE_OWNER = Hypothesis(
+    "no_owner_after_deletion", "an object gets no new owner while a finalizer or a grace period delays its removal"
+)
+COLLECTABLE = Hypothesis(
+    "collectable_objects",
+    "the garbage collector watches the kinds of all objects and owners, which excludes Events and kinds that are no longer"
+    " served, and no other finalizer and no kubelet keeps a deleted object for ever",
 )
 
 # ---- the store
@@ -76,13 +110,14 @@ removed = ownership.relation("removed", Object)
 owner = ownership.relation("owner", Object, Object, says="the first object lists the second one as an owner")
 controls = ownership.relation("controls", Object, Object, says="the second object is the first one's controller")
 orphaning = ownership.relation("orphaning", Object, says="the object is being deleted with the policy Orphan")
+waiting = ownership.relation("waiting", Object, says="it has been deleted with the policy Foreground, and may still exist")
 
 # ---- clients
 
 read = ownership.relation("read", Client, Object, Object, says="the second object was an owner of the first one when it was read")
 read_control = ownership.relation("read_control", Client, Object, Object, says="... and its controller")
 unchanged = ownership.relation("unchanged", Client, Object, says="the object has the version that the client has read")
-absent = ownership.relation("absent", Client, Object, says="the API server has responded that there is no such object")
+absent = ownership.relation("absent", Client, Object, says="the API server has responded that it is removed or waiting")
 runs = ownership.relation("runs", Client, says="the client is a garbage collector that is running")
 event = ownership.relation("event", Client, Object, says="its watch has yet to deliver the removal of the object")
 queued = ownership.relation("queued", Client, Object, says="the object is in its work queue")
@@ -94,7 +129,7 @@ deleted_by = ownership.relation("deleted_by", Object, Object, ghost=True, says="
 
 # ---- initially
 
-ownership.init("objects", forall(Object, lambda o: ~created(o) & ~removed(o) & ~orphaning(o) & ~collected(o)))
+ownership.init("objects", forall(Object, lambda o: ~created(o) & ~removed(o) & ~orphaning(o) & ~waiting(o) & ~collected(o)))
 ownership.init("references", forall(Object, Object, lambda o, w: ~owner(o, w) & ~controls(o, w) & ~deleted_by(o, w)))
 ownership.init("clients", forall(Client, Object, lambda g, o: ~absent(g, o) & ~unchanged(g, o)))
 ownership.init("reads", forall(Client, Object, Object, lambda g, o, w: ~read(g, o, w)))
@@ -153,7 +188,7 @@ def remove(do: Action, o: Object) -> None:
 
 @ownership.action
 def delete(do: Action, o: Object) -> None:
-    """An object is deleted in the background: it is removed immediately."""
+    """An object is removed: after a deletion in the background, or at the end of one in the foreground."""
     remove(do, o)
 
 
@@ -162,6 +197,18 @@ def delete_orphaning(do: Action, w: Object) -> None:
     """An owner is deleted with the policy Orphan: it stays until its finalizer is removed."""
     do.require(created(w) & ~removed(w), "exists")
     do.add(orphaning, w)
+
+
+@ownership.action
+def delete_in_foreground(do: Action, w: Object) -> None:
+    """An owner is deleted with the policy Foreground: it stays while its objects are collected."""
+    do.add(waiting, w)
+
+
+@ownership.action
+def withdraw_orphaning(do: Action, w: Object) -> None:
+    """A user takes the finalizer `orphan` away, by a DELETE with another propagationPolicy or by an update."""
+    do.remove(orphaning, w)
 
 
 @ownership.action
@@ -191,8 +238,8 @@ def get(do: Action, g: Client, o: Object) -> None:
 
 @ownership.action
 def look_up(do: Action, g: Client, w: Object) -> None:
-    """The garbage collector looks up an owner at the API server, which has no object with this UID."""
-    do.require(removed(w), "not_found")
+    """The garbage collector looks up an owner at the API server, which has none with this UID, or one that is waiting."""
+    do.require(removed(w) | waiting(w), "not_found")
     do.add(absent, g, w)
 
 
@@ -285,7 +332,7 @@ def read_is_current(g: Client, o: Object, w: Object) -> Formula:
 @ownership.invariant
 def absent_are_removed(g: Client, w: Object) -> Formula:
     """An absent object never exists again, as its UID is not used again."""
-    return absent(g, w) >> removed(w)
+    return absent(g, w) >> (removed(w) | waiting(w))
 
 
 @ownership.invariant
@@ -296,21 +343,21 @@ def collected_are_removed(o: Object, w: Object) -> Formula:
 # ---- promised properties
 
 
-@ownership.invariant(source="Kubernetes, garbage collection; kubernetes#88097")
+@ownership.invariant(source="Kubernetes, garbage collection; kubernetes#88097", assumes=(FIRST_TRY, NO_LATE_OWNER))
 def no_live_owner(o: Object, w: Object) -> Formula:
-    """A collected object has no owner that exists."""
-    return (collected(o) & owner(o, w)) >> removed(w)
+    """A collected object has no owner that exists, apart from those that have been deleted in the foreground."""
+    return (collected(o) & owner(o, w)) >> (removed(w) | waiting(w))
 
 
-@ownership.step(source="Kubernetes, garbage collection")
+@ownership.step(source="Kubernetes, garbage collection", assumes=(FIRST_TRY,))
 def only_owned_are_collected(o: Object, after: After) -> Formula:
     """An object without owners is not collected."""
     return (~collected(o) & after(collected(o))) >> exists(Object, lambda w: owner(o, w))
 
 
-@ownership.invariant(source="Kubernetes, cascading deletion", assumes=(CHECK,))
+@ownership.invariant(source="Kubernetes, cascading deletion", assumes=(CHECK, GRAPH))
 def orphans_survive(o: Object, w: Object) -> Formula:
-    """No object lists an owner that was removed with the policy Orphan, so none is collected on its account."""
+    """No object lists an owner that was removed with Orphan as its last policy, so none is collected on its account."""
     return (owner(o, w) & orphaning(w)) >> ~removed(w)
 
 
@@ -351,6 +398,7 @@ def is_checked(g: Any, o: Any) -> Formula:
 ownership.in_use(Object, lambda o: created(o) | exists(Object, lambda w: owner(o, w)))
 live = Liveness(ownership)
 live.stop("create", "add_owner", "adopt", "release", "delete", "delete_orphaning", "delete_controlled", "crash")
+live.stop("delete_in_foreground", "withdraw_orphaning")
 live.fair("start", only=lambda: ~exists(Client, runs))
 live.fair("observe_removal", "g w", only=lambda g, w: event(g, w))
 live.fair("get", "g o", only=lambda g, o: is_due(g, o) & ~unchanged(g, o))
@@ -381,6 +429,7 @@ live.settles(
         "collect": lambda g, o, w: (g == me) & is_noticed(g, o, w) & is_checked(g, o),
     },
     source="Kubernetes, garbage collection; kubernetes#109748",
+    assumes=(COLLECTABLE, CURRENT_CACHES),
 )
 
 # ---- pictures
@@ -389,7 +438,7 @@ live.settles(
 @ownership.picture(Object)
 def draw(view: View, o: object) -> str:
     """`exists, controlled by o2`."""
-    marks = {"removed": removed, "collected": collected, "orphaning": orphaning}
+    marks = {"removed": removed, "collected": collected, "orphaning": orphaning, "waiting": waiting}
     state = [word for word, relation in marks.items() if view.holds(relation, o)] or ["exists"]
     owners = [f"{'controlled' if view.holds(controls, o, w) else 'owned'} by {w}" for w in view.those(owner, o)]
     return ", ".join([*state, *owners]) if view.holds(created, o) else ""
@@ -413,6 +462,20 @@ ownership.sometimes(
     "An owner is deleted with the policy Orphan, and another one adopts its object.",
     Script((*owned, "create", ("delete_orphaning", {"w": 1}), "release", "finish_orphaning", ("adopt", {"o": 0, "w": 2})), three),
     exists(Object, lambda o, w: controls(o, w) & ~removed(o)),
+)
+ownership.sometimes(
+    "collects_in_the_foreground",
+    "An owner is deleted in the foreground, and its object is collected while it exists.",
+    Script((*owned, ("delete_in_foreground", {"w": 1}), "get", "look_up", "collect"), two),
+    exists(Object, lambda o, w: collected(o) & owner(o, w) & ~removed(w)),
+)
+ownership.sometimes(
+    "second_deletion_wins",
+    "An owner is deleted with the policy Orphan and then in the background, and its object is collected.",
+    Script(
+        (*owned, ("delete_orphaning", {"w": 1}), "withdraw_orphaning", ("delete", {"o": 1}), "get", "look_up", "collect"), two
+    ),
+    exists(Object, collected),
 )
 ownership.admits(
     "collects_after_a_crash",
@@ -462,6 +525,13 @@ ownership.never(
     breaks="orphans_survive",
     without=["adopt.owner_is_not_deleted"],
     script=Script(("create", "create", ("delete_orphaning", {"w": 1}), "finish_orphaning", ("adopt", {"o": 0, "w": 1})), two),
+)
+ownership.never(
+    "kubernetes_26120",
+    "The garbage collector has not observed an object, and lets its owner be removed with the policy Orphan.",
+    breaks="orphans_survive",
+    without=["finish_orphaning.no_references"],
+    script=Script((*owned, ("delete_orphaning", {"w": 1}), "finish_orphaning"), two),
 )
 ownership.never(
     "adopted_twice",

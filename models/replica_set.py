@@ -13,14 +13,15 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
-from kubeproof.models.control_plane import NO_FENCING, ONE_WRITER
-from kubeproof.models.hypotheses import LISTS
+from kubeproof.models.control_plane import KNOWN_OUTCOMES, NO_FENCING, ONE_WRITER
+from kubeproof.models.hypotheses import FINAL_PHASES, LISTS, OWN_PODS, WORKLOAD_STAYS
 from kubeproof.models.logic import (
     ANY,
     ENABLED,
     Action,
     Element,
     Formula,
+    Hypothesis,
     Liveness,
     Release,
     Specification,
@@ -46,6 +47,14 @@ class Controller(Element):
     """A controller from its start to its end: after a crash it is another one."""
 
 
+LASTING = Hypothesis(
+    "expectations_last",
+    "an expectation expires only after the informer has passed its request; a release waits five minutes at most",
+    unmet=True,
+    guards=("replica_set.expire.has_passed",),
+)
+EXPIRY_QUEUES = Hypothesis("expiry_queues", "the expiry of an expectation queues the ReplicaSet", unmet=True)
+
 replica_set = Specification(
     "replica_set",
     "A ReplicaSet reaches and keeps its replicas, creates no surplus pods, and deletes only surplus ones.",
@@ -63,6 +72,7 @@ replica_set = Specification(
             "A failed creation has no effect. In a release, one that has timed out can still be applied, as a surplus pod.",
         ),
     ),
+    hypotheses=(OWN_PODS, FINAL_PHASES),
 )
 
 
@@ -413,13 +423,13 @@ def work_is_queued(c: Controller) -> Formula:
 # ---- promised properties
 
 
-@replica_set.step(source="ReplicaSet; kubernetes#41675, kubernetes#129795", assumes=(ONE_WRITER, LISTS))
+@replica_set.step(source="ReplicaSet; kubernetes#41675, kubernetes#129795", assumes=(ONE_WRITER, LISTS, LASTING, KNOWN_OUTCOMES))
 def no_surplus_pods(p: Pod, after: Callable[[Any], Any]) -> Formula:
     """The controller creates a pod only if fewer pods exist, or may yet be created, than its cached spec has replicas."""
     return (~creating(p) & after(creating(p))) >> (possible_pods() < cached_replicas())
 
 
-@replica_set.step(source="ReplicaSet", assumes=(ONE_WRITER, LISTS))
+@replica_set.step(source="ReplicaSet", assumes=(ONE_WRITER, LISTS, LASTING, KNOWN_OUTCOMES))
 def only_surplus_is_deleted(c: Controller, p: Pod, after: Callable[[Any], Any]) -> Formula:
     """The controller deletes a pod only if there are more than cached replicas. An evicted pod counts until it observes that."""
     return (leads(c) & ~deleting(p) & after(deleting(p))) >> (cached_replicas() < staying_pods(c))
@@ -480,7 +490,7 @@ live.settles(
         **dict.fromkeys(("expire", "apply_creation", "apply_deletion", "observe", "observe_removal"), ENABLED),
     },
     source="ReplicaSet",
-    assumes=(ONE_WRITER, LISTS),
+    assumes=(ONE_WRITER, LISTS, LASTING, KNOWN_OUTCOMES, EXPIRY_QUEUES, WORKLOAD_STAYS),
 )
 
 replica_set.needs_not("create.queued", "a controller acts only on a queued key, so that a lost wake-up shows")

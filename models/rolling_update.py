@@ -12,6 +12,7 @@ reduce its ReplicaSets is in availability.py.
 from __future__ import annotations
 
 from kubeproof.models.control_plane import NO_FENCING, ONE_WRITER
+from kubeproof.models.hypotheses import FINAL_PHASES, OWN_PODS, OWN_SETS, OWN_SIZES
 from kubeproof.models.logic import Action, Element, Formula, Hypothesis, Release, Specification, View, exists, forall
 from kubeproof.models.logic.specification import Script, Steps
 
@@ -27,6 +28,8 @@ class ReplicaSet(Element):
 class Place(Element):
     """The slot of one pod. There are `replicas + maxSurge` of them."""
 
+
+FIXED_LIMIT = Hypothesis("fixed_surge", "`replicas` and maxSurge do not change; the specification surge lets them")
 
 rolling_update = Specification(
     "rolling_update",
@@ -46,6 +49,7 @@ rolling_update = Specification(
         ),
         unmet=(NO_FENCING,),
     ),
+    hypotheses=(OWN_SETS, OWN_SIZES, FIXED_LIMIT),
 )
 
 SIZES = Hypothesis(
@@ -145,7 +149,7 @@ def sizes_within_surge(o: ReplicaSet, q: ReplicaSet, x: Place) -> Formula:
     return (given(o, x) & given(q, x)) >> (o == q)
 
 
-@rolling_update.invariant(source="Deployment, maxSurge", assumes=(ONE_WRITER, SIZES, WAITS))
+@rolling_update.invariant(source="Deployment, maxSurge", assumes=(ONE_WRITER, SIZES, WAITS, OWN_PODS, FINAL_PHASES))
 def pods_within_surge(p: Pod, q: Pod) -> Formula:
     """All ReplicaSets together have at most replicas + maxSurge pods."""
     return (present(p) & present(q) & (place(p) == place(q))) >> (p == q)

@@ -17,13 +17,23 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
-from kubeproof.models.control_plane import NO_FENCING, ONE_WRITER
+from kubeproof.models.control_plane import KNOWN_OUTCOMES, NO_FENCING, ONE_WRITER
+from kubeproof.models.hypotheses import (
+    DEFAULT_FILTERS,
+    FINAL_PHASES,
+    FIXED_LABELS,
+    FIXED_RESOURCES,
+    LISTS,
+    NAMESPACES_CACHED,
+    SCHEDULED_PODS,
+)
 from kubeproof.models.logic import (
     ANY,
     ENABLED,
     Action,
     Element,
     Formula,
+    Hypothesis,
     Liveness,
     Release,
     Specification,
@@ -59,6 +69,12 @@ class Scheduler(Element):
     """A scheduler from its start to its end: after a crash it is another one."""
 
 
+UNCONSTRAINED = Hypothesis(
+    "only_resources_and_anti_affinity",
+    "a pending pod has this schedulerName and no schedulingGates, no other filter keeps it from a node, such as that of taints,"
+    " volumes, devices or topology spread, and no node is reserved for a nominated pod",
+)
+
 scheduling = Specification(
     "scheduling",
     "A pod is bound once, and one scheduler at a time exceeds the capacity of no node.",
@@ -75,6 +91,8 @@ scheduling = Specification(
 )
 
 After = Callable[[Any], Any]
+COUNTS_ALL = (KNOWN_OUTCOMES, LISTS, SCHEDULED_PODS, DEFAULT_FILTERS, FINAL_PHASES)
+"""With one writer, the scheduler then counts and compares all pods that a node may have."""
 
 # ---- configuration
 
@@ -285,7 +303,7 @@ def observe_unbound(do: Action, s: Scheduler, p: Pod) -> None:
 
 @scheduling.action
 def delete(do: Action, p: Pod) -> None:
-    """A pod is deleted."""
+    """A pod is removed, or has ended."""
     do.add(deleted, p)
 
 
@@ -353,13 +371,17 @@ def bound_once(p: Pod, n: Node, m: Node) -> Formula:
     return (bound(p, n) & bound(p, m)) >> (n == m)
 
 
-@scheduling.invariant(source="NodeResourcesFit; kubernetes#60469, kubernetes#100140", assumes=(ONE_WRITER,))
+@scheduling.invariant(
+    source="NodeResourcesFit; kubernetes#60469, kubernetes#100140", assumes=(ONE_WRITER, *COUNTS_ALL, FIXED_RESOURCES)
+)
 def capacity_is_kept() -> Formula:
     """The requests of all pods that are bound to a node, or may be, fit on it."""
     return exists(Division, lambda d: fit(may_take, d))
 
 
-@scheduling.invariant(source="InterPodAffinity; kubernetes#65257", assumes=(ONE_WRITER,))
+@scheduling.invariant(
+    source="InterPodAffinity; kubernetes#65257", assumes=(ONE_WRITER, *COUNTS_ALL, FIXED_LABELS, NAMESPACES_CACHED)
+)
 def anti_affinity_is_kept(p: Pod, q: Pod, n: Node) -> Formula:
     """Pods that repel each other are on different nodes."""
     return (may_take(p, n) & may_take(q, n) & (p != q)) >> ~repels(p, q)
@@ -447,6 +469,7 @@ live.settles(
         "bind": ENABLED,
     },
     source="the scheduling queue of kube-scheduler; kubernetes#73078, kubernetes#55587",
+    assumes=(ONE_WRITER, *COUNTS_ALL, FIXED_RESOURCES, FIXED_LABELS, UNCONSTRAINED),
 )
 
 # ---- pictures

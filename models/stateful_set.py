@@ -13,6 +13,7 @@ from __future__ import annotations
 from typing import Any
 
 from kubeproof.models.control_plane import NO_FENCING, ONE_WRITER
+from kubeproof.models.hypotheses import CURRENT_CACHES, FINAL_PHASES, OWN_PODS, WORKLOAD_STAYS
 from kubeproof.models.logic import (
     ENABLED,
     Action,
@@ -36,7 +37,7 @@ class Pod(Element):
 
 
 class Ordinal(Element):
-    """The identity of a member, from 0 on."""
+    """The identity of a member, from `ordinals.start` on."""
 
 
 class Name(Element):
@@ -46,6 +47,12 @@ class Name(Element):
 BY_UID = Hypothesis("deletions_by_uid", "deletions name the UID of the pod", unmet=True)
 RETRIED = Hypothesis(
     "retried_syncs", "a sync that waits for the deletion of a claim is retried; Kubernetes does not do that", unmet=True
+)
+UNBLOCKED = Hypothesis(
+    "surplus_pods_proceed", "with OrderedReady, no two surplus pods are unhealthy, which block each other's deletion", unmet=True
+)
+FREE_NAMES = Hypothesis(
+    "names_of_members_free", "no other pod keeps the name of a member, and no claim of a member stays terminating for ever"
 )
 
 stateful_set = Specification(
@@ -67,6 +74,7 @@ stateful_set = Specification(
             " (processCondemned).",
         ),
     ),
+    hypotheses=(OWN_PODS,),
 )
 
 # ---- the StatefulSet, as the controller has cached it
@@ -323,7 +331,7 @@ def one_pod_per_ordinal(p: Pod, q: Pod, i: Ordinal) -> Formula:
     return (stored(p, i) & stored(q, i)) >> (p == q)
 
 
-@stateful_set.invariant(source="kubernetes#29522", assumes=(ONE_WRITER, BY_UID))
+@stateful_set.invariant(source="kubernetes#29522", assumes=(ONE_WRITER, BY_UID, FINAL_PHASES))
 def only_failed_are_deleted(p: Pod) -> Formula:
     """The controller deletes no healthy pod, unless a scale-down or an update has made that very pod surplus or outdated."""
     return deleted(p) >> (failed(p) | displaced(p))
@@ -397,7 +405,7 @@ live.settles(
         ("observe", "observe_claim", "create", "condemn", "delete", "remove", "collect_claim", "become_ready"), ENABLED
     ),
     source="StatefulSet, deployment and scaling guarantees",
-    assumes=(ONE_WRITER, RETRIED),
+    assumes=(ONE_WRITER, RETRIED, BY_UID, UNBLOCKED, FREE_NAMES, CURRENT_CACHES, WORKLOAD_STAYS),
 )
 
 # ---- pictures

@@ -16,6 +16,16 @@ from typing import Any
 
 from kubeproof.models import replica_set as inner
 from kubeproof.models.control_plane import NO_FENCING, ONE_WRITER
+from kubeproof.models.hypotheses import (
+    CONTROLLER_STATUS,
+    CURRENT_CACHES,
+    FINAL_PHASES,
+    OWN_PODS,
+    OWN_SETS,
+    OWN_SIZES,
+    ROLLING,
+    WORKLOAD_STAYS,
+)
 from kubeproof.models.logic import (
     ENABLED,
     Action,
@@ -71,6 +81,7 @@ surge = Specification(
         ),
         unmet=(NO_FENCING,),
     ),
+    hypotheses=(OWN_SETS,),
 )
 
 # ---- the Deployment
@@ -338,13 +349,13 @@ def available_pods_are_active(p: Pod) -> Formula:
 # ---- promised properties
 
 
-@surge.invariant(source="Deployment, maxSurge", assumes=(ONE_WRITER,))
+@surge.invariant(source="Deployment, maxSurge", assumes=(ONE_WRITER, OWN_SIZES))
 def surge_is_kept(o: ReplicaSet, q: ReplicaSet, x: Place) -> Formula:
     """The sizes of all ReplicaSets together are at most replicas + maxSurge. A lower limit counts once they have reached it."""
     return given(o, x) >> (allowed(x) & (given(q, x) >> (o == q)))
 
 
-@surge.invariant(source="Deployment, maxSurge", assumes=(COUNTED,))
+@surge.invariant(source="Deployment, maxSurge", assumes=(COUNTED, OWN_PODS, FINAL_PHASES))
 def pods_within_sizes(o: ReplicaSet) -> Formula:
     """A ReplicaSet has at most as many active pods as its observed size, unless that has fallen since it last created one."""
     return reduced(o) | (n_active(o) <= n_observed(o))
@@ -446,7 +457,7 @@ live.settles(
         "shrink": lambda: (replicas() < size(latest())) | (exists(ReplicaSet, Place, is_old) & SPARE),
     },
     source="Deployment, complete deployment",
-    assumes=(ONE_WRITER, SETTLED),
+    assumes=(ONE_WRITER, SETTLED, OWN_SIZES, ROLLING, CONTROLLER_STATUS, CURRENT_CACHES, WORKLOAD_STAYS),
 )
 
 surge.needs_not("grow.is_latest_and_too_small", "without it a rollout need not end")

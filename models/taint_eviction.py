@@ -16,7 +16,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
-from kubeproof.models.hypotheses import ATOMIC_WRITES
+from kubeproof.models.hypotheses import ATOMIC_WRITES, CURRENT_CACHES
 from kubeproof.models.logic import (
     ANY,
     Action,
@@ -74,6 +74,9 @@ COUNTED = Hypothesis("ready_node_counts", "a node that stays ready lacks the lab
 TOLERATIONS = Hypothesis(
     "uniform_tolerations",
     "a pod's tolerations do not change, and treat unreachable and not-ready alike; its node has no other taint NoExecute",
+)
+ONE_TOLERATION = Hypothesis(
+    "one_matching_toleration", "at most one toleration of a pod matches the taint; otherwise the first one sets the time"
 )
 PAUSES = Hypothesis(
     "outage_stops_taints",
@@ -236,7 +239,7 @@ def no_pod_is_forgotten(p: Pod) -> Formula:
 # ---- promised properties
 
 
-@spec.step(source=SOURCE, assumes=(TOLERATIONS,))
+@spec.step(source=SOURCE, assumes=(TOLERATIONS, ONE_TOLERATION))
 def tolerant_pod_stays(p: Pod, after: Callable[[Any], Any]) -> Formula:
     """No eviction is meant for a pod that tolerates the taint without a limit."""
     return (bound(p) & tolerates(p)) >> after(bound(p))
@@ -244,7 +247,7 @@ def tolerant_pod_stays(p: Pod, after: Callable[[Any], Any]) -> Formula:
 
 @spec.step(source=SOURCE, assumes=(PAUSES,))
 def outage_taints_no_node(n: Node, after: Callable[[Any], Any]) -> Formula:
-    """While the controller finds all zones fully disrupted, it taints no node."""
+    """While the controller finds all zones fully disrupted, it gives no node a taint NoExecute that had none."""
     return (paused() & ~tainted(n)) >> ~after(tainted(n))
 
 
@@ -306,7 +309,7 @@ live.settles(
         "evict": lambda p: (p == it) & is_stranded & timer(p) & ~is_waiting,
     },
     source=SOURCE,
-    assumes=(RETRIED, RATES, COUNTED, TOLERATIONS),
+    assumes=(RETRIED, RATES, COUNTED, TOLERATIONS, ONE_TOLERATION, CURRENT_CACHES),
 )
 
 # ---- pictures

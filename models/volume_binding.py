@@ -7,7 +7,7 @@ claim name the volume. Two volumes may name one claim for a while, and the one t
 
 from __future__ import annotations
 
-from kubeproof.models.logic import ANY, Action, Element, Formula, Release, Specification, View, exists, forall
+from kubeproof.models.logic import ANY, Action, Element, Formula, Hypothesis, Release, Specification, View, exists, forall
 from kubeproof.models.logic.specification import Script, Steps
 
 
@@ -23,6 +23,23 @@ class Binder(Element):
     """A volume controller or a scheduler."""
 
 
+BINDERS = Hypothesis(
+    "only_binders_bind",
+    "no user clears or changes a claimRef, or writes the phase or the annotations pv.kubernetes.io/* by which the controller"
+    " knows a binding, as the restore of a backup does",
+)
+NO_RECYCLING = Hypothesis("no_recycling", "no volume has the reclaim policy Recycle, by which it serves one claim after another")
+VOLUMES_STAY = Hypothesis("volumes_stay", "no volume is removed and created again under its name while a claim names it")
+FIXED_STORAGE = Hypothesis(
+    "fixed_storage", "no claim is expanded or modified, and a reserved volume keeps its capacity, modes, classes and labels"
+)
+PROVISIONED_WINS = Hypothesis(
+    "provisioned_volumes_win",
+    "a claim for which a volume was provisioned gets no other; with the reclaim policy Delete, the controller would release and"
+    " delete the provisioned one",
+    unmet=True,
+)
+
 volume_binding = Specification(
     "volume_binding",
     "A volume is bound to one claim that it satisfies, and keeps the data until that is deleted.",
@@ -35,12 +52,18 @@ volume_binding = Specification(
                 "Only binders write the `claimRef` of a volume here. An administrator can clear it to use the volume again, "
                 "or set it without the checks of a binder."
             ),
+            "A provisioned volume is released although its claim exists, if that has got another volume meanwhile.",
         ),
     ),
+    hypotheses=(BINDERS, NO_RECYCLING, VOLUMES_STAY),
 )
 
 satisfies = volume_binding.relation(
-    "satisfies", Volume, Claim, rigid=True, says="by size, modes, class and labels, or since a user has paired them"
+    "satisfies",
+    Volume,
+    Claim,
+    rigid=True,
+    says="by size, modes, class and labels, or since a user or a provisioner has paired them",
 )
 reserved = volume_binding.relation("reserved", Volume, Claim, says="the spec.claimRef of the volume has the UID of the claim")
 bound = volume_binding.relation("bound", Claim, Volume, says="the claim names the volume, and its binding is completed")
@@ -136,13 +159,13 @@ def bindings_are_exclusive(c: Claim, d: Claim, v: Volume, w: Volume) -> Formula:
     return (bound(c, v) & bound(d, w)) >> (((c == d) >> (v == w)) & ((v == w) >> (c == d)))
 
 
-@volume_binding.invariant(source="Persistent Volumes, binding")
+@volume_binding.invariant(source="Persistent Volumes, binding", assumes=(FIXED_STORAGE,))
 def claims_are_satisfied(c: Claim, v: Volume) -> Formula:
-    """A claim gets at least what it has requested, unless a user has paired it with its volume."""
+    """A claim gets at least what it has requested, unless a user or a provisioner has paired it with its volume."""
     return bound(c, v) >> satisfies(v, c)
 
 
-@volume_binding.invariant(source="Persistent Volumes, reclaiming")
+@volume_binding.invariant(source="Persistent Volumes, reclaiming", assumes=(PROVISIONED_WINS,))
 def data_is_retained(c: Claim, v: Volume) -> Formula:
     """A volume is released only when its claim is deleted, also before their binding is completed."""
     return ((reserved(v, c) | bound(c, v)) & released(v)) >> gone(c)

@@ -8,7 +8,7 @@ store = ObjectsOnApi(
     Objects(
         "object",
         upper.Object,
-        [upper.created, upper.removed, upper.orphaning, upper.controls, upper.owner],
+        [upper.created, upper.removed, upper.orphaning, upper.waiting, upper.controls, upper.owner],
         creations=[upper.create],
         removals=[upper.delete, upper.finish_orphaning, upper.collect, upper.delete_controlled],
         unchanged=upper.unchanged,

@@ -31,6 +31,7 @@ from kubeproof.conformance.systems.kubernetes.objects.writes import Write
 from kubeproof.conformance.systems.kubernetes.refinement.abstraction import STUTTER, MappedStep, PartialRelation, Proposal, Tuples
 from kubeproof.conformance.systems.kubernetes.refinement.store import StoreAbstraction, build_store_mapping
 from kubeproof.impl.client.view import key_of
+from kubeproof.impl.control_plane.names import CONTROLLER_MANAGER
 from kubeproof.impl.controllers.garbage_collector import Item
 from kubeproof.models import ownership as spec
 
@@ -46,12 +47,17 @@ class Ownership(StoreAbstraction):
 
     specification = spec.ownership
 
+    def __init__(self, writes: Sequence[Write]) -> None:
+        super().__init__(writes)
+        self._waiting: set[str] = set()
+
     def compute_state(self) -> Tuples:
         references = [(object_uid, owner) for object_uid, write in self.last.items() for owner in owners(write.value)]
         return {
             spec.created: self.last,
             spec.removed: [object_uid for object_uid, write in self.last.items() if write.new is None],
             spec.orphaning: [object_uid for object_uid, write in self.last.items() if is_orphaning(write.value)],
+            spec.waiting: self._waiting,
             spec.owner: [(object_uid, owner["uid"]) for object_uid, owner in references],
             spec.controls: [(object_uid, owner["uid"]) for object_uid, owner in references if owner.get("controller")],
         }
@@ -65,7 +71,13 @@ class Ownership(StoreAbstraction):
         yield from super().follow(writes, step)
 
     def explain(self, write: Write) -> Iterator[Proposal]:
-        return _explain_references(write) if write.new else _explain_removal(write, self._before[uid(write.value)])
+        if write.new is None:
+            yield from _explain_removal(write, self._before[uid(write.value)])
+            return
+        yield from _explain_references(write)
+        if _is_waiting(write.new) and uid(write.new) not in self._waiting:
+            self._waiting.add(uid(write.new))
+            yield "delete_in_foreground", {"w": uid(write.new)}
 
     def lacks_for_goals(self, programs: Sequence[Program]) -> list[str]:
         return [] if any(map(self.covers, programs)) else ["a garbage collector"]
@@ -159,7 +171,7 @@ def _describe_store(collector: _Collector) -> Tuples:
 
 
 def _explain_references(write: Write) -> Iterator[Proposal]:
-    """Map the changes of an object's owner references, and the start of a deletion that orphans its dependents."""
+    """Map the changes of an object's owner references, and of a deletion that orphans its dependents."""
     dependent = uid(write.value)
     before, after = ({owner["uid"]: owner for owner in owners(value)} for value in (write.old, write.new))
     for owner_uid in before:
@@ -170,6 +182,8 @@ def _explain_references(write: Write) -> Iterator[Proposal]:
             yield "adopt" if owner.get("controller") else "add_owner", {"o": dependent, "w": owner_uid}
     if is_orphaning(write.new) and not is_orphaning(write.old):
         yield "delete_orphaning", {"w": dependent}
+    if is_orphaning(write.old) and not is_orphaning(write.new):
+        yield "withdraw_orphaning", {"w": dependent}
 
 
 def _explain_removal(write: Write, before: Object | None) -> Iterator[Proposal]:
@@ -177,9 +191,11 @@ def _explain_removal(write: Write, before: Object | None) -> Iterator[Proposal]:
     removed = uid(write.value)
     references = owners(write.old)
     if is_orphaning(write.old):
-        yield "finish_orphaning", {"w": removed}
-        return
-    if write.actor not in (COLLECTOR, REPLICA_SETS):
+        if write.actor in (COLLECTOR, CONTROLLER_MANAGER):
+            yield "finish_orphaning", {"w": removed}
+            return
+        yield "withdraw_orphaning", {"w": removed}
+    if write.actor not in (COLLECTOR, REPLICA_SETS) or _is_waiting(write.old):
         yield "delete", {"o": removed}
         return
     if before and at(write.body, "preconditions", "resourceVersion") == before["metadata"]["resourceVersion"]:
@@ -196,6 +212,10 @@ def _explain_removal(write: Write, before: Object | None) -> Iterator[Proposal]:
 def is_orphaning(value: Object | None) -> bool:
     """Whether an object is being deleted with the policy Orphan."""
     return is_deleted(value) and "orphan" in finalizers(value)
+
+
+def _is_waiting(value: Object | None) -> bool:
+    return is_deleted(value) and "foregroundDeletion" in finalizers(value)
 
 
 OWNERSHIP = build_store_mapping(Ownership)
