@@ -10,6 +10,7 @@ import warnings
 import pytest
 from hypothesis import HealthCheck, settings
 
+from kubeproof.conformance.run import kept
 from kubeproof.conformance.run.limits import Limits, resident_mb
 from tests import internal_errors
 from tests.sampling import parse_shard
@@ -31,6 +32,8 @@ def pytest_configure(config: pytest.Config) -> None:
     for name in list(os.environ):
         if name.startswith("GITHUB_"):
             del os.environ[name]
+    # A kept result would hide the search that a test is about, and one with a planted mistake would reach other tests.
+    os.environ[kept.SWITCH] = "1"
     # With all tests imported, a full garbage collection is slow.
     gc.set_threshold(50_000, 20, 20)
     if hasattr(config, "workerinput"):

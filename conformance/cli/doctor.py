@@ -51,7 +51,7 @@ def _list_parts() -> Iterator[tuple[str, str, str]]:
     from kubeproof.conformance.run.cache import locate_cache_folder
     from kubeproof.conformance.run.limits import available_processors
 
-    yield "cache", "compiled search, steps of earlier explorations", str(locate_cache_folder())
+    yield "cache", "compiled search, results of earlier searches", str(locate_cache_folder())
     yield "processors", "searches and proofs", str(available_processors())
     for extra, (modules, purpose) in EXTRAS.items():
         missing = [each for each in modules if find_spec(each) is None]

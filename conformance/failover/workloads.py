@@ -175,12 +175,13 @@ class Workloads:
         return Workloads(replace(self.problem, objects=objects), self._limits)
 
     def _explore(self, problem: Problem, loss: Loss, only: Collection[Ref] = ()) -> Outcome:
-        from kubeproof.conformance.systems.kubernetes.manifests.exploration import explore  # Most losses need no search.
+        from kubeproof.conformance.systems.kubernetes.manifests.explorer import Explorer  # Most losses need no search.
 
         if loss.event.count("+") >= PARTS_MAX:
             return Outcome(loss.event, gaps=(Gap(GapKind.LIMIT, "too many nodes fail one by one"),))
         effort = None if self._limits.has_time_limit else EFFORT
-        return explore(replace(problem, failing=loss.nodes), [loss.event], self._limits, only=only, effort=effort).outcomes[0]
+        problem = replace(problem, failing=loss.nodes)
+        return Explorer().explore(problem, [loss.event], self._limits, only=only, effort=effort).outcomes[0]
 
 
 def _explain_stuck(example: Counterexample) -> str:

@@ -10,6 +10,7 @@ from __future__ import annotations
 import os
 import sys
 from collections.abc import Iterator, Sequence
+from datetime import datetime
 from typing import TYPE_CHECKING
 
 import click
@@ -37,10 +38,17 @@ def format_heading(presenter: AnyPresenter, remark: str = "") -> list[str]:
     result = presenter.result
 
     def compose(work: str) -> str:
-        figures = f"({work}, {result.seconds:.2f} s)" if work else ""
+        figures = f"({work}, {format_time(result)})" if work else ""
         return "  ".join([format_verdict(result.verdict), *map(make_printable, filter(None, (result.subject, figures, remark)))])
 
     return abridge([compose(presenter.describe_work(has_statistics=True))], [compose(presenter.describe_work())])
+
+
+def format_time(result: Result) -> str:
+    """Return how long the work took, or when it was done if the cache has supplied its result."""
+    if kept := result.details.get("kept"):
+        return f"kept from {datetime.fromisoformat(str(kept)):%Y-%m-%d %H:%M} UTC"
+    return f"{result.seconds:.2f} s"
 
 
 def format_findings(presenter: AnyPresenter, *, all_violations: bool = False) -> list[str]:

@@ -44,6 +44,7 @@ from kubeproof.conformance.run.details.exploration import ExplorationDetails, Ex
 from kubeproof.conformance.run.files import write_atomically
 from kubeproof.conformance.run.findings import AnyFinding, Finding
 from kubeproof.conformance.run.gaps import Gap, GapKind
+from kubeproof.conformance.run.kept import Entry
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.names import explain_unknown_value
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict, format_step_count
@@ -51,6 +52,7 @@ from kubeproof.conformance.scenarios import coverage, recorded
 from kubeproof.conformance.scenarios.coverage import Search
 from kubeproof.conformance.scenarios.findings import SearchAccount
 from kubeproof.conformance.scenarios.goals import check_theorems
+from kubeproof.conformance.scenarios.kept import PackedResult, is_final, pack_result, unpack_result
 from kubeproof.conformance.scenarios.own_mapping import import_mapping
 from kubeproof.conformance.scenarios.own_model import is_own
 from kubeproof.conformance.scenarios.refine import explain_hypotheses, find_refinement_map, refine
@@ -71,6 +73,7 @@ OUTSIDE_FAILOVER = (
     "a watch lags for less than 2 minutes; before Kubernetes 1.36, a controller whose watch lags for 5 creates its pods again",
 )
 """Known hazards that the model of failover lacks, unless it has informers (docs/reference/failover.md)."""
+KEPT_SYSTEMS = ("failover", "coordinated-election")
 NOTHING_TO_CHECK = "nothing could fail: expected a property that applies in always, sometimes, may_end, recoverable or eventually"
 
 
@@ -99,6 +102,8 @@ class How:
     invariants: Mapping[str, object] = field(default_factory=dict)
     skips_covered: bool = False
     """Whether a search of whole states omits those that others cover. Its counts are then not the pinned ones."""
+    keeps_result: bool = False
+    """Whether a finished search of a failover is kept in the cache, and taken from there."""
 
 
 class Counterexample(NamedTuple):
@@ -151,7 +156,20 @@ def explore(name: str, settings: Iterable[str], limits: Limits, how: How = How()
 
 
 def explore_scenario(name: str, scenario: Scenario, limits: Limits, how: How = How()) -> Result:
-    """Explore a scenario. `name` is its name in the result."""
+    """Explore a scenario, or return the result that an earlier run has kept. `name` is its name in the result."""
+    has_other_inputs = how.checkpoint or how.cluster or any(map(is_file_name, (*scenario.refines, *how.refines)))
+    if not how.keeps_result or scenario.system not in KEPT_SYSTEMS or has_other_inputs:
+        return _search_scenario(name, scenario, limits, how)
+    entry = Entry[PackedResult]((name, scenario, how.exact, how.refines, how.forbids, how.skips_covered), PackedResult)
+    if kept := entry.recall():
+        return unpack_result(kept)
+    result = _search_scenario(name, scenario, limits, how)
+    if is_final(result):
+        entry.keep(pack_result(result))
+    return result
+
+
+def _search_scenario(name: str, scenario: Scenario, limits: Limits, how: How) -> Result:
     started = time.perf_counter()
     scenario = msgspec.structs.replace(scenario, forbid=[*scenario.forbid, *how.forbids])
     if how.skips_covered:

@@ -51,6 +51,7 @@ def make_jobs(options: ExploreOptions, execution: Execution) -> list[Job]:
         cluster=execution.cluster if is_single_search else None,
         keeps_own_steps=options.keep_steps,
         forbids=tuple(options.forbid),
+        keeps_result=True,
     )
     check = partial(_take_walks, options, execution.tell) if options.walks else partial(_search, options, how)
     jobs = [
@@ -131,7 +132,7 @@ def make_table(options: ExploreOptions) -> Table:
     from kubeproof.conformance.scenarios.explore import How
     from kubeproof.conformance.scenarios.failover_table import Table
 
-    how = How(exact=options.exact, forbids=tuple(options.forbid))
+    how = How(exact=options.exact, forbids=tuple(options.forbid), keeps_result=True)
     return Table(options.scenarios[0], list_assignments(options.settings), how, has_pairs=options.pairs)
 
 

@@ -12,7 +12,7 @@ from collections.abc import Callable, Iterator, Sequence
 
 from kubeproof.conformance.commands.manifests.causes import Cause, Obstacle, Symptom, find_causes, find_obstacles, find_warnings
 from kubeproof.conformance.report.lines import INDENT, abridge, detail, indent, keep_first, keep_whole, set_layout, wrap
-from kubeproof.conformance.report.results import format_verdict, make_printable
+from kubeproof.conformance.report.results import format_time, format_verdict, make_printable
 from kubeproof.conformance.run.details.manifests import BaseDetails, ManifestsDetails, ManifestViolation, Place, Suggestion
 from kubeproof.conformance.run.properties import list_checked, list_unchecked
 from kubeproof.conformance.run.verdict import Result, Verdict
@@ -46,7 +46,7 @@ def format_manifests_result(
         return [title, *format_comparison(result), *indent(gap.reason for gap in result.gaps)]
     if not isinstance(details, ManifestsDetails):  # the input could not be read
         return [f"{format_verdict(result.verdict)}  {make_printable(result.subject)}", INDENT + make_printable(result.message)]
-    figures = f"{format_count(details.distinct, 'state')}, {result.seconds:.2f} s"
+    figures = f"{format_count(details.distinct, 'state')}, {format_time(result)}"
     held = [name for name, verdict in list_checked(result).items() if verdict == Verdict.HOLDS]
     violated = [name for name in list_checked(result) if name not in held]
     title = f"{format_verdict(result.verdict)}  {make_printable(format_title(result) if is_named else details.event)}"

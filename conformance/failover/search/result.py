@@ -7,9 +7,9 @@ states. So the sizes depend on the input, and not on the speed of the machine.
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Iterable, Sequence
-from dataclasses import replace
-from functools import partial
+from collections.abc import Iterable, Sequence
+from contextlib import nullcontext
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import NamedTuple
 
@@ -23,10 +23,12 @@ from kubeproof.conformance.run.decision import Account, decide, report_gap
 from kubeproof.conformance.run.details.exploration import ExplorationDetails, ExploredHazard, SearchBound, WorkloadSearch
 from kubeproof.conformance.run.findings import Finding
 from kubeproof.conformance.run.gaps import Gap, GapKind
+from kubeproof.conformance.run.kept import Entry
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.names import require_known
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
 from kubeproof.conformance.scenarios.explore import OUTSIDE_FAILOVER, How, explore_scenario
+from kubeproof.conformance.scenarios.kept import PackedResult, pack_result, unpack_result
 from kubeproof.conformance.scenarios.scenario import Scenario
 from kubeproof.conformance.systems.coordinated.properties import HAZARDS as ELECTION_HAZARDS
 from kubeproof.conformance.systems.coordinated.properties import PERMANENT
@@ -36,6 +38,7 @@ from kubeproof.conformance.systems.kubernetes.invariants.static import select_fo
 from kubeproof.conformance.systems.kubernetes.manifests.accepted import Acceptance
 from kubeproof.conformance.systems.kubernetes.model.failover.given import NAME
 from kubeproof.conformance.systems.kubernetes.model.failover.properties import GUARANTEES, HAZARDS
+from kubeproof.conformance.systems.kubernetes.model.failover.sharing import Sharing
 
 STATES_MAX = 150_000
 """The smallest size of a search stops here, unless the user sets `replicas` or a time limit."""
@@ -76,10 +79,6 @@ class SearchResult(NamedTuple):
     def hazards(self) -> list[ExploredHazard]:
         """The hazards that it has reached."""
         return [hazard for hazard in self.details.observable or () if hazard.steps is not None]
-
-
-RunSize = Callable[[Search, Scenario, int | None], SearchResult]
-"""Runs a search at one of its sizes, up to a number of states."""
 
 
 def read_plan(
@@ -130,7 +129,9 @@ def explore_files(
     except LimitReached as limit:
         return report_gap(subject, "exploration", Gap(GapKind.LIMIT, f"{limit} while the files were read"))
     most = None if "replicas" in stated or limits.has_time_limit else STATES_MAX
-    done = _run_searches(plan.searches, partial(_run_size, name, forbidden, limits, how), most)
+    # The sizes and the searches meet mostly the same objects. Under a limit of memory, each frees its own memos instead.
+    with nullcontext() if limits.has_memory_limit else Sharing().activate():
+        done = _Searcher(name, forbidden, limits, how).run_all(plan.searches, most)
     account = _merge_accounts(plan, done)
     for invariant in expected.configured:
         if invariant.written_kinds:
@@ -158,43 +159,69 @@ def _warn_of_permanent_outages(done: Sequence[SearchResult], details: Exploratio
     return f"no violation within the bounds {bounds}, but a hazard leaves no leader of {' or '.join(stuck)} permanently"
 
 
-def _run_searches(searches: Sequence[Search], run: RunSize, most: int | None) -> list[SearchResult]:
-    """Run each distinct search once. All get their smallest size first, so that a time limit leaves none without a result."""
-    distinct = {search.key: search for search in reversed(searches)}
-    smallest = [run(search, search.scenarios[0], most) for search in searches if distinct[search.key] is search]
-    by_key = {first.search.key: _grow(first, run, SHARED_STATES // len(smallest)) for first in smallest}
-    done = []
-    for search in searches:
-        equal = by_key[search.key]
-        if equal.search is search:
-            done.append(equal)
-        elif equal.result.property:  # It is searched again, so that its steps have the right names.
-            (scenario,) = [scenario for scenario in search.scenarios if scenario.size == equal.scenario.size]
-            done.append(run(search, scenario, None))
-        else:
-            done.append(equal._replace(search=search, same_as=equal.search.workload))
-    return done
+@dataclass(frozen=True)
+class _Searcher:
+    """Runs the searches of a plan at their sizes. `name` is that of the scenario."""
 
+    name: str
+    forbidden: Sequence[str]
+    limits: Limits
+    how: How
 
-def _grow(last: SearchResult, run: RunSize, share: int) -> SearchResult:
-    """Repeat a search at larger sizes. Return the first that does not hold, or else the largest within its share."""
-    for scenario in last.search.scenarios[1:]:
-        if last.result.verdict is not Verdict.HOLDS or (last.details.distinct or 0) * GROWTH > share:
-            break
-        larger = run(last.search, scenario, share)
-        if larger.result.verdict is Verdict.UNKNOWN and (larger.details.distinct or 0) > share:
-            return _keep_hazards(last, larger)._replace(stopped_at=scenario.size["replicas"])
-        last = _keep_hazards(larger, last)
-    return last
+    def run_all(self, searches: Sequence[Search], most: int | None) -> list[SearchResult]:
+        """Run each distinct search once. All get their smallest size first, so that a time limit leaves none without a result."""
+        distinct = {search.key: search for search in reversed(searches)}
+        smallest = [self._run_size(search, search.scenarios[0], most) for search in searches if distinct[search.key] is search]
+        by_key = {first.search.key: self._grow(first, SHARED_STATES // len(smallest)) for first in smallest}
+        done = []
+        for search in searches:
+            equal = by_key[search.key]
+            if equal.search is search:
+                done.append(equal)
+            elif equal.result.property:  # It is searched again, so that its steps have the right names.
+                (scenario,) = [scenario for scenario in search.scenarios if scenario.size == equal.scenario.size]
+                done.append(self._run_size(search, scenario, None))
+            else:
+                done.append(equal._replace(search=search, same_as=equal.search.workload))
+        return done
 
+    def _grow(self, last: SearchResult, share: int) -> SearchResult:
+        """Repeat a search at larger sizes. Return the first that does not hold, or else the largest within its share."""
+        for scenario in last.search.scenarios[1:]:
+            if last.result.verdict is not Verdict.HOLDS or (last.details.distinct or 0) * GROWTH > share:
+                break
+            last = self._enlarge(last, scenario, share)
+            if last.stopped_at:
+                break
+        return last
 
-def _run_size(
-    name: str, forbidden: Sequence[str], limits: Limits, how: How, search: Search, scenario: Scenario, most: int | None
-) -> SearchResult:
-    known = {hazard.id for hazard in scenario.model().observable}
-    forbid = [hazard for hazard in forbidden if hazard in known]
-    scenario = msgspec.structs.replace(scenario, expected=Verdict.HOLDS, property=None, forbid=forbid)
-    return SearchResult(search, scenario, explore_scenario(name, scenario, limits, _limit_states(how, most)))
+    def _enlarge(self, last: SearchResult, scenario: Scenario, share: int) -> SearchResult:
+        """Return the result of the next size. If that is too large, return the last one with the hazards of both.
+
+        The unfinished search has no result to keep. So that it does not run again, the one that it adds its hazards to is kept.
+        """
+        replicas = scenario.size["replicas"]
+        search = "with the hazards of a larger size", self.name, last.search.scenarios, scenario, self.forbidden, self.how.exact
+        entry = Entry[PackedResult]((search, share), PackedResult)
+        if self.how.keeps_result and (kept := entry.recall()):
+            _delete_runs(last.hazards)
+            return last._replace(result=unpack_result(kept), stopped_at=replicas)
+        larger = self._run_size(last.search, scenario, share)
+        if larger.result.verdict is not Verdict.UNKNOWN or (larger.details.distinct or 0) <= share:
+            return _keep_hazards(larger, last)
+        last = _keep_hazards(last, larger)._replace(stopped_at=replicas)
+        if self.how.keeps_result and not self.limits.has_time_limit and not self.limits.has_memory_limit:
+            entry.keep(pack_result(last.result))
+        return last
+
+    def _run_size(self, search: Search, scenario: Scenario, most: int | None) -> SearchResult:
+        """Run a search at one of its sizes, up to a number of states."""
+        forbid = []
+        if self.forbidden:
+            known = {hazard.id for hazard in scenario.model().observable}
+            forbid = [hazard for hazard in self.forbidden if hazard in known]
+        scenario = msgspec.structs.replace(scenario, expected=Verdict.HOLDS, property=None, forbid=forbid)
+        return SearchResult(search, scenario, explore_scenario(self.name, scenario, self.limits, _limit_states(self.how, most)))
 
 
 def _limit_states(how: How, most: int | None) -> How:
@@ -211,13 +238,16 @@ def _keep_hazards(reported: SearchResult, other: SearchResult) -> SearchResult:
     """Return a result with the further hazards of another size. The other Runs of that size are deleted, with their folders."""
     own = reported.details.observable or []
     merged = _merge_hazards([*own, *other.hazards]) if own else []
-    for hazard in other.hazards:
-        if hazard not in merged:
-            run = Path(str(hazard.run))
-            run.unlink()
-            run.parent.rmdir()
+    _delete_runs(hazard for hazard in other.hazards if hazard not in merged)
     details = reported.details | ExplorationDetails(observable=merged or UNSET)
     return reported._replace(result=replace(reported.result, details=details))
+
+
+def _delete_runs(hazards: Iterable[ExploredHazard]) -> None:
+    for hazard in hazards:
+        run = Path(str(hazard.run))
+        run.unlink()
+        run.parent.rmdir()
 
 
 def _explain_nothing(plan: SearchPlan) -> str:
@@ -267,7 +297,8 @@ def _merge_details(cluster: ClusterFiles, plan: SearchPlan, done: Sequence[Searc
         observable=_merge_hazards(hazard for details in own for hazard in details.observable or ()) or UNSET,
         bounds=_merge_bounds(own),
     )
-    return main.details | sums | merged
+    times = [details.kept or "" for details in own]
+    return msgspec.structs.replace(main.details | sums | merged, kept=min(times) or UNSET)
 
 
 def _describe(searched: SearchResult, cluster: ClusterFiles) -> WorkloadSearch:

@@ -185,6 +185,8 @@ class ExplorationDetails(EvidenceDetails):
     """Whether the outcome is the expected one; null if it is not, but options have changed the scenario."""
     release: str | UnsetType = UNSET
     """The release of Kubernetes that the reference has stood in for."""
+    kept: str | UnsetType = UNSET
+    """The time of the search in UTC, if the result comes from the cache."""
 
 
 class BugDetails(Details):

@@ -159,6 +159,8 @@ class ManifestsDetails(EvidenceDetails):
     """What the input has, but the search does not consider."""
     release: str | UnsetType = UNSET
     """The release of Kubernetes that the reference has stood in for."""
+    kept: str | UnsetType = UNSET
+    """The time of the search in UTC, if the result comes from the cache."""
 
 
 class BaseDetails(Details):

@@ -1,7 +1,7 @@
 """Runs all explorations of one check, and repeats none.
 
 A change of one template often renders the same objects for many clusters or files of values. Each of these applications would
-need the same searches: of the change, of its base, and of each suggested fix.
+need the same searches: of the change, of its base, and of each suggested fix. Later runs find the results in the cache (kept.py).
 """
 
 from __future__ import annotations
@@ -13,6 +13,7 @@ from hashlib import sha256
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.manifests.exploration import explore
+from kubeproof.conformance.systems.kubernetes.manifests.kept import KeptExploration
 from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Exploration
 from kubeproof.conformance.systems.kubernetes.manifests.problem import Problem
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
@@ -45,7 +46,11 @@ class Explorer:
         if key in self._known:
             return self._known[key]
         executor = None if is_small else self._executor
-        found = explore(problem, events, limits, executor=executor, progress=self._progress, only=only, effort=effort)
+        kept = KeptExploration(problem, ([*events], sorted(only), effort, limits.has_time_limit))
+        found = kept.recall()
+        if found is None:
+            found = explore(problem, events, limits, executor=executor, progress=self._progress, only=only, effort=effort)
+            kept.keep(found)
         if not limits.has_time_limit or all(Verdict.UNKNOWN not in outcome.properties.values() for outcome in found.outcomes):
             self._known[key] = replace(found, outcomes=tuple([replace(outcome, seconds=0) for outcome in found.outcomes]))
         return found

@@ -205,6 +205,8 @@ class Outcome:
     """Whether one group blocks an upgrade that was explored without it for the others. They may then converge otherwise."""
     undecided: tuple[tuple[Gap, tuple[Ref, ...]], ...] = ()
     """The workloads of each search that was too large, with its gap."""
+    kept: str = ""
+    """The time of the search, if the cache has supplied the outcome."""
 
     @property
     def properties(self) -> dict[str, Verdict]:

@@ -13,6 +13,8 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from zlib import crc32
 
+from msgspec import UNSET
+
 from kubeproof.conformance.run.decision import Account, Decision, decide
 from kubeproof.conformance.run.details.evidence import Evidence, EvidenceDetails
 from kubeproof.conformance.run.details.manifests import (
@@ -216,6 +218,7 @@ class _Reporter:
         details = basis | EvidenceDetails(line=None, evidence=[])
         details.event = outcome.event
         details.distinct = outcome.states
+        details.kept = outcome.kept or UNSET
         details.complete = bool(outcome.checked) and not account.gaps
         details.reasons = [*dict.fromkeys(gap.reason for gap in account.gaps)]
         details.violations = violations
