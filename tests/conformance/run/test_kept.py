@@ -78,7 +78,9 @@ def edit(old, new):
     Path("chart.yaml").write_text(text.replace(old, new))
 
 
-@pytest.mark.parametrize("name", [pytest.param(name, marks=pytest.mark.slow if name == "scenario" else pytest.mark.long) for name in COMMANDS])
+@pytest.mark.parametrize(
+    "name", [pytest.param(name, marks=pytest.mark.slow if name == "scenario" else pytest.mark.long) for name in COMMANDS]
+)
 def test_a_second_run_with_a_new_tag_searches_nothing(name):
     first = read_results(COMMANDS[name])
     edit("shop:1.0", "shop:1.1")
