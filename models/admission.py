@@ -4,6 +4,7 @@ A request is admitted, reserves what its object needs, and then writes the objec
 A ResourceQuota's hard limit is a set of units, and an address range a set of addresses. Both are slots: an object needs one for
 itself. So "the quota is not exceeded" needs no counting. Which slots are reserved is stored in a record (the status of the quota,
 a RangeAllocation, an IPAddress), and reserving one is an update of that record with the version that the server has read.
+Each quota, and each resource in it, is an instance of its own: `limited` are the objects that its scopes select.
 
 A namespace is removed in four steps: it is marked as terminating, the controller waits, deletes all objects, and removes it.
 """
@@ -59,6 +60,10 @@ admission = Specification(
                 "Nothing bounds the lag of an API server or the duration of a write by 5 seconds, so an object can survive "
                 "its namespace (kubernetes#131421)."
             ),
+            (
+                "A quota is checked only when an object is admitted, and only once the controller has written its status. It "
+                "is exceeded by the objects that were there before it, or before its hard limit was lowered."
+            ),
         ),
     ),
 )
@@ -73,6 +78,25 @@ GRACE = Hypothesis(
     "within the 5 s for which the controller waits, all servers observe the termination, and finish older requests",
     unmet=True,
 )
+QUOTA_FIRST = Hypothesis(
+    "quota_comes_first",
+    "each server has observed a quota and its status before it admits an object for it, and the hard limit is never lowered",
+    unmet=True,
+)
+CHARGED = Hypothesis(
+    "usage_is_admitted",
+    "no update of a status adds to the usage of a quota, as one does that revives a finished pod or grows a claim's allocation",
+)
+OWN_RECORDS = Hypothesis(
+    "records_left_alone", "no other client than the control plane deletes an IPAddress, or writes the status of a quota"
+)
+NOT_FORCED = Hypothesis(
+    "no_forced_finalization", "only the namespace controller removes the finalizer kubernetes from the spec of a namespace"
+)
+ALL_SERVED = Hypothesis(
+    "all_types_are_served",
+    "discovery lists each type that has objects: no CustomResourceDefinition or API is switched off or removed while it has any",
+)
 
 # ---- configuration
 
@@ -80,7 +104,7 @@ namespace = admission.function("namespace", Object, to=Namespace, rigid=True)
 record = admission.function("record", Slot, to=Record, rigid=True, says="where it is stored whether the slot is reserved")
 address = admission.relation("address", Slot, rigid=True, says="the slot is an address; otherwise it is a unit of a quota")
 limited = admission.relation("limited", Object, rigid=True, says="the object counts against a quota")
-has_address = admission.relation("has_address", Object, rigid=True, says="the object needs an address")
+has_address = admission.relation("has_address", Object, rigid=True, says="the object needs a cluster IP or a node port")
 
 # ---- the store
 
@@ -248,7 +272,9 @@ def drained_admits_nothing(s: Server, o: Object, n: Namespace) -> Formula:
 
 
 @admission.corollary(
-    using=["one_holder", "needs_are_met"], source="Kubernetes, resource quotas; kubernetes#24494", assumes=(RECOUNT,)
+    using=["one_holder", "needs_are_met"],
+    source="Kubernetes, resource quotas; kubernetes#24494",
+    assumes=(RECOUNT, QUOTA_FIRST, CHARGED, OWN_RECORDS),
 )
 def quota_is_kept(o: Object, p: Object, x: Slot) -> Formula:
     """Each object that counts against a quota has a unit of the hard limit for itself, so there are no more than units."""
@@ -258,16 +284,18 @@ def quota_is_kept(o: Object, p: Object, x: Slot) -> Formula:
 @admission.corollary(
     using=["one_holder", "needs_are_met"],
     source="Kubernetes, Service ClusterIP allocation; kubernetes#37488",
-    assumes=(RECOUNT,),
+    assumes=(RECOUNT, OWN_RECORDS),
 )
 def addresses_are_unique(o: Object, p: Object, x: Slot) -> Formula:
-    """Each object that needs an address has one for itself."""
+    """Each Service that needs a cluster IP or a node port has one for itself. Its externalIPs are not reserved."""
     return ((stored(o) & has_address(o)) >> has_own(o, address)) & (
         (stored(o) & stored(p) & holds(o, x) & holds(p, x)) >> (o == p)
     )
 
 
-@admission.invariant(source="Kubernetes, namespaces; namespace_controller.go; kubernetes#131421", assumes=(GRACE,))
+@admission.invariant(
+    source="Kubernetes, namespaces; namespace_controller.go; kubernetes#131421", assumes=(GRACE, NOT_FORCED, ALL_SERVED)
+)
 def removed_namespace_is_empty(o: Object, n: Namespace) -> Formula:
     """No object is in a namespace that is removed."""
     return (stored(o) & removed(n)) >> (namespace(o) != n)

@@ -6,6 +6,7 @@ which contains all earlier ones. Etcd's own guarantees are in mvcc.py and watch.
 
 An update or deletion that names a version or a UID is safe; the API also accepts those that name none. A client that lists
 without a resourceVersion gets everything that was written before its request. With resourceVersion 0 it gets what any server has.
+A client follows one collection, and the writes of others count as received: each type has a watch cache of its own.
 
 kube-apiserver removes an object in two steps: it decides on the version that it has read, and then deletes the key without that
 version as a precondition. If another write overtakes it, it removes something else (`remove_overtaken`). So Kubernetes guarantees
@@ -38,7 +39,7 @@ class Server(Element):
 
 
 class Client(Element):
-    """A client that lists and watches, such as an informer."""
+    """A client that lists and watches one collection, such as an informer: one type, with one namespace and selector."""
 
 
 api = Specification(
@@ -68,10 +69,12 @@ After = Callable[[Any], Any]
 name = api.function("name", Version, to=Name, rigid=True, says="the object that the version writes")
 uid = api.function("uid", Version, to=Uid, rigid=True, says="the UID of that object")
 versioned = api.relation(
-    "versioned", Name, rigid=True, says="the type of the object, such as Lease, requires versions in updates"
+    "versioned", Name, rigid=True, says="the type of the object, such as Lease, requires a version in each PUT"
 )
 deletes = api.relation("deletes", Version, rigid=True, says="the write removes the object")
-finalized = api.relation("finalized", Version, rigid=True, says="the object has a finalizer in this version")
+finalized = api.relation(
+    "finalized", Version, rigid=True, says="the object has a finalizer other than orphan and foregroundDeletion in this version"
+)
 written = api.relation("written", Version)
 ended = api.relation("ended", Uid, says="the object was removed")
 
@@ -90,7 +93,7 @@ meant = api.relation("meant", Version, Uid, ghost=True, says="the deletion has n
 decided_on = api.relation("decided_on", Version, Version, ghost=True, says="the first is a removal that has read the second")
 overtaken = api.relation("overtaken", Version, ghost=True, says="another write came between the removal and its read")
 saw = api.relation("saw", Client, Version, ghost=True, says="the client's cache has reflected the write at some time")
-may_go_back = api.relation("may_go_back", Client, ghost=True, says="it has listed at version 0, and not consistently since")
+may_go_back = api.relation("may_go_back", Client, ghost=True, says="it has listed at an old version, not consistently since")
 
 # ---- initially
 
@@ -141,12 +144,20 @@ def update(do: Action, v: Version, w: Version, read: Version) -> None:
 
 @api.action
 def update_unconditionally(do: Action, v: Version, w: Version, read: Version) -> None:
-    """An update without a resource version replaces whatever is there."""
+    """A PUT without a resource version replaces whatever is there."""
     do.require(~versioned(name(v)), "version_is_optional")
     do.require(written(read), "was_read")
     do.require(~deletes(v), "updates")
     change(do, v, w)
     do.add(based_on, v, read)
+
+
+@api.action
+def patch(do: Action, v: Version, w: Version) -> None:
+    """A patch without a resource version changes whatever is there, of any type. So do an apply, a PUT of the scale, a binding,
+    and a DELETE that only marks its object."""
+    do.require(~deletes(v), "updates")
+    change(do, v, w)
 
 
 def remove(do: Action, v: Version, w: Version) -> None:
@@ -159,6 +170,7 @@ def remove(do: Action, v: Version, w: Version) -> None:
 def delete(do: Action, v: Version, w: Version, u: Uid) -> None:
     """A deletion names the UID of the object that the client means."""
     do.require(uid(w) == u, "uid_precondition")
+    do.require(~finalized(w), "no_finalizer_remains")
     remove(do, v, w)
     do.add(meant, v, u)
 
@@ -166,6 +178,7 @@ def delete(do: Action, v: Version, w: Version, u: Uid) -> None:
 @api.action
 def delete_by_name(do: Action, v: Version, w: Version) -> None:
     """A deletion without a UID removes whatever has the name."""
+    do.require(~finalized(w), "no_finalizer_remains")
     remove(do, v, w)
 
 
@@ -229,7 +242,7 @@ def list_not_older(do: Action, c: Client, s: Server) -> None:
 
 @api.action
 def list_any(do: Action, c: Client, s: Server) -> None:
-    """With resourceVersion 0, a server responds immediately with what its cache has."""
+    """With resourceVersion 0, or an older one than the client has, a server responds with what its cache has, or has had."""
     respond(do, c, s)
     do.add(may_go_back, c)
 
@@ -298,20 +311,22 @@ def nothing_after_removal(v: Version, w: Version) -> Formula:
 
 @api.invariant(source=f"{CONCEPTS}, resource versions")
 def no_lost_update(v: Version, w: Version, x: Version) -> Formula:
-    """No other client writes an object between the version that an update has named and the update."""
+    """No other client writes an object between the version that an update has named and the update, unless the update removes
+    the object with its last finalizer, or creates it again after a deletion."""
     return (over(v, w) & written(x) & (w < x) & (x < v)) >> (name(x) != name(v))
 
 
 @api.corollary(using=("only_optional_versions_are_omitted", "no_lost_update"), source="AllowUnconditionalUpdate")
 def versioned_types_lose_no_update(v: Version, w: Version, x: Version) -> Formula:
-    """If its type requires versions, as that of a Lease does, no update of an object replaces a write that it has not read."""
+    """If its type requires versions, as that of a Lease does, no PUT of an object replaces a write that it has not read. A patch,
+    a server-side apply or a PUT of the scale needs no version, and can."""
     has_read = over(v, w) | based_on(v, w)
     return (versioned(name(v)) & has_read & written(x) & (w < x) & (x < v)) >> (name(x) != name(v))
 
 
 @api.invariant(source="kubernetes#20572, Preconditions.uid")
 def deletion_hits_uid(v: Version, u: Uid) -> Formula:
-    """A deletion that names a UID removes no other object."""
+    """A DELETE with a UID as its precondition removes no other object of that name."""
     return meant(v, u) >> (uid(v) == u)
 
 
@@ -324,13 +339,14 @@ def removal_hits_what_was_read(v: Version, w: Version, x: Version) -> Formula:
 
 @api.invariant(source=f"{CONCEPTS}, the resourceVersion parameter; kubernetes#59848", strength=Strength.VIEW_RELATIVE)
 def view_never_goes_back(c: Client, v: Version) -> Formula:
-    """A client still has whatever it has observed, unless it has listed at version 0 and not consistently since."""
+    """A client still has whatever it has observed of its collection, unless it has listed or watched at version 0, or at an older
+    one than it had, and has not listed consistently since."""
     return (saw(c, v) & ~may_go_back(c)) >> sees(c, v)
 
 
 @api.invariant(source="etcd API guarantees, reliable watches", strength=Strength.VIEW_RELATIVE)
 def view_has_no_gap(c: Client, v: Version, w: Version) -> Formula:
-    """A client that observes a write observes all earlier ones."""
+    """A client whose cache reflects a write reflects all earlier ones of its collection. Other types can lag behind."""
     return (sees(c, v) & written(w) & (w < v)) >> sees(c, w)
 
 
@@ -338,6 +354,8 @@ for action in ("list_not_older", "list_any"):
     api.needs_not(f"{action}.requested", "a list that no client has requested would do no harm")
 for action in ("delete", "delete_by_name", "remove_unchanged", "remove_overtaken"):
     api.needs_not(f"{action}.deletes", "it describes the write")
+for action in ("delete", "delete_by_name"):
+    api.needs_not(f"{action}.no_finalizer_remains", "the theorem says what a finalizer guarantees")
 api.needs_not("remove_overtaken.was_read", "nothing is guaranteed of what it has read")
 api.needs_not("update_unconditionally.was_read", "nothing depends on what the client has read")
 
@@ -373,6 +391,12 @@ api.sometimes(
     "Two clients update what both have read, without a resource version: the second undoes the first.",
     Script(("create", ("update_unconditionally", {"read": 0}), ("update_unconditionally", {"read": 0})), one),
     exists(Version, lambda v, w, x: based_on(v, w) & written(x) & (w < x) & (x < v) & (name(x) == name(v))),
+)
+api.sometimes(
+    "patch_needs_no_version",
+    "One client updates a Lease, and another one patches it without a resource version.",
+    Script(("create", "update", "patch"), one, forall(Name, versioned)),
+    forall(Version, written),
 )
 api.sometimes(
     "view_goes_back",

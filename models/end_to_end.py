@@ -5,8 +5,11 @@ That covers any number of schedulers that act as leader at once, with caches of 
 
 An API server reads some version of an object, however old, and checks the client's request against it. Then it sends a
 transaction that compares the key's mod revision with that version (GuaranteedUpdate and conditionalDelete of storage/etcd3). Each
-retry is another request. A transaction can be delayed for any time, also beyond its server's crash, or be lost. Each member
-applies the log at its own pace, to a store of its own.
+retry is another request, and so is the second write of a DELETE that first marks its object. A request is what mutating admission
+has made of the client's. A dry run, or an update that changes nothing, sends no transaction and is no write.
+
+A transaction can be delayed for any time, also beyond its server's crash, or be lost. Each member applies the log at its own
+pace, to a store of its own.
 
 Elections, partitions, changes of members, their crashes and compactions are steps of the specifications below. The links in
 links/ prove that these provide the guards which `assume_guards` marks, and that the first application of each write is a step of
@@ -65,12 +68,16 @@ ONLY_API_SERVERS = Hypothesis(
     "only_api_servers_write",
     "only API servers write the keys of objects, by their generic registry; Events, which expire, are excluded",
 )
+NO_UNSAFE_DELETION = Hypothesis(
+    "no_unsafe_deletion",
+    "no DELETE has ignoreStoreReadErrorWithClusterBreakingPotential, which skips finalizers and preconditions if its gate is on",
+)
 
 end_to_end = Specification(
     "end_to_end",
     "With any number of members, which may join, leave and start from snapshots, and any API servers, crashes, partitions and"
     " leaders, also several at once: no acknowledged write is lost, a linearizable read returns it or a later one, and a pod is"
-    " bound at most once. With three exceptions, a write with an outdated resourceVersion changes nothing, and a finalizer keeps"
+    " bound at most once. With four exceptions, a write with an outdated resourceVersion changes nothing, and a finalizer keeps"
     " its object.",
     (Member, Server, Request, Read, Key, Content, Uid, Node, Index, Revision),
     universes=(
@@ -100,7 +107,7 @@ end_to_end = Specification(
         },
     ),
     release=Release("Kubernetes"),
-    hypotheses=(ONLY_API_SERVERS, UNIQUE_UIDS),
+    hypotheses=(ONLY_API_SERVERS, NO_UNSAFE_DELETION, UNIQUE_UIDS),
 )
 
 # ---- rigid symbols
@@ -117,12 +124,21 @@ version = end_to_end.function("version", Request, to=Revision, rigid=True, says=
 base = end_to_end.function("base", Request, to=Revision, rigid=True, says="the mod revision with which the transaction compares")
 deletes = end_to_end.relation("deletes", Request, rigid=True, says="the transaction deletes the key")
 binds = end_to_end.relation("binds", Request, rigid=True, says="the request is a binding")
-finalizes = end_to_end.relation("finalizes", Request, rigid=True, says="it is no DELETE, but an update that drops all finalizers")
+finalizes = end_to_end.relation("finalizes", Request, rigid=True, says="it is no DELETE, but an update that leaves no finalizer")
+in_background = end_to_end.relation(
+    "in_background",
+    Request,
+    rigid=True,
+    says="it has the propagationPolicy Background, or orphanDependents false, or deletes an Event, which ignores the policy",
+)
 decided_on = end_to_end.function(
     "decided_on", Request, to=Revision, rigid=True, says="the version on which an overtaken removal was decided"
 )
 read_key = end_to_end.function("read_key", Read, to=Key, rigid=True)
 finalized = end_to_end.relation("finalized", Content, rigid=True, says="the object has a finalizer")
+awaits_collector = end_to_end.relation(
+    "awaits_collector", Content, rigid=True, says="it has no other finalizers than orphan and foregroundDeletion"
+)
 terminating = end_to_end.relation("terminating", Content, rigid=True, says="the object has a deletionTimestamp")
 uid = end_to_end.function("uid", Content, to=Uid, rigid=True)
 node = end_to_end.function("node", Content, to=Node, rigid=True, says="spec.nodeName")
@@ -232,8 +248,14 @@ def is_exception(q: Request) -> Formula:
 
 
 def may_remove(q: Request, c: Any) -> Formula:
-    """A DELETE removes an object without finalizers. An update removes one that has only waited for those that it drops."""
-    return ite(finalizes(q), finalized(c) & terminating(c), ~finalized(c))
+    """An update that leaves no finalizer removes a terminating object. A DELETE removes one without finalizers, after it has set
+    those of the garbage collector by its policy (deletionFinalizersForGarbageCollection of the generic registry)."""
+    return ite(finalizes(q), terminating(c), ~finalized(c) | (in_background(q) & awaits_collector(c)))
+
+
+def is_kept(c: Any) -> Formula:
+    """The object has a finalizer that no DELETE drops."""
+    return finalized(c) & ~awaits_collector(c)
 
 
 def has_result(q: Request, r: Any, mod: Any, c: Any) -> Formula:
@@ -598,7 +620,8 @@ def failure_is_first_or_repeated(m: Member, i: Index) -> Formula:
 
 @end_to_end.corollary(using=(*ONE_HISTORY, "store_is_prefix", "acknowledged_is_written"), source=f"{GUARANTEES}, durability")
 def no_acknowledged_write_is_lost(m: Member, i: Index, r: Revision, q: Request, p: Request) -> Formula:
-    """Every member that has applied the log as far as an acknowledged write has that write, and no other, at its revision."""
+    """Every member that has applied the log as far as an acknowledged write has that write, and no other, at its revision. A dry
+    run is no write."""
     has_caught_up = (i <= applied(m)) | (r <= revision(m))
     return (acknowledged(i, r, q) & has_caught_up) >> iff(stored(m, r, p), p == q)
 
@@ -634,7 +657,8 @@ def outdated_write_changes_nothing(m: Member, n: Member, r: Revision, q: Request
 def finalizer_keeps_its_object(m: Member, r: Revision, q: Request) -> Formula:
     """A member removes an object only if it has no finalizer, or has a deletionTimestamp and the request drops its finalizers.
     In the exceptions `last_finalizer_removes_successor` and `deletion_ignores_new_finalizer`, an earlier version was like that.
-    """
+    In `background_deletion_drops_finalizer`, a DELETE with the propagationPolicy Background drops `orphan` and
+    `foregroundDeletion`."""
     checked = ite(overtaken(q), decided_on(q), base(q))
     return (stored(m, r, q) & deletes(q)) >> may_remove(q, content_at(checked))
 
@@ -718,7 +742,7 @@ end_to_end.sometimes(
     "deletion_ignores_new_finalizer",
     "An object gets a finalizer after a DELETE without a resourceVersion has found none, and is removed nevertheless.",
     Script((*updated, "read", *write("send_overtaken_removal", 2)), one_key),
-    exists(Request, lambda q: overtaken(q) & ~finalizes(q) & finalized(content_at(base(q)))),
+    exists(Request, lambda q: overtaken(q) & ~finalizes(q) & is_kept(content_at(base(q)))),
 )
 end_to_end.sometimes(
     "update_creates_deleted_object",
@@ -726,8 +750,19 @@ end_to_end.sometimes(
     Script((*removed, *write("send_creation", 2)), one_key),
     exists(Revision, Request, lambda r, q: wrote(r, q) & (base(q) == revision_0) & is_written(version(q)) & (version(q) < r)),
 )
+end_to_end.sometimes(
+    "background_deletion_drops_finalizer",
+    "A DELETE with the propagationPolicy Background removes an object that has the finalizer orphan or foregroundDeletion.",
+    Script(removed, one_key),
+    exists(Revision, Request, lambda r, q: wrote(r, q) & deletes(q) & ~finalizes(q) & finalized(content_at(base(q)))),
+)
 
-EXCEPTIONS = ("last_finalizer_removes_successor", "deletion_ignores_new_finalizer", "update_creates_deleted_object")
+EXCEPTIONS = (
+    "last_finalizer_removes_successor",
+    "deletion_ignores_new_finalizer",
+    "update_creates_deleted_object",
+    "background_deletion_drops_finalizer",
+)
 """The witnesses of the theorem's exceptions."""
 
 # ---- mutants
@@ -780,7 +815,7 @@ end_to_end.never(
     "An object is created with a finalizer, and a DELETE removes it.",
     breaks="finalizer_keeps_its_object",
     without=["send_removal.no_finalizer_remains"],
-    script=Script(removed, one_key, forall(Request, lambda q: finalized(content(q)) & ~finalizes(q))),
+    script=Script(removed, one_key, forall(Request, lambda q: is_kept(content(q)) & ~finalizes(q))),
 )
 end_to_end.never(
     "read_misses_creation",

@@ -34,12 +34,17 @@ path = link.below
 none = path.revision_0()
 
 
+def is_kept(c: Any) -> Formula:
+    """The object has a finalizer in the sense of api.py."""
+    return path.finalized(c) & ~path.awaits_collector(c)
+
+
 def take_effect(do: Joint, i: Index, q: Request, r: Version, case: Formula, action: Action, **arguments: Any) -> None:
     """The first member applies a request, which in this case is an action of api.py."""
     do.below(lower.apply)
     do.when((path.front() < i) & case)
     content = path.content(q)
-    values = {upper.name: path.key(q), upper.uid: path.uid(content), upper.finalized: path.finalized(content)}
+    values = {upper.name: path.key(q), upper.uid: path.uid(content), upper.finalized: is_kept(content)}
     do.predict(r, {**values, upper.deletes: path.deletes(q)})
     do.above(action, v=r, proves=tuple(action.guards), **arguments)
 
@@ -87,8 +92,9 @@ def is_version_of(v: Any, k: Any) -> Formula:
 @link.product.invariant
 def same_versions(v: Version) -> Formula:
     is_written = (none < v) & (v <= path.revision_at(path.front()))
-    has_its_uid = is_written >> (upper.uid(v) == path.uid(path.content_at(v)))
-    return iff(upper.written(v), is_written) & iff(link.predicted(v), is_written) & has_its_uid
+    content = path.content_at(v)
+    has_its_content = is_written >> ((upper.uid(v) == path.uid(content)) & iff(upper.finalized(v), is_kept(content)))
+    return iff(upper.written(v), is_written) & iff(link.predicted(v), is_written) & has_its_content
 
 
 @link.product.invariant
@@ -116,11 +122,20 @@ def ended_was_used(u: Uid) -> Formula:
 
 
 link.close(
-    below=(*lower.ONE_HISTORY, "sent_was_checked", "written_uids_are_used", "creations_have_own_uids"),
+    below=(*lower.ONE_HISTORY, "sent_was_checked", "removal_was_checked", "written_uids_are_used", "creations_have_own_uids"),
     above=("uid_has_one_name", "one_object_of_a_name"),
     # These differ from the steps above only in what they record of the client's intent.
-    omits=(upper.update_unconditionally, upper.delete, upper.delete_by_name),
+    omits=(upper.update_unconditionally, upper.patch, upper.delete, upper.delete_by_name),
 )
+
+
+@link.product.lemma(
+    link.product.actions["remove_unchanged"],
+    using=("same_versions", "end_to_end_one_log", "end_to_end_sent_was_checked", "end_to_end_removal_was_checked"),
+)
+def deletion_finds_no_finalizer(q: Request) -> Formula:
+    """A DELETE also meets the further guard of `delete` and `delete_by_name`."""
+    return path.finalizes(q) | ~upper.finalized(path.base(q))
 
 
 def write(send: str, q: int, effect: str) -> Steps:

@@ -30,7 +30,7 @@ UNDISTURBED_REMOVALS = Hypothesis(
     unmet=True,
 )
 WRITES = (api.create, api.update, api.remove_unchanged, api.remove_overtaken)
-OTHER_FORMS = (api.update_unconditionally, api.delete, api.delete_by_name)
+OTHER_FORMS = (api.update_unconditionally, api.patch, api.delete, api.delete_by_name)
 """An API server carries these requests out by the actions WRITES (api_on_end_to_end.py)."""
 REMOVES = "_and_remove"
 """Ends the name of the step in which an action that may be an update is a removal."""
