@@ -130,6 +130,7 @@ SUBJECTS = (
         model="conformance.systems.kubernetes.model.model:model",
         maps={
             "api": "conformance.systems.kubernetes.refinement.api:API_SERVERS",
+            "end_to_end": "conformance.systems.kubernetes.refinement.end_to_end:WRITE_PATH",
             "admission": "conformance.systems.kubernetes.refinement.admission:ADMISSION",
             "availability": "conformance.systems.kubernetes.refinement.availability:AVAILABILITY",
             "cloud": "conformance.systems.kubernetes.refinement.cloud:CLOUD",

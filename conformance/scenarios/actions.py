@@ -14,9 +14,11 @@ from kubeproof.conformance.run.details.exploration import ExplorationDetails
 from kubeproof.conformance.run.findings import Finding
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.verdict import Result, Verdict
-from kubeproof.models.catalogue import NAMES, THEOREM, load
+from kubeproof.models.catalogue import NAMES, load
 
 ALL_TAKEN = "every_action_is_taken"
+OF_MEMBERS = ("end_to_end.reject", "end_to_end.install_snapshot")
+"""No write of an API server shows these. A link makes them steps of mvcc, which has a mapping."""
 
 
 def check_action_coverage(explorations: Sequence[Result]) -> Result:
@@ -28,8 +30,8 @@ def check_action_coverage(explorations: Sequence[Result]) -> Result:
         if isinstance(result.details, ExplorationDetails) and result.details.refines:
             for name, counts in result.details.refines.items():
                 taken.update({f"{name}.{action}": steps for action, steps in counts.actions.items()})
-    # The theorem has no mapping of its own: links tie it to raft, mvcc and api, which have one.
-    actions = [f"{name}.{action}" for name in NAMES if name != THEOREM for action in load(name).actions]
+    declared = [f"{name}.{action}" for name in NAMES for action in load(name).actions]
+    actions = [action for action in declared if action not in OF_MEMBERS]
     account = Account([ALL_TAKEN])
     account.findings += [Finding(ALL_TAKEN, f"no scenario takes {action}") for action in actions if not taken[action]]
     missing = "; ".join(finding.message for finding in account.findings)

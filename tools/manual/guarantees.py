@@ -54,7 +54,7 @@ def find_checks() -> Iterator[Check]:
         source = f"[{each.guard[0]}](../specifications/{each.guard[0]}.md)" if each.guard else ""
         yield Check(each.id, "check", each.sentence, source, get_advice(each.id))
     refined = {name for subject in SUBJECTS if subject.name in EXPLORED for name in subject.maps}
-    for name in (*sorted(refined), catalogue.THEOREM):
+    for name in sorted(refined):
         for proven in catalogue.load(name).properties.values():
             if proven.source:
                 yield Check(proven.name, "prove", proven.sentence, proven.source)

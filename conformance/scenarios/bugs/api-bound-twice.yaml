@@ -6,4 +6,4 @@ expected: violated
 property: bound_once
 distinct:
   - {size: {}, states: 5}
-bug: {}
+bug: {refused_by: {end_to_end: send_binding.not_bound}}

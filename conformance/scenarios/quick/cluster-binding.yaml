@@ -2,6 +2,6 @@
 system: control-plane
 options: {cluster: unknown-binding, without: unknown_binding_forgotten}
 expected: holds
-refines: [api, admission, ownership, scheduling]
+refines: [api, end_to_end, admission, ownership, scheduling]
 distinct:
   - {size: {}, states: 43}

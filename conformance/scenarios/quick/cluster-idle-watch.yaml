@@ -2,6 +2,6 @@
 system: control-plane
 options: {cluster: idle-watch}
 expected: holds
-refines: [api, admission, ownership]
+refines: [api, end_to_end, admission, ownership]
 distinct:
   - {size: {}, states: 6}

@@ -3,6 +3,6 @@ system: control-plane
 options: {cluster: overtaken-removal}
 bugs: [last_finalizer_removes_successor]
 expected: holds
-refines: [api]
+refines: [api, end_to_end]
 distinct:
   - {size: {}, states: 5}

@@ -16,6 +16,7 @@ from typing import NamedTuple
 from kubeproof.conformance.systems.kubernetes.model.api import Got, Opened, Sent
 from kubeproof.conformance.systems.kubernetes.model.programs import Answered
 from kubeproof.conformance.systems.kubernetes.objects.fields import (
+    Object,
     at,
     finalizers,
     name,
@@ -35,6 +36,13 @@ from kubeproof.models import api as spec
 CLIENT = "client"
 VERSIONED = ("leases/",)
 """The paths of objects whose updates must name a version."""
+UPDATES = ("PUT", "PATCH")
+COLLECTOR_FINALIZERS = frozenset({"orphan", "foregroundDeletion"})
+
+
+def is_kept(value: Object) -> bool:
+    """Whether an object has a finalizer that no DELETE drops."""
+    return not COLLECTOR_FINALIZERS.issuperset(finalizers(value))
 
 
 class Version(NamedTuple):
@@ -54,9 +62,7 @@ class Version(NamedTuple):
         """
         object_uid = uid(write.value)
         suffix = f" of {write.value['metadata']['resourceVersion']}" if object_uid.startswith("/") else ""
-        return cls(
-            write.revision, format_object_path(write), object_uid + suffix, write.new is None, bool(finalizers(write.value))
-        )
+        return cls(write.revision, format_object_path(write), object_uid + suffix, write.new is None, is_kept(write.value))
 
 
 def describe_versions(versions: Sequence[Version]) -> Tuples:
@@ -136,18 +142,22 @@ class ApiServers(StoreAbstraction):
         read = change["w"]
         if new.revision == self._raced.stop:
             read = max((version for version in earlier.values() if version.revision not in self._raced), default=read)
-        if new.deletes and named_uid:
-            yield "delete", {**change, "u": named_uid}
-        elif new.deletes and read != change["w"]:
+        is_update = write.request.method in UPDATES
+        is_overtaken = read != change["w"] and named_uid in (None, new.uid) and (is_update or not read.has_finalizers)
+        if new.deletes and is_overtaken:
             yield "remove_overtaken", {**change, "read": read}
-        elif new.deletes and write.request.method in ("PUT", "PATCH"):
+        elif new.deletes and named_uid:
+            yield "delete", {**change, "u": named_uid}
+        elif new.deletes and is_update:
             yield "remove_unchanged", {**change, "read": read}
         elif new.deletes:
             yield "delete_by_name", change
         elif named_version:
             yield "update", {**change, "read": earlier.get(int(named_version))}
-        else:
+        elif body and write.request.method == "PUT":
             yield "update_unconditionally", {**change, "read": change["w"]}
+        else:
+            yield "patch", change
 
     def _explain_list(self, sent: Sent, requested_version: str | None, got: Got) -> Iterator[Proposal]:
         """Map a list response. An up-to-date list counts as served by server 0, whether it came from the store or a cache."""

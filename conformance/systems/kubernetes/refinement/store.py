@@ -40,6 +40,11 @@ class ApiServerStep(NamedTuple):
     state: Stored
     sent: Sent | None = None
     sends: Sequence[object] = ()
+    is_normalized: bool = False
+
+    def shows(self, revision: int) -> str:
+        """Return the resourceVersion that clients get for an object of this revision."""
+        return str(FIRST_VERSION if self.is_normalized else revision)
 
     @property
     def observed(self) -> list[float]:
@@ -107,7 +112,7 @@ def build_store_mapping(mapping_class: type[StoreAbstraction]) -> RefinementMap:
             new = decode((initial_objects, *log))[len(past) :]
             if sent:
                 new = [write._replace(actor=identify_actor(sent.agent), request=sent.to_request()) for write in new]
-            return abstraction.take(new, ApiServerStep(after, sent, [message.body for message in sends]))
+            return abstraction.take(new, ApiServerStep(after, sent, [message.body for message in sends], api.is_normalized))
 
         world = shared_mapping.build_world({*map(explain, (setup, *steps))})
         start = First(intern_state(freeze(shared_mapping.compute_state())), frozenset())

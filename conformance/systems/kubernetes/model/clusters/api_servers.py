@@ -171,6 +171,30 @@ def build_overtaken_removal(_bugs: Bugs) -> Cluster:
     return Cluster(promise, {"user": user}, (*creations, *[send("DELETE", f"{MAPS}/{name}") for name in "ab"]))
 
 
+def build_deletion_policies(_bugs: Bugs) -> Cluster:
+    """Objects with different finalizers are deleted with different policies, while another client writes without versions."""
+    names = {"own": FINALIZED["finalizers"], "orphan": ["orphan"], "foreground": ["foregroundDeletion"]}
+    creations = [create_object(CONFIG_MAPS, name, metadata={"finalizers": listed}) for name, listed in names.items()]
+    deletions = (
+        send("DELETE", f"{MAPS}/own", {"propagationPolicy": "Background"}),
+        send("DELETE", f"{MAPS}/orphan"),
+        send("DELETE", f"{MAPS}/orphan", {"propagationPolicy": "Background"}),
+        send("DELETE", f"{MAPS}/foreground?orphanDependents=false"),
+    )
+    writes = (
+        send("PUT", f"{MAPS}/own", {"metadata": {"name": "own", **FINALIZED}, "data": {"a": "1"}}),
+        send("PATCH", LEASES.path(DEFAULT, "l"), {"spec": {"holderIdentity": "a"}}),
+        send("GET", f"{MAPS}/orphan"),
+    )
+
+    def is_own_left(view: View, states: Mapping[str, Any]) -> bool:
+        return len(states["user"]) < len(deletions) or [*collect_names(view.all(f"configmaps/{DEFAULT}"))] == ["own"]
+
+    sentence = "A deletion in the background drops the finalizers of the garbage collector, and no others."
+    users = {"user": User(deletions), "other": User(writes)}
+    return Cluster(ClusterProperty("own_finalizer_stays", sentence, is_own_left), users, (*creations, create_object(LEASES, "l")))
+
+
 def _are_finalizers_kept(view: View, _states: object) -> bool:
     """Whether each ConfigMap that has had a finalizer, and no deletionTimestamp, still exists."""
     versions = [value for writes in range(WRITES_MAX) for value in view.at(FIRST_VERSION + writes, "configmaps")]
@@ -304,6 +328,7 @@ CLUSTERS: Clusters = {
     "last-finalizer": build_last_finalizer,
     "new-finalizer": build_new_finalizer,
     "overtaken-removal": build_overtaken_removal,
+    "deletion-policies": build_deletion_policies,
     "two-bindings": build_two_bindings,
     "quota": build_quota,
     "failed-creation": build_failed_creation,

@@ -10,10 +10,10 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from kubeproof.conformance.systems.kubernetes.model.failover.items import OUTDATED, Item
-from kubeproof.conformance.systems.kubernetes.objects.fields import at, finalizers
+from kubeproof.conformance.systems.kubernetes.objects.fields import at
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
 from kubeproof.conformance.systems.kubernetes.refinement.abstraction import Abstraction, MappedStep, Proposal, Tuples
-from kubeproof.conformance.systems.kubernetes.refinement.api import Version, describe_versions
+from kubeproof.conformance.systems.kubernetes.refinement.api import UPDATES, Version, describe_versions, is_kept
 from kubeproof.conformance.systems.kubernetes.refinement.failover.steps import FailoverStep, build_failover_mapping, list_restores
 from kubeproof.models import api as spec
 
@@ -45,7 +45,7 @@ class Writes(Abstraction):
 
 
 def _make_version(revision: int, item: Item) -> Version:
-    return Version(revision, item.key, item.uid, deletes=False, has_finalizers=bool(finalizers(item.value)))
+    return Version(revision, item.key, item.uid, deletes=False, has_finalizers=is_kept(item.value))
 
 
 def _describe_store(versions: list[Version]) -> Tuples:
@@ -53,16 +53,19 @@ def _describe_store(versions: list[Version]) -> Tuples:
 
 
 def _explain_change(request: Item, new: Version, earlier: list[Version]) -> Proposal:
+    method = request.value["method"]
     body = request.value["body"]
     named = at(body, "preconditions") or at(body, "metadata") or {}
     change = {"v": new, "w": earlier[-1]}
+    if new.deletes and method in UPDATES and named.get("uid") in (None, new.uid):
+        return "remove_unchanged", {**change, "read": earlier[-1]}
     if named.get("uid") and (new.deletes or named["uid"] != new.uid):
         # A graceful deletion is an update. If it hits another UID than it names, this action has the guard that rejects it.
         return "delete", {**change, "u": named["uid"]}
     if new.deletes:
         return "delete_by_name", change
     if not named.get("resourceVersion"):
-        return "update_unconditionally", {**change, "read": earlier[-1]}
+        return ("update_unconditionally", {**change, "read": earlier[-1]}) if method == "PUT" else ("patch", change)
     return "update", {**change, "read": earlier[0] if OUTDATED in Item.intern(named).text else earlier[-1]}
 
 
