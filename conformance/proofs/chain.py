@@ -76,6 +76,11 @@ def list_open_guards(spec: Specification) -> list[str]:
     return list(dict.fromkeys(found))
 
 
+def list_omissions(link: Link) -> list[str]:
+    """Return what a link leaves out without saying so, each as a sentence."""
+    return [f"{link.name} does not say whether {name} is stored" for name in link.list_unplaced_symbols()]
+
+
 def is_shipped(spec: Specification) -> bool:
     """Whether this is a specification or a link of the catalogue, and not a custom one of the same name."""
     return spec.name in (*catalogue.NAMES, *catalogue.LINKS) and catalogue.load(spec.name) is spec

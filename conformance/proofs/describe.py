@@ -25,6 +25,8 @@ def describe_specification(spec: Specification) -> Iterator[str]:
         yield from (f"  {name}: {text(lemma.formula)}" for name, lemma in spec.lemmas.items())
         yield from ("", f"Trusted conditions on the inputs of {link.lower.name}")
         yield from (f"  {name}: {text(condition)}" for name, condition in link.input_conditions.items())
+        if link.unstored:
+            yield from ("", "State that is in no object", f"  {', '.join(symbol.name for symbol in link.unstored)}")
     elif graph := draw_graph(spec):
         yield from ("", "Links and hypotheses")
         yield from (f"  {line}" for line in graph)

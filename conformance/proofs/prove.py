@@ -20,6 +20,7 @@ from kubeproof.conformance.proofs.chain import (
     list_hypotheses,
     list_link_tasks,
     list_links,
+    list_omissions,
     list_open_guards,
 )
 from kubeproof.conformance.proofs.describe import list_assumptions, list_ghost_guards
@@ -197,6 +198,8 @@ def _assess_proof(spec: Specification, target: Property | Theorem, outcomes: Seq
         attempt.add_gap(missing.kind, missing.reason)
     elif guards := list_open_guards(spec):
         attempt.add_gap(GapKind.UNSETTLED, f"assumed without a link or a hypothesis: {', '.join(guards)}")
+    elif omissions := [omission for link in list_links(spec) for omission in list_omissions(link)]:
+        attempt.add_gap(GapKind.UNSETTLED, "; ".join(omissions))
     elif not outcomes:
         attempt.add_gap(GapKind.UNCHECKED, "the proof has no obligation")
     else:

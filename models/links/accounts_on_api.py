@@ -23,6 +23,7 @@ store = ObjectsOnApi(
         name=upper.name,
     ),
     names=upper.Identity,
+    unstored=[upper.noticed, upper.namespace_queued, upper.queued, upper.orphaned, upper.doomed],
 )
 store.hold_names(store.versions[1], upper.present)
 link = store.close()

@@ -8,6 +8,7 @@ store = ObjectsOnApi(
     Objects("record", upper.Record, [upper.reserved], unchanged=upper.unchanged, owner=upper.record),
     Objects("object", upper.Object, [upper.stored], creations=[upper.write], removals=[upper.delete], overtaken=upper.delete),
     Objects("namespace", upper.Namespace, [upper.terminating, upper.removed], removals=[upper.remove]),
+    unstored=[upper.pending, upper.holds, upper.read, upper.sees_terminating, upper.drained],
 )
 link = store.close()
 store.repeat_mutant("quota_without_version", without="reserve.api_resource_version")

@@ -21,5 +21,16 @@ store = ObjectsOnApi(
         removals=[upper.delete_node, upper.delete_node_by_hand],
         overtaken=upper.delete_node_by_hand,
     ),
+    unstored=[
+        upper.balancer,
+        upper.gone,
+        upper.leads,
+        upper.creating,
+        upper.protected,
+        upper.cleaned,
+        upper.missing,
+        upper.occupied,
+        upper.assigning,
+    ],
 )
 link = store.close()

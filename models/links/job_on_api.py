@@ -12,5 +12,6 @@ store = ObjectsOnApi(
         [upper.created, upper.works_on, upper.runs_in, upper.active, upper.succeeded, upper.tracked],
         creations=[upper.create],
     ),
+    unstored=[upper.cached_active, upper.cached_end, upper.cached_success, upper.cached_status, upper.confirmed],
 )
 link = store.close()

@@ -14,6 +14,7 @@ store = ObjectsOnApi(
         name=upper.identity,
     ),
     names=upper.Identity,
+    unstored=[upper.sees, upper.stopped, upper.runs],
 )
 store.hold_names(store.versions[0], upper.present)
 link = store.close()

@@ -7,5 +7,6 @@ store = ObjectsOnApi(
     upper.nodes,
     Objects("lease", upper.Node, [upper.stored], owner=upper.node),
     Objects("node", upper.Node, [upper.evicted]),
+    unstored=[upper.age, upper.leads, upper.seen, upper.silence],
 )
 link = store.close()

@@ -18,7 +18,7 @@ from kubeproof.models import api
 from kubeproof.models.api import Name, Uid, Version
 from kubeproof.models.links.versions import Objects, Versions, add_invariant
 from kubeproof.models.logic import Action, Formula, Hypothesis, Script, Specification, exists
-from kubeproof.models.logic.formulas import Sort, Variable, conjunction, name_of
+from kubeproof.models.logic.formulas import Sort, Symbol, Variable, conjunction, name_of
 from kubeproof.models.logic.links import Call, Joint, Link
 from kubeproof.models.logic.rewriting import substitute
 
@@ -39,8 +39,11 @@ REMOVES = "_and_remove"
 class ObjectsOnApi:
     """The link of a specification to api.py. Add invariants of your own to `link.product`, if needed, and then `close` it."""
 
-    def __init__(self, upper: Specification, *kinds: Objects, names: Sort | None = None) -> None:
-        """`names` is the sort of the names of objects, if the specification has one."""
+    def __init__(self, upper: Specification, *kinds: Objects, names: Sort | None = None, unstored: Sequence[Symbol] = ()) -> None:
+        """`names` is the sort of the names of objects, if the specification has one.
+
+        `unstored` is the rest of its state, about which the link proves nothing, such as caches, queues and the cloud.
+        """
         self._upper = upper
         self._below: list[str] = []
         sorts = {sort: own for sort in api.api.sorts for own in upper.sorts if name_of(own) == name_of(sort)}
@@ -57,6 +60,8 @@ class ObjectsOnApi:
             # A client of api.py chooses a version for the contents that it wants.
             inputs={api.create: ("v",), **dict.fromkeys(WRITES[1:], ("v", "read")), **dict.fromkeys(OTHER_FORMS, ())},
         )
+        self.link.stored = [field for objects in kinds for field in objects.fields]
+        self.link.unstored = [*unstored, *(objects.unchanged for objects in kinds if objects.unchanged is not None)]
         self.versions = [Versions(self.link, objects) for objects in kinds]
         for versions in self.versions:
             self._add_writes(versions)

@@ -13,6 +13,7 @@ store = ObjectsOnApi(
         removals=[upper.delete, upper.finish_orphaning, upper.collect, upper.delete_controlled],
         unchanged=upper.unchanged,
     ),
+    unstored=[upper.read, upper.read_control, upper.absent, upper.runs, upper.event, upper.queued],
 )
 link = store.close()
 store.repeat_mutant("adopted_meanwhile", without="collect.api_is_unchanged")

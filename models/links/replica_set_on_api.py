@@ -15,6 +15,17 @@ store = ObjectsOnApi(
         removals=[upper.evict, upper.apply_deletion],
         overtaken=upper.evict,
     ),
+    unstored=[
+        upper.creating,
+        upper.deleting,
+        upper.leads,
+        upper.queued,
+        upper.sees_wanted,
+        upper.sees,
+        upper.sees_removed,
+        upper.expects,
+        upper.expects_removal,
+    ],
 )
 api = store.link.below
 pods = store.versions[1]

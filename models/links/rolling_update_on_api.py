@@ -7,5 +7,6 @@ store = ObjectsOnApi(
     upper.rolling_update,
     Objects("replica_set", upper.ReplicaSet, [upper.observed, upper.given]),
     Objects("pod", upper.Pod, [upper.present], creations=[upper.create], removals=[upper.delete], overtaken=upper.delete),
+    unstored=[upper.place],
 )
 link = store.close()

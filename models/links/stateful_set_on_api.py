@@ -21,6 +21,18 @@ store = ObjectsOnApi(
         name=upper.name,
     ),
     Objects("claim", upper.Ordinal, [upper.stale_claim]),
+    unstored=[
+        upper.wanted,
+        upper.outdated,
+        upper.name,
+        upper.runs,
+        upper.queued,
+        upper.cached,
+        upper.cached_healthy,
+        upper.cached_failed,
+        upper.cached_claim,
+        upper.condemned,
+    ],
 )
 store.hold_names(store.versions[0], is_stored)
 link = store.close()

@@ -15,5 +15,6 @@ store = ObjectsOnApi(
         removals=[upper.remove_pod],
         overtaken=upper.remove_pod,
     ),
+    unstored=[upper.changing, upper.runs, upper.queued, upper.cached, upper.counted, upper.awaits],
 )
 link = store.close()

@@ -7,6 +7,7 @@ store = ObjectsOnApi(
     upper.volume_binding,
     Objects("volume", upper.Volume, [upper.released, upper.reserved], unchanged=upper.is_current),
     Objects("claim", upper.Claim, [upper.bound, upper.gone], removals=[upper.delete], overtaken=upper.delete),
+    unstored=[upper.read_free],
 )
 link = store.close()
 store.repeat_mutant("stale_cache_wins", without="reserve.api_resource_version")

@@ -101,6 +101,10 @@ class Link:
         self.input_conditions: dict[str, Formula] = {}
         """The conditions ("step.guard") by which the upper layer calls the lower one. No obligation checks them."""
         self.omitted: Sequence[Action] = ()
+        self.stored: Sequence[Symbol] = ()
+        """The upper state that the lower layer stores, if this is a link of objects."""
+        self.unstored: Sequence[Symbol] = ()
+        """The rest of that state."""
         self.inputs = inputs
         self._own: list[Property] = []
         self._shared = shared or {}
@@ -242,6 +246,13 @@ class Link:
                     f"{step.upper.name}.{label}" for label in step.upper.guards if label not in (*step.proves, *step.leaves)
                 ]
         return [guard for guard in dict.fromkeys(found) if guard in self.upper.assumed]
+
+    def list_unplaced_symbols(self) -> list[str]:
+        """Return the upper state that a link of objects calls neither stored nor unstored. It may be a forgotten field."""
+        if not self.stored:
+            return []
+        placed = {*self.stored, *self.unstored}
+        return [symbol.name for symbol in self.upper.symbols if not (symbol.rigid or symbol.ghost or symbol in placed)]
 
     def _reject_excluded_runs(self) -> None:
         """Reject the ways to exclude lower runs that are no conditions of a step. A link that names no inputs is not checked."""

@@ -297,6 +297,10 @@ def test_every_assumed_guard_has_a_link_or_a_hypothesis():
     assert {guard for link in chain.list_direct_links(theorem) for guard in link.list_proven_guards()} <= set(theorem.assumed)
 
 
+def test_no_link_leaves_anything_out_without_saying_so():
+    assert [omission for name in catalogue.LINKS for omission in chain.list_omissions(catalogue.load_link(name))] == []
+
+
 def test_a_link_may_not_assume_what_another_proves(monkeypatch):
     (deliver,) = (step for step in catalogue.load_link("end_to_end_on_raft").steps if step.name == "deliver")
     monkeypatch.setattr(deliver, "proves", ("was_sent",))
