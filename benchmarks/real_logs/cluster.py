@@ -92,6 +92,13 @@ class RealCluster:
         self.machines.clear()
         self._kubelets.clear()
 
+    def start_scheduler(self, flags: Mapping[str, object]) -> Process:
+        """Start a further scheduler, with the administrator's credentials. It may exit."""
+        with defer_signals():
+            process = Process(self._guard, SCHEDULER, {"secure-port": 0, "kubeconfig": self.kubeconfig, **flags})
+            self._stack.callback(process.kill)
+        return process
+
     def run_for(self, seconds: float) -> None:
         """Let the kubelets work. Raises Inconclusive if a component has exited."""
         end = time.monotonic() + seconds

@@ -1,0 +1,52 @@
+"""Records traces/specifications/audit/election.log.gz on the real Kubernetes: `python -m tools.audit_logs.election`.
+
+Three schedulers compete for a Lease. The first leader is killed, and the second one releases the Lease as it shuts down.
+"""
+
+from __future__ import annotations
+
+import gzip
+import signal
+from contextlib import ExitStack
+from pathlib import Path
+from tempfile import TemporaryDirectory
+
+from benchmarks.real_logs.cluster import RealCluster
+from kubeproof.conformance.check.coverage.claims import FOLDER
+from kubeproof.impl.client.requests import LEASES, get
+
+LEASE = "contested"
+FLAGS = {"leader-elect-resource-name": LEASE}
+RENEWALS_S = 5
+
+
+def wait_for_holder(cluster: RealCluster, former: str) -> str:
+    """Return the next holder of the Lease, once it has renewed that."""
+    holder = ""
+    while holder in ("", former):
+        cluster.run_for(1)
+        holder = cluster.admin.handle(get(LEASES.path("kube-system", LEASE))).body.get("spec", {}).get("holderIdentity", "")
+    cluster.run_for(RENEWALS_S)
+    return holder
+
+
+def main() -> None:
+    with ExitStack() as stack:
+        log = Path(stack.enter_context(TemporaryDirectory())) / "audit.log"
+        cluster = RealCluster(stack, log)
+        leader = cluster.start_scheduler(FLAGS)
+        holders = [wait_for_holder(cluster, "")]
+        for ending in (signal.SIGKILL, signal.SIGTERM):
+            standby = cluster.start_scheduler(FLAGS)
+            leader.send_signal(ending)
+            holders.append(wait_for_holder(cluster, holders[-1]))
+            leader = standby
+        lines = log.read_text().splitlines(keepends=True)
+    text = "".join(line for line in lines if f'"name":"{LEASE}"' in line and '"verb":"get"' not in line and "/leases" in line)
+    for number, holder in enumerate(holders, 1):
+        text = text.replace(holder, f"scheduler-{number}")  # An identity starts with the name of the machine.
+    (FOLDER / "audit/election.log.gz").write_bytes(gzip.compress(text.encode(), mtime=0))
+
+
+if __name__ == "__main__":
+    main()
