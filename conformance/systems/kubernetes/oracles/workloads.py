@@ -170,7 +170,7 @@ def _select_job(objects: Objects, write: Write) -> Excerpt | None:
     caveat = ""
     if spec.get("completionMode") == "Indexed":
         caveat = "it has no indexes"
-    elif not write.creates and (spec.get("suspend") or sum(map(is_active, pods)) > spec["parallelism"]):
+    elif write.kind == "pods" and not write.creates and (spec.get("suspend") or sum(map(is_active, pods)) > spec["parallelism"]):
         # Such a pod loses its finalizer while it runs, so that it is not counted as failed (job_controller.go, deleteJobPods).
         caveat = "it deletes no pods, as a suspension or a lower parallelism does"
     return Excerpt([*create_all("pods", pods), *create_all("jobs", [job])], write, caveat)
