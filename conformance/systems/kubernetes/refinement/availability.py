@@ -61,7 +61,7 @@ class Availability(StoreAbstraction):
             yield "become_available", {"p": pod}
         for pod in sorted(old - new):
             if self.last[pod].actor == AGENT:
-                pending -= 1
+                pending = max(0, pending - 1)
                 yield "delete", {"p": pod, "x": pending}
             else:
                 yield "fail", {"p": pod}

@@ -56,7 +56,7 @@ class Ownership(StoreAbstraction):
         return {
             spec.created: self.last,
             spec.removed: [object_uid for object_uid, write in self.last.items() if write.new is None],
-            spec.orphaning: [object_uid for object_uid, write in self.last.items() if is_orphaning(write.value)],
+            spec.orphaning: [object_uid for object_uid, write in self.last.items() if _stays_orphaning(write)],
             spec.waiting: self._waiting,
             spec.owner: [(object_uid, owner["uid"]) for object_uid, owner in references],
             spec.controls: [(object_uid, owner["uid"]) for object_uid, owner in references if owner.get("controller")],
@@ -190,10 +190,10 @@ def _explain_removal(write: Write, before: Object | None) -> Iterator[Proposal]:
     """Map the removal of an object, depending on who has requested it. `before` is its version when the request arrived."""
     removed = uid(write.value)
     references = owners(write.old)
+    if _stays_orphaning(write):
+        yield "finish_orphaning", {"w": removed}
+        return
     if is_orphaning(write.old):
-        if write.actor in (COLLECTOR, CONTROLLER_MANAGER):
-            yield "finish_orphaning", {"w": removed}
-            return
         yield "withdraw_orphaning", {"w": removed}
     if write.actor not in (COLLECTOR, REPLICA_SETS) or _is_waiting(write.old):
         yield "delete", {"o": removed}
@@ -212,6 +212,11 @@ def _explain_removal(write: Write, before: Object | None) -> Iterator[Proposal]:
 def is_orphaning(value: Object | None) -> bool:
     """Whether an object is being deleted with the policy Orphan."""
     return is_deleted(value) and "orphan" in finalizers(value)
+
+
+def _stays_orphaning(write: Write) -> bool:
+    """Whether an object has the policy Orphan after a write. Only the garbage collector removes it without changing that."""
+    return is_orphaning(write.value) and (write.new is not None or write.actor in (COLLECTOR, CONTROLLER_MANAGER))
 
 
 def _is_waiting(value: Object | None) -> bool:

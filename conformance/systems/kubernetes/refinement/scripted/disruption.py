@@ -13,7 +13,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
-from kubeproof.conformance.systems.kubernetes.objects.fields import Object, is_healthy, name, namespace, uid
+from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, is_healthy, name, namespace, uid
 from kubeproof.conformance.systems.kubernetes.objects.states import Objects
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
 from kubeproof.conformance.systems.kubernetes.refinement.abstraction import Abstraction, Elements, Proposal, Tuples
@@ -25,6 +25,7 @@ from kubeproof.models import disruption as spec
 
 BUDGETS = "poddisruptionbudgets"
 SERVER = "server"
+LOOPBACK_USER = "user system:apiserver"
 
 
 class Disruption(Abstraction):
@@ -101,8 +102,7 @@ class Disruption(Abstraction):
         old = self._needed + self._allowed
         self._allowed = write.value["status"].get("disruptionsAllowed", 0)
         new = self._needed + self._allowed
-        if write.request.path.endswith("/eviction"):
-            pod = write.request.path.split("/")[-2]
+        if pod := find_evicted(write):
             # The eviction uses up the last allowance. The pod that kept it takes over the place of the evicted pod.
             taken = old - 1
             heir = self._keepers.pop(taken, "")
@@ -137,6 +137,14 @@ class Disruption(Abstraction):
             spare = counted - {*self._keepers.values()}
             self._keepers[place] = min((spare & self._healthy) - self._disrupted or spare, default="no pod")
             yield "allow", {"p": self._keepers[place], "x": place}
+
+
+def find_evicted(write: Write) -> str:
+    """Return the pod for whose eviction a budget is written, or "". In a log, the API server sends a request of its own."""
+    if write.request.path.endswith("/eviction"):
+        return write.request.path.split("/")[-2]
+    before, after = (at(value, "status", "disruptedPods") or {} for value in (write.old, write.new))
+    return min(after.keys() - before.keys(), default="") if write.actor == LOOPBACK_USER else ""
 
 
 DISRUPTION = build_script_mapping(Disruption)
