@@ -11,10 +11,12 @@ from typing import BinaryIO
 
 from benchmarks.real_logs.cluster import NODE_NAMES, TURN_S, RealCluster
 from benchmarks.real_logs.plans import ObjectCache, PlanNamespace
+from kubeproof.conformance.conform.real.client import SYSTEM_NAMESPACE
 from kubeproof.conformance.conform.real.heartbeats import NAMESPACE as NODE_LEASES
 from kubeproof.conformance.operators.harness.inputs import Step
 from kubeproof.conformance.operators.harness.replacement import NODE_LIFECYCLE
 from kubeproof.conformance.operators.harness.steps import NotPossible, describe_step, explain_rejection, list_requests
+from kubeproof.conformance.systems.kubernetes.objects.fields import name
 from kubeproof.impl.apiserver.messages import Request
 from kubeproof.impl.client.requests import PERSISTENT_VOLUMES, delete_by_name, get
 from tools.audit_logs.scenario import Scenario
@@ -34,15 +36,17 @@ class Recorder:
         self._log = log
         self._objects = ObjectCache(cluster)
         self._unfinished = b""
+        self._beginning = [line for line in self._read_lines() if _begins_cluster(line)]
+        """It tells `check` that no object is older than the log. Those of earlier scenarios are removed."""
 
     def record(self, scenario: Scenario, path: Path) -> None:
         """Run a scenario, write its events, and remove its objects."""
         self._read_lines()
         namespace = PlanNamespace(self._cluster, self._objects, scenario.name, [NODE_LIFECYCLE])
         namespace.create()
-        for name in NODE_NAMES[: scenario.nodes]:
-            self._cluster.add_machine(name, {})
-        lines = self._wait_for_rest(scenario)
+        for node in NODE_NAMES[: scenario.nodes]:
+            self._cluster.add_machine(node, {})
+        lines = self._beginning + self._wait_for_rest(scenario)
         for step in scenario.steps:
             self._take(step, namespace)
             if isinstance(step, Request) or step.rests:
@@ -103,6 +107,12 @@ def _fill_in(request: Request, namespace: PlanNamespace) -> Request:
         return str(namespace.send(get(match[1])).body["metadata"][match[2]])
 
     return request._replace(body=re.sub(r"\$\((/\S+) (\w+)\)", read_field, request.body.decode()).encode())
+
+
+def _begins_cluster(line: bytes) -> bool:
+    event = json.loads(line)
+    created = event.get("responseObject") or {}
+    return event["verb"] == "create" and created.get("kind") == "Namespace" and name(created) == SYSTEM_NAMESPACE
 
 
 def _is_kept(line: bytes, scenario: Scenario) -> bool:
