@@ -75,7 +75,7 @@ def check_against(
 
     def check_steps(texts: Sequence[_Text]) -> CheckedTrace:
         with limit_time(limits.check_time), open_specification(name, without) as spec:
-            properties = [*spec.properties.values()]
+            properties = [] if without else [*spec.properties.values()]
             if not is_file_name(name):  # The others only support proofs, and are proven.
                 properties = [claim for claim in properties if claim.source]
             return check_logs(spec, [_read_log(spec, text, limits) for text in texts], limits, properties, suggests_header=True)

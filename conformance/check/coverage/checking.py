@@ -3,11 +3,14 @@
 from __future__ import annotations
 
 import time
+from collections.abc import Sequence
+from functools import partial
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
 from kubeproof.conformance.check.coverage.claims import FOLDER, Claims, Recording, load_claims, measure_coverage
 from kubeproof.conformance.check.coverage.edits import NotApplicable, apply_changes
+from kubeproof.conformance.check.coverage.environment import check_environment
 from kubeproof.conformance.check.specification import check_against
 from kubeproof.conformance.run.decision import Account, decide
 from kubeproof.conformance.run.details.check import CheckDetails
@@ -38,9 +41,9 @@ def check_coverage(name: str, limits: Limits, *, sample: int | None = None, fold
             account.extend(check_edit(name, claims, guard, limits, folder))
     except InvalidInput as error:
         return error.make_result(subject, "check", CheckDetails(spec=name))
-    actions, all_guards = measure_coverage(spec, claims)
-    occurring = {action for recording in recordings for action in recording.actions}
-    message = f"{len(occurring)} of {actions.total} actions occur, {len(guards)} of {all_guards.total} guards reject an edit"
+    coverage = measure_coverage(spec, claims)
+    actions = f"{len(Claims(recordings).list_actions())} of {coverage.actions.total} actions occur"
+    message = f"{actions}, {len(guards)} of {coverage.guards.total} guards reject an edit"
     decision = decide(account)
     details = CheckDetails(spec=name, recordings=len(recordings))
     seconds = time.perf_counter() - started
@@ -49,37 +52,48 @@ def check_coverage(name: str, limits: Limits, *, sample: int | None = None, fold
 
 def check_recording(name: str, recording: Recording, limits: Limits, folder: Path = FOLDER) -> Account:
     """Check that a recording holds, and that its actions occur."""
-    result = check_against(name, [str(folder / file) for file in recording.files], None, limits)
-    account = _expect(Verdict.HOLDS, result, recording.files[0])
-    if result.verdict is Verdict.HOLDS:
-        counts = result.get_details(CheckDetails).actions or {}
-        if missing := [action for action in recording.actions if not counts.get(action)]:
-            account.findings.append(Finding(AS_EXPECTED, f"{recording.files[0]} has no step of {', '.join(missing)}"))
+    paths = [str(folder / file) for file in recording.files]
+    account = _expect_actions(recording.actions, _check_trace(recording, name, paths, limits), recording.files[0])
+    if recording.environment:
+        result = check_environment(name, paths, limits)
+        account.extend(_expect_actions(recording.environment, result, f"the environment in {recording.files[0]}"))
     return account
 
 
 def check_edit(name: str, claims: Claims, guard: str, limits: Limits, folder: Path = FOLDER) -> Account:
     """Check that the specification rejects the edit for a guard, and accepts it without that guard. Raises InvalidInput."""
+    edit = claims.guards[guard]
+    check = check_environment if edit.environment else partial(_check_trace, claims.get_recording(edit))
     with TemporaryDirectory(prefix="kubeproof-") as temporary:
         paths = write_edited(claims, guard, Path(temporary), folder)
-        account = _expect(Verdict.VIOLATED, check_against(name, paths, None, limits), f"the edit for {guard}")
-        weakened = check_against(name, paths, None, limits, without=[guard])
-    account.extend(_expect(Verdict.HOLDS, weakened, f"the edit for {guard}, without that guard"))
+        account = _expect(Verdict.VIOLATED, check(name, paths, limits), f"the edit for {guard}")
+        account.extend(_expect(Verdict.HOLDS, check(name, paths, limits, [guard]), f"the edit for {guard}, without that guard"))
     return account
 
 
 def write_edited(claims: Claims, guard: str, target: Path, folder: Path = FOLDER) -> list[str]:
     """Write the file that the edit for a guard changes, and return all paths of its recording. Raises InvalidInput."""
     edit = claims.guards[guard]
-    recording = claims.find_recording(edit.file)
-    assert recording is not None
     original = folder / edit.file
     edited = target / original.name.removesuffix(".gz")
     try:
         edited.write_bytes(apply_changes(read_text(str(original)).decode(), edit.changes).encode())
     except NotApplicable as error:
         raise InvalidInput(str(original), None, f"expected that the edit for {guard} fits: {error}") from None
-    return [str(edited if file == edit.file else folder / file) for file in recording.files]
+    return [str(edited if file == edit.file else folder / file) for file in claims.get_recording(edit).files]
+
+
+def _check_trace(recording: Recording, name: str, paths: Sequence[str], limits: Limits, without: Sequence[str] = ()) -> Result:
+    return check_against(name, paths, None, limits, without=without, cache_lag_s=recording.cache_lag)
+
+
+def _expect_actions(actions: Sequence[str], result: Result, what: str) -> Account:
+    account = _expect(Verdict.HOLDS, result, what)
+    counts = result.get_details(CheckDetails).actions or {}
+    missing = [action for action in actions if not counts.get(action)]
+    if missing and result.verdict is Verdict.HOLDS:
+        account.findings.append(Finding(AS_EXPECTED, f"{what} has no step of {', '.join(missing)}"))
+    return account
 
 
 def _expect(verdict: Verdict, result: Result, what: str) -> Account:

@@ -27,6 +27,10 @@ class Recording(Struct, forbid_unknown_fields=True):
     """Its files, relative to the claims. Several are checked as with --merge."""
     actions: list[str] = []
     """Actions that occur in it."""
+    environment: list[str] = []
+    """Further actions, which occur in writes about which `kubeproof check` does not decide (environment.py)."""
+    cache_lag: float | None = None
+    """The seconds of --cache-lag, for it and its edits."""
 
 
 class Edit(Struct, forbid_unknown_fields=True):
@@ -37,6 +41,8 @@ class Edit(Struct, forbid_unknown_fields=True):
     file: str
     """The file of a recording that is changed."""
     changes: list[Change]
+    environment: bool = False
+    """Whether the wrong write is one of the environment."""
 
 
 class Unseen(Struct, forbid_unknown_fields=True):
@@ -55,9 +61,13 @@ class Claims(Struct, forbid_unknown_fields=True):
     """The edit for each guard, by "action.guard"."""
     unseen: list[Unseen] = []
 
-    def find_recording(self, file: str) -> Recording | None:
-        """Return the recording that has this file."""
-        return next((recording for recording in self.recordings if file in recording.files), None)
+    def list_actions(self) -> list[str]:
+        """Return the actions that occur in some recording."""
+        return [*dict.fromkeys(action for each in self.recordings for action in (*each.actions, *each.environment))]
+
+    def get_recording(self, edit: Edit) -> Recording:
+        """Return the recording that an edit changes."""
+        return next(recording for recording in self.recordings if edit.file in recording.files)
 
 
 class Tally(NamedTuple):
@@ -105,8 +115,8 @@ def load_claims(spec: Specification, folder: Path = FOLDER) -> Claims:
 
 def measure_coverage(spec: Specification, claims: Claims) -> Coverage:
     """Return which actions and guards have evidence, which a reason, and which neither."""
-    occurring = {action for recording in claims.recordings for action in recording.actions}
-    return Coverage(_tally([*spec.actions], occurring, claims.unseen), _tally(_list_guards(spec), claims.guards, claims.unseen))
+    actions = _tally([*spec.actions], claims.list_actions(), claims.unseen)
+    return Coverage(actions, _tally(_list_guards(spec), claims.guards, claims.unseen))
 
 
 def _list_guards(spec: Specification) -> list[str]:
@@ -129,14 +139,14 @@ def _match(names: Sequence[str], pattern: str) -> list[str]:
 
 def _find_problem(spec: Specification, claims: Claims) -> str | None:
     guards = _list_guards(spec)
-    actions = [action for recording in claims.recordings for action in recording.actions]
+    actions = claims.list_actions()
     for action in actions:
         if action not in spec.actions:
             return f"recordings: expected an action of {spec.name}, got {action!r}{suggest_similar(action, spec.actions)}"
     for guard, edit in claims.guards.items():
         if guard not in guards:
             return f"guards: expected a guard of {spec.name}, got {guard!r}{suggest_similar(guard, guards)}"
-        if claims.find_recording(edit.file) is None:
+        if not any(edit.file in recording.files for recording in claims.recordings):
             return f"guards: {guard}: expected a file of a recording, got {edit.file!r}"
     rest = [name for name in [*spec.actions, *guards] if name not in actions and name not in claims.guards]
     for entry in claims.unseen:

@@ -88,7 +88,8 @@ def _select(lines: list[_Line], change: Change) -> list[_Line]:
     if change.where:
         lines = [line for line in lines if _has_values(line.text, change.where)]
     if change.nth is not None:
-        lines = lines[change.nth - 1 if change.nth > 0 else change.nth :][:1]
+        position = change.nth if change.nth > 0 else len(lines) + 1 + change.nth
+        lines = [line for number, line in enumerate(lines, 1) if number == position]
     if not lines:
         raise NotApplicable("no line is selected")
     return lines

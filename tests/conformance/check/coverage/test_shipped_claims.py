@@ -1,0 +1,33 @@
+"""The files of traces/specifications/. `verify --shipped` checks what they claim."""
+
+import gzip
+import re
+
+import pytest
+
+from kubeproof.conformance.check.check import detect_format
+from kubeproof.conformance.check.coverage.claims import FOLDER, list_claimed, load_claims
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.models import catalogue
+
+RECORDINGS = sorted(path for path in FOLDER.glob("*/**/*") if path.is_file())
+
+
+def test_each_file_of_claims_is_about_a_specification():
+    assert {path.stem for path in FOLDER.glob("*.yaml")} == {*list_claimed()}
+
+
+@pytest.mark.long
+def test_each_recording_is_used_and_is_of_a_real_format():
+    claims = [load_claims(catalogue.load(name)) for name in list_claimed()]
+    used = {(FOLDER / file).resolve() for each in claims for recording in each.recordings for file in recording.files}
+    assert {path.resolve() for path in RECORDINGS} <= used
+    first_files = {FOLDER / recording.files[0] for each in claims for recording in each.recordings}
+    assert [path.name for path in first_files if detect_format(str(path), Limits()) is None] == []
+
+
+def test_the_recordings_are_small_and_name_no_local_path():
+    assert sum(path.stat().st_size for path in RECORDINGS) < 800_000
+    for path in RECORDINGS:
+        text = gzip.decompress(path.read_bytes()) if path.suffix == ".gz" else path.read_bytes()
+        assert not re.search(rb'"/(home|root|tmp|work)/', text), path.name

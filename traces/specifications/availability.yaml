@@ -1,0 +1,20 @@
+recordings:
+  - files: audit/rollout.log.gz
+    cache_lag: 10
+    actions: [shrink]
+    environment: [become_available, fail, delete]
+guards:
+  shrink.more_than_needed:
+    says: The old ReplicaSet is scaled down before any new pod is ready, although no pod may be unavailable.
+    file: audit/rollout.log.gz
+    changes:
+      - {line: 31, drop: true}
+      - {lines: [38, 71], drop: true}
+      - {line: 72, end: true}
+  delete.was_reduced:
+    says: A ReplicaSet deletes an available pod although its size is not reduced.
+    file: audit/rollout.log.gz
+    environment: true
+    changes:
+      - {line: 37, drop: true}
+      - {line: 40, end: true}

@@ -1,0 +1,16 @@
+recordings:
+  - files: audit/placement.log.gz
+    actions: [read, request, bind]
+guards:
+  request.fits:
+    says: A pod that requests three processors is bound to a node that has two left.
+    file: audit/placement.log.gz
+    changes:
+      - {line: 13, replace: {'"cpu":"2"': '"cpu":"3"'}}
+      - {lines: [15, 17], drop: true}
+      - {line: 18, end: true}
+unseen:
+  - names: [observe_deletion]
+    because: No log shows the cache of a scheduler.
+  - names: [request.names_version, bind.resource_version]
+    because: This is the proposal itself. The bindings of the release name no version of a node's load.

@@ -1,0 +1,62 @@
+recordings:
+  - files: audit/owners.log.gz
+    actions: [release, finish_orphaning, get, look_up, collect]
+    environment: [create, add_owner, adopt, delete, delete_orphaning, delete_in_foreground, withdraw_orphaning]
+guards:
+  look_up.not_found:
+    says: The garbage collector deletes the pods of a ReplicaSet that exists.
+    file: audit/owners.log.gz
+    changes:
+      - {line: 34, drop: true}
+  collect.has_owner:
+    says: The garbage collector deletes a pod without owners.
+    file: audit/owners.log.gz
+    changes:
+      - {line: 27, drop: true}
+      - {line: 35, unset: [responseObject.metadata.ownerReferences]}
+  add_owner.uid_exists:
+    says: A pod gets an owner that has never existed.
+    file: audit/owners.log.gz
+    environment: true
+    changes:
+      - {line: 27, set: {responseObject.metadata.ownerReferences.0.uid: unknown}, end: true}
+  add_owner.owner_is_not_deleted:
+    says: A pod gets an owner that is removed.
+    file: audit/owners.log.gz
+    environment: true
+    changes:
+      - &late {line: 27, move_after: 34, replace: {'"305"': '"319"', "23:08.3": "23:15.3"}, end: true}
+  adopt.owner_is_not_deleted:
+    says: A ReplicaSet that is removed adopts a pod.
+    file: audit/owners.log.gz
+    environment: true
+    changes:
+      - *late
+      - {line: 27, set: {responseObject.metadata.ownerReferences.0.controller: true}}
+  adopt.uid_exists:
+    says: A ReplicaSet that has never existed adopts a pod.
+    file: audit/owners.log.gz
+    environment: true
+    changes:
+      - {line: 5, set: {responseObject.metadata.ownerReferences.0.uid: unknown}, end: true}
+  adopt.has_no_controller:
+    says: A pod has two controllers.
+    file: audit/owners.log.gz
+    environment: true
+    changes:
+      - line: 8
+        replace: {'"ownerReferences":[': '"ownerReferences":[{"apiVersion":"apps/v1","kind":"ReplicaSet","name":"web","controller":true,"uid":"2ab6b5ed-210f-47cf-b317-ee01c21c0d30"},'}
+        end: true
+unseen:
+  - names: [start, crash, observe_removal, enqueue, dequeue]
+    because: No log shows the graph or the queue of a garbage collector.
+  - names: [delete_controlled, collect.resource_version]
+    because: >-
+      The release names no version when a controller deletes, nor when the garbage collector repeats a deletion. The hypotheses
+      `versioned_deletions` and `versioned_collections` are unmet.
+  - names: [finish_orphaning.no_references]
+    because: The guard stands for a hypothesis that the release does not meet. A run that breaks it is outside the claim.
+  - names: [collect.all_owners_absent]
+    because: The garbage collector remembers absent owners, so a look-up need not be logged. `not_found` rejects an owner that exists.
+  - names: ["*.exists", "*.has_no_finalizer", finish_orphaning.orphaning]
+    because: An event of an audit log is a request together with its effect on one object, so the guard is true by its form.

@@ -1,0 +1,32 @@
+recordings:
+  - files: audit/ordinals.log.gz
+    actions: [observe, observe_claim, create, condemn, delete, remove]
+    environment: [scale_up, scale_down, update, evict, give_claim_to_pod, become_ready, become_unready, fail, collect_claim]
+guards:
+  create.named_after_ordinal:
+    says: A pod has the host name db-0, and another name.
+    file: audit/ordinals.log.gz
+    changes:
+      - {line: 6, replace: {'"name":"db-0"': '"name":"db-first"'}, end: true}
+  create.is_missing:
+    says: A StatefulSet without replicas gets a pod.
+    file: audit/ordinals.log.gz
+    changes:
+      - {line: 3, set: {requestObject.spec.replicas: 0, responseObject.spec.replicas: 0}}
+      - {line: 6, end: true}
+  condemn.has_failed_or_is_displaced:
+    says: The controller deletes a wanted pod that runs, although the template is unchanged.
+    file: audit/ordinals.log.gz
+    changes:
+      - {replace: {'"db:2"': '"db:1"'}}
+unseen:
+  - names: [finish, lose_request, "*.syncs", create.claim_is_not_stale]
+    because: No log shows the cache or the queue of a controller.
+  - names: [start, stop]
+    because: A write does not say since when its sender has led. It is explained as that of a leader which has just started.
+  - names: [create.new_pod, create.name_is_free, delete.name, become_ready.exists, remove.is_terminating]
+    because: An event of an audit log is a request together with its effect on one object, so the guard is true by its form.
+  - names: [delete.uid_precondition]
+    because: The release deletes by name, so no request says which pod was meant. The hypothesis `deletions_by_uid` is unmet.
+  - names: [give_claim_to_pod.is_surplus, collect_claim.pod_is_removed]
+    because: These steps say when a claim counts as stale. No field records that, so it is derived by these guards.
