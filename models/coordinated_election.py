@@ -14,7 +14,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-from kubeproof.models.hypotheses import ATOMIC_WRITES, ORDERLY_RELEASE, UNIQUE_IDENTITIES
+from kubeproof.models.hypotheses import ATOMIC_WRITES, CURRENT_CACHES, ORDERLY_RELEASE, UNIQUE_IDENTITIES
 from kubeproof.models.logic import (
     ANY,
     TRUE,
@@ -305,7 +305,7 @@ live.leads_to(
         "renew": lambda: is_granted,
     },
     source=KEP,
-    assumes=(REGRANTS,),
+    assumes=(REGRANTS, CURRENT_CACHES),
 )
 
 # ---- pictures

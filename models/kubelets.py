@@ -64,6 +64,7 @@ CURRENT_LISTS = Hypothesis(
     unmet=True,
     guards=("kubelets.observe.exists",),
 )
+NO_MIRRORS = Hypothesis("no_static_pods", "no pod is the mirror of a static pod, whose containers outlive its deletion")
 NODE_NAMES = Hypothesis("unique_node_names", "no two machines run a kubelet under the same node name")
 
 # ---- the store
@@ -206,7 +207,7 @@ def removed_never_run(k: Kubelet, p: Pod) -> Formula:
 @kubelets.corollary(
     using=["store_is_consistent", "names_are_unique", "stopped_do_not_run", "removed_never_run"],
     source="StatefulSet, at most one pod with a given identity; kubernetes#59848",
-    assumes=(FORCE, PHASES, CURRENT_LISTS, NODE_NAMES),
+    assumes=(FORCE, PHASES, CURRENT_LISTS, NODE_NAMES, NO_MIRRORS),
 )
 def one_running_pod_per_identity(k: Kubelet, j: Kubelet, p: Pod, q: Pod) -> Formula:
     """At most one pod of an identity runs, on one node."""

@@ -71,8 +71,8 @@ class Scheduler(Element):
 
 UNCONSTRAINED = Hypothesis(
     "only_resources_and_anti_affinity",
-    "a pending pod has this schedulerName and no schedulingGates, no other filter keeps it from a node, such as that of taints,"
-    " volumes, devices or topology spread, and no node is reserved for a nominated pod",
+    "a pending pod has this schedulerName, no schedulingGates and no deletionTimestamp, no other filter keeps it from a node,"
+    " such as that of taints, volumes, devices or topology spread, and no node is reserved for a nominated pod",
 )
 
 scheduling = Specification(

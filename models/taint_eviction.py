@@ -78,6 +78,9 @@ TOLERATIONS = Hypothesis(
 ONE_TOLERATION = Hypothesis(
     "one_matching_toleration", "at most one toleration of a pod matches the taint; otherwise the first one sets the time"
 )
+NODES_STAY = Hypothesis(
+    "lost_nodes_stay", "a lost node is not deleted; the pod garbage collector removes the pods of one that is"
+)
 PAUSES = Hypothesis(
     "outage_stops_taints",
     "the rate of zero, which the controller sets while no node is ready, lets no taint pass",
@@ -309,7 +312,7 @@ live.settles(
         "evict": lambda p: (p == it) & is_stranded & timer(p) & ~is_waiting,
     },
     source=SOURCE,
-    assumes=(RETRIED, RATES, COUNTED, TOLERATIONS, ONE_TOLERATION, CURRENT_CACHES),
+    assumes=(RETRIED, RATES, COUNTED, TOLERATIONS, ONE_TOLERATION, CURRENT_CACHES, NODES_STAY),
 )
 
 # ---- pictures

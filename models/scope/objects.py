@@ -1,0 +1,72 @@
+"""The fields for the specifications of owners, endpoints and service accounts (rows.py)."""
+
+from kubeproof.models import accounts, endpoints, ownership
+from kubeproof.models.hypotheses import FINAL_PHASES
+from kubeproof.models.scope.defaults import TRAFFIC
+from kubeproof.models.scope.rows import DELAYS_REMOVAL, MODELLED, OTHERS_DELETE, POD, SERVICE, UNREAD, Irrelevant, Table
+
+TABLES: dict[str, Table] = {
+    "ownership": {
+        "meta.v1.ObjectMeta": {
+            MODELLED: "uid resourceVersion deletionTimestamp finalizers ownerReferences: uid controller",
+            ownership.TRUE_REFERENCES: "name namespace ownerReferences: apiVersion kind name",
+            ownership.NO_LATE_OWNER: "finalizers deletionGracePeriodSeconds",
+            ownership.COLLECTABLE: "finalizers deletionGracePeriodSeconds ownerReferences: apiVersion kind",
+            Irrelevant("It only decides whether an owner waits in the foreground, which is not promised."): (
+                "ownerReferences: blockOwnerDeletion"
+            ),
+            Irrelevant("It only decides whether a controller adopts or releases the object, as it may at any time."): "labels",
+            UNREAD: "annotations",
+        },
+        "meta.v1.DeleteOptions": {
+            MODELLED: "propagationPolicy orphanDependents preconditions",
+            ownership.VERSION: "preconditions",
+            ownership.FIRST_TRY: "preconditions",
+            ownership.NO_LATE_OWNER: "gracePeriodSeconds",
+            ownership.READABLE: "ignoreStoreReadErrorWithClusterBreakingPotential",
+            Irrelevant("With it, nothing is deleted."): "dryRun",
+            UNREAD: "kind apiVersion",
+        },
+    },
+    "endpoints": {
+        SERVICE: {
+            MODELLED: "spec: selector type publishNotReadyAddresses ipFamilies",
+            endpoints.PORTS: "spec: ports ipFamilies ipFamilyPolicy clusterIP clusterIPs",
+            endpoints.SERVICE_STAYS: "metadata: deletionTimestamp ownerReferences finalizers",
+            TRAFFIC: "metadata: labels annotations",
+        },
+        POD: {
+            MODELLED: "metadata: labels namespace deletionTimestamp status: phase conditions podIP podIPs",
+            FINAL_PHASES: "status: phase",
+            endpoints.NODES: "spec: nodeName",
+            endpoints.SUCCESSORS: "metadata: name",
+            TRAFFIC: "spec: hostname subdomain spec.containers: ports spec.initContainers: ports",
+            DELAYS_REMOVAL: "metadata: finalizers",
+            UNREAD: "metadata: annotations ownerReferences",
+        },
+        "discovery.v1.EndpointSlice": {
+            MODELLED: "addressType endpoints: addresses targetRef endpoints.conditions: ready",
+            endpoints.OWN_SLICES: "metadata: labels annotations ownerReferences finalizers deletionTimestamp",
+            endpoints.PORTS: "ports",
+            TRAFFIC: "endpoints: hostname nodeName zone hints deprecatedTopology endpoints.conditions: serving terminating",
+        },
+    },
+    "accounts": {
+        "core.v1.ServiceAccount": {
+            MODELLED: "metadata: name uid",
+            DELAYS_REMOVAL: "metadata: finalizers deletionTimestamp",
+            OTHERS_DELETE: "secrets metadata: ownerReferences",
+            UNREAD: "imagePullSecrets automountServiceAccountToken metadata: labels annotations",
+        },
+        "core.v1.Secret": {
+            MODELLED: "type data metadata: annotations",
+            accounts.UNEDITED: "data stringData metadata: annotations",
+            accounts.WRITABLE: "immutable metadata: finalizers deletionTimestamp",
+            OTHERS_DELETE: "metadata: labels ownerReferences",
+        },
+        "core.v1.Namespace": {
+            accounts.ACTIVE: "metadata: deletionTimestamp ownerReferences finalizers spec: finalizers status: phase",
+            UNREAD: "metadata: labels annotations status: conditions",
+        },
+    },
+}

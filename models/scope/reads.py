@@ -1,0 +1,167 @@
+"""Why a guard may read the store, although no API server checks it with the write.
+
+A controller decides from caches that lag, and a write is conditional on its own object at most. A guard that reads stored fields
+as they are now would hide that. So each such guard is assumed, and a link proves it; or it stands for a hypothesis; or it has a
+row here.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from enum import Enum
+from importlib import import_module
+
+from kubeproof.models import accounts, admission, availability, catalogue, endpoints, filters, rolling_update, surge
+from kubeproof.models.control_plane import KNOWN_OUTCOMES
+from kubeproof.models.hypotheses import CURRENT_CACHES, OWN_SIZES
+from kubeproof.models.logic import Hypothesis, Specification
+from kubeproof.models.logic.rewriting import symbols_of
+from kubeproof.models.scope.rows import list_paths
+
+
+class Reason(Enum):
+    """Why a lagging cache cannot make a guard wrong."""
+
+    FINAL = "What it reads is never undone, so it is true however old the cache is that shows it."
+    """A test proves that."""
+    CACHED = "It reads a cache. The stored fields in it never change, or only say what that cache may have."
+    OBSERVATION = "Its action is a read, which fills a cache and writes nothing."
+    OWN_OBJECT = "It reads only the object that is written, and the write names its version or that of the store."
+    NEW_UID = "It only says that a UID or a version is new."
+    NO_CONTROLLER = "Its action is no decision of a controller."
+
+
+READS: dict[str, dict[Reason | Hypothesis, str]] = {
+    "coordinated_election": {
+        Reason.OWN_OBJECT: (
+            "release: own_record renew: no_preferred_holder is_holder renew_unanswered: is_holder grant: is_free other_holder"
+            " prefer: other_holder"
+        ),
+        CURRENT_CACHES: "grant: is_best prefer: is_best",
+    },
+    "admission": {
+        Reason.NEW_UID: "admit: new_object",
+        Reason.OBSERVATION: "observe: terminating",
+        admission.RECOUNT: "release: nobody_holds",
+        admission.GRACE: "remove: is_empty",
+    },
+    "scheduling": {
+        Reason.CACHED: "send_binding: assumed",
+        Reason.FINAL: "observe_deletion: deleted",
+        KNOWN_OUTCOMES: "reject_binding: not_bound observe_unbound: not_bound",
+    },
+    "filters": {filters.COUNTED: "forget: is_not_bound"},
+    "conditional_binding": {
+        Reason.CACHED: "request: fits",
+        Reason.OWN_OBJECT: "bind: not_bound",
+        Reason.FINAL: "observe_deletion: deleted",
+    },
+    "replica_set": {
+        Reason.NEW_UID: "create: new_pod",
+        Reason.CACHED: "done: nothing_to_do",
+        Reason.FINAL: "observe: created observe_removal: removed",
+        Reason.OBSERVATION: "observe_spec: differs",
+    },
+    "surge": {
+        Reason.NO_CONTROLLER: "lower_limit: sizes_are_reduced",
+        Reason.CACHED: "grow: within_limit is_latest_and_too_small shrink: is_old_or_too_large",
+        Reason.OWN_OBJECT: "shrink: syncs",
+        CURRENT_CACHES: "finish: nothing_to_do",
+        surge.COUNTED: "create_pod: too_few_pods",
+    },
+    "rolling_update": {
+        OWN_SIZES: "grow: below_surge",
+        rolling_update.WAITS: "grow: reduction_is_observed pod_is_gone",
+        rolling_update.SIZES: "create: place_is_free",
+        Reason.NEW_UID: "create: new_pod",
+        Reason.CACHED: "create: too_few_pods",
+        Reason.NO_CONTROLLER: "rearrange: own_place place_is_free",
+    },
+    "availability": {availability.STATUS: "shrink: more_than_needed"},
+    "stateful_set": {CURRENT_CACHES: "give_claim_to_pod: is_surplus collect_claim: pod_is_removed"},
+    "job": {
+        Reason.NEW_UID: "create: new_pod",
+        Reason.CACHED: "create: below_parallelism active_pods_are_counted successes_are_counted",
+        Reason.FINAL: "finish: enough_successes",
+    },
+    "disruption": {
+        Reason.NO_CONTROLLER: "keep: is_healthy is_not_disrupted",
+        Reason.OWN_OBJECT: "allow: needed_are_healthy",
+        Reason.FINAL: "delete: was_counted",
+    },
+    "volume_binding": {Reason.FINAL: "complete: is_reserved unreserve: has_another_volume release: claim_is_gone"},
+    "ownership": {
+        Reason.FINAL: "add_owner: uid_exists adopt: uid_exists look_up: not_found",
+        CURRENT_CACHES: "dequeue: nothing_dangles",
+    },
+    "endpoints": {
+        Reason.NEW_UID: "change_pods: is_later change_service: is_later",
+        Reason.FINAL: "observe_pods: was_written observe_service: was_written",
+        endpoints.SLICES: "withdraw: is_surplus",
+    },
+    "accounts": {
+        Reason.NEW_UID: "create_account: new_uid create_default: new_uid create_secret: new_uid",
+        Reason.NO_CONTROLLER: "remove_account: exists",
+        Reason.FINAL: "observe_removal: is_removed fill: is_named look_up: was_created",
+        Reason.CACHED: "find_default: is_found keep: is_found",
+        Reason.OWN_OBJECT: "fill: exists",
+        accounts.READS: "look_up: not_found",
+    },
+    "nodes": {Reason.NEW_UID: "renew: new_renewal", Reason.FINAL: "observe: stored"},
+    "taint_eviction": {CURRENT_CACHES: "pause: no_node_is_ready"},
+    "kubelets": {Reason.NEW_UID: "create: new_pod", Reason.FINAL: "observe: bound"},
+    "cloud": {Reason.NEW_UID: "register: new_node", Reason.OBSERVATION: "observe_deletion: deleted"},
+    "load_balancers": {
+        Reason.CACHED: "start_ensure: is_wanted cached_nodes delete_balancer: is_unwanted update_backends: cached_nodes"
+    },
+    "routes": {Reason.NEW_UID: "change_nodes: is_later", Reason.FINAL: "start_pass: was_written"},
+    "control_plane": {
+        Reason.NO_CONTROLLER: "delete: exists",
+        Reason.FINAL: "respond: written server_observe: written",
+        Reason.NEW_UID: "create: new_pod bind: new_binding",
+        Reason.OWN_OBJECT: "write: not_bound exists",
+    },
+}
+"""The guards of each specification, in the notation of rows.py."""
+
+UNLINKED = {
+    "coordinated_election": "holder preferred remaining registered",
+    "conditional_binding": "bound deleted share",
+    "endpoints": "pods service listed listed_ready",
+    "taint_eviction": "ready tainted bound",
+    "load_balancers": "wants eligible balancer backends",
+    "routes": "nodes available route",
+    "control_plane": "written",
+}
+"""The symbols of the store and the cloud, for the specifications that have no link to name them."""
+
+
+def list_stored(name: str) -> set[str]:
+    """Return the names of the symbols that are fields of objects. Only the specifications of controllers have any."""
+    if name not in READS:
+        return set()
+    if f"{name}_on_api" not in catalogue.LINKS:
+        return set(UNLINKED[name].split())
+    store = import_module(f"kubeproof.models.links.{name}_on_api").store
+    return {field.name for versions in store.versions for field in versions.objects.fields}
+
+
+def list_reads(spec: Specification) -> Iterator[str]:
+    """Yield the guards ("action.guard") that read the store, and are not assumed."""
+    stored = list_stored(spec.name)
+    for action in spec.actions.values():
+        for label, formula in action.guards.items():
+            guard = f"{action.name}.{label}"
+            if guard not in spec.assumed and any(symbol.name in stored for symbol in symbols_of(formula)):
+                yield guard
+
+
+def explain_read(spec: Specification, guard: str) -> Reason | Hypothesis | None:
+    """Return why a guard may read the store, or None if nothing justifies it."""
+    rows = (row for row, words in READS[spec.name].items() if guard in list_paths(words))
+    return spec.find_hypothesis(guard) or next(rows, None)
+
+
+def list_unexplained_reads(spec: Specification) -> list[str]:
+    """Return the guards ("specification.action.guard") that read the store without a link, a hypothesis or a reason."""
+    return [f"{spec.name}.{guard}" for guard in list_reads(spec) if explain_read(spec, guard) is None]
