@@ -32,25 +32,30 @@ def shift_events(text: str, number: int) -> str:
     return re.sub(r'"10\.\d+\.', f'"10.{number}.', text).replace(NAMESPACE, f"{NAMESPACE}-{number}")
 
 
-def main() -> None:
-    """Measure the shorter log before and after the longer one, since the speed of a machine drifts."""
+def write_logs(folder: str) -> tuple[Path, Path, int]:
+    """Write a log, and one that is ten times as long. Return their paths, and the number of events in the first."""
     cluster = AuditedCluster()
     cluster.events.clear()
     for number in range(ROLLOUTS):
         cluster.roll_out(f"web-{number}")
     text = "".join(json.dumps(event) + "\n" for event in cluster.events)
     parts = [shift_events(text, number) for number in range(10 * SHORT)]
+    short = Path(folder, "short.log")
+    short.write_text("".join(parts[:SHORT]))
+    long = Path(folder, "long.log")
+    long.write_text("".join(parts))
+    return short, long, SHORT * len(cluster.events)
+
+
+def main() -> None:
+    """Measure the shorter log before and after the longer one, since the speed of a machine drifts."""
     with tempfile.TemporaryDirectory() as folder:
-        short = Path(folder, "short.log")
-        short.write_text("".join(parts[:SHORT]))
-        long = Path(folder, "long.log")
-        long.write_text("".join(parts))
+        short, long, events = write_logs(folder)
         measure(str(short))  # This loads the modules.
         before_s, few = measure(str(short))
         long_s, many = measure(str(long))
         after_s, _ = measure(str(short))
     short_s = mean([before_s, after_s])
-    events = SHORT * len(cluster.events)
     print(f"{events:,} events: {short_s:.1f} s, {few:,} writes explained")
     print(f"{10 * events:,} events: {long_s:.1f} s, {many:,} writes explained; {long_s / short_s:.1f} times as long")
 

@@ -69,6 +69,7 @@ def check(
     For logs of Kubernetes, `cache_lag_s` says how stale caches may be, and `scheduler_profiles` names those of kube-scheduler.
     The writes of `custom_controllers` are checked by the rules only, and not compared with the reference.
     With `spec`, which is the name of one that ships or FILE.py[:NAME], some run of that specification must explain the trace.
+    "all" stands for each that ships and that the trace can show.
     `always` and `eventually` have invariants in CEL by their names. With `merge=False`, files are checked as on the command
     line, and the worst outcome is returned.
     """

@@ -14,6 +14,7 @@ from kubeproof.conformance.run.format import CheckedTrace, LogOptions, Recording
 from kubeproof.conformance.run.gaps import GapKind
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.validation.explanation.rejection import FOLLOWS
 from kubeproof.models.logic.specification import Specification
 
 ALL = "all"
@@ -47,7 +48,7 @@ def _account_for(name: str, result: CheckedTrace) -> Account:
     """Return the account of one specification, with its name as the only property."""
     own = result.account
     account = Account(findings=[finding._replace(property=name) for finding in own.findings])
-    reasons = [*own.outside.values()]
+    reasons = [own.outside[FOLLOWS]] if FOLLOWS in own.outside else []
     for gap in own.gaps:
         if gap.kind is GapKind.UNCHECKED:
             reasons.append(gap.reason)
@@ -55,6 +56,8 @@ def _account_for(name: str, result: CheckedTrace) -> Account:
             account.gaps.append(gap._replace(properties=(name,)))
     if reasons:
         account.outside[name] = reasons[0]
-    elif own.checked:
+    elif FOLLOWS in own.checked:
         account.checked.append(name)
+    elif not account.gaps and not account.findings:
+        account.outside[name] = "the trace has nothing that it is about"
     return account

@@ -38,7 +38,7 @@ _OPTIONS = (
     click.option(
         "--spec",
         metavar="NAME|FILE.py[:NAME]",
-        help="Check that some run of this specification explains the trace, which is in JSON Lines or ITF.",
+        help="Check that this specification explains the trace, such as an audit log. `all` takes each that the trace can show.",
     ),
     click.option("--merge", is_flag=True, help="Check the files of several servers as one trace."),
     click.option("--clock-skew", type=Seconds(), help="With --merge: how far clocks may differ."),
@@ -56,7 +56,7 @@ _OPTIONS = (
     click.option(
         "--cache-lag",
         type=Seconds(),
-        help="How stale the caches of Kubernetes' controllers and scheduler may be. Default: 5s, and 1m after a disturbance.",
+        help="How stale the caches of Kubernetes' controllers and scheduler may be. Default: 5s, 1m after a disturbance; with --spec, any.",
     ),
     click.option(
         "--scheduler-profile",

@@ -57,6 +57,10 @@ class CheckPresenter(Presenter[CheckDetails]):
         decided = sum(own.explained + own.unexplained for own in counts)
         if total := decided + sum(own.undecided for own in counts):
             yield f"{decided:,} of {total:,} writes decided"
+        of_specifications = (self.details.specifications or {}).values()
+        steps = sum(own.accepted + own.rejected for own in of_specifications)
+        if total := steps + sum(own.undecided + own.outside for own in of_specifications):
+            yield f"{steps:,} of {total:,} {'steps' if len(of_specifications) > 1 else 'writes'} decided"
 
     def advise_on_gaps(self) -> str:
         if all(gap.kind is GapKind.UNCHECKED for gap in self.result.gaps):

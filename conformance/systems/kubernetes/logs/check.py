@@ -7,11 +7,12 @@ package's docstring follows one line through these stages.
 
 from __future__ import annotations
 
+from collections import deque
 from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from contextlib import closing, nullcontext
 from functools import partial
 from itertools import chain, islice, tee
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
 from kubeproof.conformance.run.collector import pause_collector
 from kubeproof.conformance.run.decision import Account
@@ -80,7 +81,7 @@ def check_recordings(
             _follow(checker, files)
         else:
             with pause_collector():
-                _check_sorted(checker, files, recorded, jobs, limits)
+                _check_sorted(checker, files, _read_sorted(checker, files, jobs, limits), recorded, jobs, limits)
     except Malformed as error:
         raise InvalidInput(*files.locate(error.place), str(error)) from error
     except INTERRUPTIONS as interruption:
@@ -102,19 +103,41 @@ def check_recordings(
     return result._replace(files=[*files.paths, *components.paths, *[dump.path for dump in dumps]])
 
 
-def replay_recordings(
-    recordings: Iterable[Recording], checker: LogChecker, limits: Limits, jobs: int
-) -> tuple[Sources, list[str]]:
-    """Pass the history in some files to a checker. Return their sources, and the paths of all that were understood."""
+class Replay(NamedTuple):
+    """The sources of a history, the paths of all files that were understood, and remarks on them."""
+
+    files: Sources
+    paths: list[str]
+    remarks: list[str]
+
+
+def replay_recordings(recordings: Iterable[Recording], checker: LogChecker, limits: Limits, jobs: int) -> Replay:
+    """Pass the history in some files to a checker, from the objects on that snapshots show at its start."""
     components = ComponentLogs()
     sources, dumps = _open_all(recordings, components, limits, has_invariants=False)
     files = Sources(sources, components)
+    remarks: list[str] = []
     try:
         with pause_collector():
-            _check_sorted(checker, files, None, jobs, limits)
+            facts = _read_sorted(checker, files, jobs, limits)
+            if dumps and files.have_audit_log:
+                remarks = _start_from_snapshots(checker, facts, dumps, limits)
+            _check_sorted(checker, files, facts, None, jobs, limits)
     except Malformed as error:
         raise InvalidInput(*files.locate(error.place), str(error)) from error
-    return files, [*files.paths, *components.paths, *[dump.path for dump in dumps]]
+    return Replay(files, [*files.paths, *components.paths, *[dump.path for dump in dumps]], [*files.remarks, *remarks])
+
+
+def _start_from_snapshots(checker: LogChecker, facts: SortedFacts, dumps: Sequence[Recording], limits: Limits) -> list[str]:
+    """Give the checker the objects at the start of the logs, and return remarks. The span of the logs takes a pass of its own."""
+    from kubeproof.conformance.systems.kubernetes.logs.explanations import read_calls
+    from kubeproof.conformance.systems.kubernetes.logs.snapshots.start import find_start
+
+    recorded = Recorded(checker.context, dumps)
+    deque(recorded.observe(chain.from_iterable(facts.versioned.peek())), maxlen=0)
+    start, remarks = find_start(read_calls(checker.context), recorded, limits)
+    checker.controllers.start_from(start)
+    return remarks
 
 
 def _open_all(
@@ -165,10 +188,16 @@ def _make_invariant_rule(invariant: Invariant) -> Callable[[Shared], Rule]:
     return partial(UsersInvariant, invariant)
 
 
-def _check_sorted(checker: LogChecker, files: Sources, recorded: Recorded | None, jobs: int, limits: Limits) -> None:
-    """Check all facts in the order of their versions."""
+def _read_sorted(checker: LogChecker, files: Sources, jobs: int, limits: Limits) -> SortedFacts:
     facts = SortedFacts(ExternalSorter("at", SORT_MEMORY_BYTES), ExternalSorter("ended"), checker.context.renewals)
     files.read(checker.context, facts, jobs, limits)
+    return facts
+
+
+def _check_sorted(
+    checker: LogChecker, files: Sources, facts: SortedFacts, recorded: Recorded | None, jobs: int, limits: Limits
+) -> None:
+    """Check all facts in the order of their versions."""
     checker.start(chain.from_iterable(facts.timed))
     versioned: Iterator[Sighting | Listing] = chain.from_iterable(facts.versioned)
     if recorded:

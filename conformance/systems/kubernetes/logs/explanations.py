@@ -33,6 +33,7 @@ from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Exchange
 from kubeproof.conformance.systems.kubernetes.logs.facts.objects import is_trimmed_request, list_trimmed_parts
 from kubeproof.conformance.systems.kubernetes.logs.facts.properties import EXPLAINED, KEPT
 from kubeproof.conformance.systems.kubernetes.logs.facts.providers import GKE
+from kubeproof.conformance.systems.kubernetes.logs.facts.reading import Context
 from kubeproof.conformance.systems.kubernetes.logs.history.timing import SKEW_S
 from kubeproof.conformance.systems.kubernetes.logs.judge import LogChecker
 from kubeproof.conformance.systems.kubernetes.logs.readers.lines import DECODING_ERRORS
@@ -73,12 +74,7 @@ def add_explanations(
     unmodelled: set[int] = set()
 
     def list_calls() -> Iterator[Call]:
-        calls = _note_unmodelled(_decode_calls(chain.from_iterable(checker.context.exchanges.peek())), unmodelled)
-        if checker.context.audited.has_trimmed_requests:
-            calls = (replace(call, body=None) if call.method in ("PUT", "PATCH") else call for call in calls)
-        if checker.context.audited.provider == GKE:
-            return (replace(call, began=call.ended - USUAL_REQUEST_S) for call in calls)
-        return calls
+        return _note_unmodelled(read_calls(checker.context), unmodelled)
 
     settings = _build_settings(checker, lag_s, custom)
     if recorded and recorded.span.first:
@@ -117,6 +113,16 @@ def add_explanations(
     differing = [write for write in undecided if write.place in unmodelled and write.differences]
     remarks += [_cite_doubt(_list_write(write, files), files) for write in _choose_examples(differing)]
     return result._replace(remarks=remarks)
+
+
+def read_calls(context: Context) -> Iterator[Call]:
+    """Return the requests that audit.py has kept, in the order of their ends."""
+    calls = _decode_calls(chain.from_iterable(context.exchanges.peek()))
+    if context.audited.has_trimmed_requests:
+        calls = (replace(call, body=None) if call.method in ("PUT", "PATCH") else call for call in calls)
+    if context.audited.provider == GKE:
+        return (replace(call, began=call.ended - USUAL_REQUEST_S) for call in calls)
+    return calls
 
 
 def _fold_unread(deviations: Iterable[Deviation]) -> list[Deviation]:

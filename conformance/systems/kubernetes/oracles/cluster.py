@@ -16,6 +16,7 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import (
     at,
     finalizers,
     is_deleted,
+    is_release_since,
     node_of,
     owners,
     uid,
@@ -32,6 +33,7 @@ from kubeproof.conformance.systems.kubernetes.rules.placement import (
     SchedulerCache,
     find_anti_affinity_keys,
     find_conflict_candidates,
+    find_shared_ports,
     list_host_ports,
     list_port_holders,
     share_a_domain,
@@ -137,12 +139,14 @@ def _select_rivals(objects: Objects, write: Write) -> Excerpt | None:
     if node is None:
         return None
     holders = list_port_holders(pod, objects) if list_host_ports(pod) else []
-    rivals = {uid(other): other for other in holders}
+    # Older schedulers overlook the host ports of sidecars.
+    with_sidecars = is_release_since(node, (1, 34))
+    rivals = {uid(other): other for other in holders if find_shared_ports(pod, other, with_sidecars=with_sidecars)}
     for other in find_conflict_candidates(pod, node, SchedulerCache(objects, objects)):
         keys = find_anti_affinity_keys(pod, other, objects) | find_anti_affinity_keys(other, pod, objects)
         if any(share_a_domain(key, node, objects.get("nodes", node_of(other))) for key in keys):
             rivals[uid(other)] = other
-    return Excerpt(create_all("pods", rivals.values()), write, _name_profile(pod))
+    return Excerpt(create_all("pods", rivals.values()), write, _name_profile(pod), next(iter(rivals.values()), node))
 
 
 def _select_node(objects: Objects, write: Write) -> Excerpt | None:
@@ -151,7 +155,7 @@ def _select_node(objects: Objects, write: Write) -> Excerpt | None:
     if node is None:
         return None
     pods = SchedulerCache(objects, objects).find_neighbours(write.value, node)
-    return Excerpt(create_all("pods", pods), write, _name_profile(write.value))
+    return Excerpt(create_all("pods", pods), write, _name_profile(write.value), node)
 
 
 def _name_profile(pod: Object) -> str:

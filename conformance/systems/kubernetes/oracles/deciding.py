@@ -10,7 +10,7 @@ from collections.abc import Iterable, Iterator
 from typing import NamedTuple
 
 from kubeproof.conformance.refinement.judge import NotAllowed, StepChecker, World
-from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, labels
+from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, labels, uid
 from kubeproof.conformance.systems.kubernetes.objects.states import Objects
 from kubeproof.conformance.systems.kubernetes.objects.writes import BINDS, Write
 from kubeproof.conformance.systems.kubernetes.oracles.cluster import CLUSTER, is_for_default_scheduler
@@ -27,6 +27,7 @@ class Decision(NamedTuple):
 
     A rejection with a `caveat`, such as a feature that the specification does not model, is outside its claim. One with a `doubt`
     may be due to something that the input lacks. An accepted write may need a cache that is `lag_s` behind.
+    `about` is another object because of which the write is rejected.
     """
 
     actions: tuple[str, ...] = ()
@@ -34,6 +35,7 @@ class Decision(NamedTuple):
     caveat: str = ""
     doubt: str = ""
     lag_s: float = 0.0
+    about: Object | None = None
 
 
 def make_step_checker(specification: Specification) -> StepChecker:
@@ -74,8 +76,13 @@ class Decider:
         try:
             actions = self._checker.check(abstraction.localize(abstraction.take([excerpt.write], step)))
         except NotAllowed as error:
-            return Decision(rejection=error.with_traceback(None), caveat=excerpt.caveat)
+            return Decision(rejection=error.with_traceback(None), caveat=excerpt.caveat, about=_find_cited(excerpt))
         return Decision(actions) if actions else None
+
+
+def _find_cited(excerpt: Excerpt) -> Object | None:
+    others = (write.value for write in excerpt.past if uid(write.value) != uid(excerpt.write.value))
+    return excerpt.about or next(others, None)
 
 
 def relabel(binding: Write, earlier: Iterable[Object]) -> Iterator[Write]:

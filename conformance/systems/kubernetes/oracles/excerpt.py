@@ -20,11 +20,13 @@ class Excerpt(NamedTuple):
     """A write, and a `past` that leads to the state before it, both with only what the specification knows of.
 
     A `caveat` names something in it that the specification does not describe. A rejection then proves nothing.
+    Otherwise it cites the object that it is `about`, by default the first other one of the past.
     """
 
     past: Sequence[Write]
     write: Write
     caveat: str = ""
+    about: Object | None = None
 
 
 class Oracle(NamedTuple):

@@ -70,19 +70,8 @@ def decode_version(version: Changed, key: Key, old: Object | None) -> Object | N
         return _scale(old, version.at, request.replicas)
     if not version.content or version.form == facts.REDUCED:
         return None
-    try:
-        value: Object = _decode(version.content)
-        if "spec" in value:
-            value["spec"] = _decode_spec(bytes(value["spec"]))
-    except DECODING_ERRORS as error:
-        raise Undecodable(str(error)) from error
-    metadata = value.setdefault("metadata", {})
-    metadata["namespace"], metadata["name"] = key
-    metadata["uid"] = version.uid
-    if "ownerReferences" in metadata and not all(
-        isinstance(owner.get("uid"), str) and isinstance(owner.get("kind"), str) for owner in metadata["ownerReferences"] or ()
-    ):
-        raise Undecodable("metadata.ownerReferences: expected a kind and a uid in each")
+    value = decode_content(version.content, key, version.uid)
+    metadata = value["metadata"]
     if version.form == facts.PARTIAL:
         # The garbage collector and the namespace controller write and receive only metadata.
         if old is None or request is None or request.subresource:
@@ -91,6 +80,24 @@ def decode_version(version: Changed, key: Key, old: Object | None) -> Object | N
         return old | {"metadata": metadata} if has_same_spec else None
     if "kind" not in value and version.resource in KINDS:  # the items of a list have none
         value["kind"] = KINDS[version.resource].name
+    return value
+
+
+def decode_content(content: bytes, key: Key, its_uid: str) -> Object:
+    """Return the fields of an object that rules read. Raises Undecodable."""
+    try:
+        value: Object = _decode(content)
+        if "spec" in value:
+            value["spec"] = _decode_spec(bytes(value["spec"]))
+    except DECODING_ERRORS as error:
+        raise Undecodable(str(error)) from error
+    metadata = value.setdefault("metadata", {})
+    metadata["namespace"], metadata["name"] = key
+    metadata["uid"] = its_uid
+    if "ownerReferences" in metadata and not all(
+        isinstance(owner.get("uid"), str) and isinstance(owner.get("kind"), str) for owner in metadata["ownerReferences"] or ()
+    ):
+        raise Undecodable("metadata.ownerReferences: expected a kind and a uid in each")
     return value
 
 

@@ -15,7 +15,7 @@ from collections import defaultdict, deque
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from math import inf
-from typing import NoReturn
+from typing import NamedTuple, NoReturn
 
 from msgspec import Struct
 
@@ -45,6 +45,16 @@ _POD_COUNTS = {
 """The fields in the status of a workload that add up to the number of its pods."""
 
 
+class Start(NamedTuple):
+    """What snapshots show of the start of the logs: `objects` by kind and key, with None for one whose content is uncertain.
+
+    These are all objects of some `scopes`: a kind, and a namespace or "". Each says whether that is certain, or only presumed.
+    """
+
+    objects: Mapping[tuple[str, Key], Object | None] = {}
+    scopes: Mapping[tuple[str, str], bool] = {}
+
+
 class Reading(Struct, gc=False):
     """What one run of a rule has read, in the states from the number `observed` on. The rule is `monotone` in some kinds."""
 
@@ -56,6 +66,8 @@ class Reading(Struct, gc=False):
     """An object of which the logs may lack a version."""
     partial: str = ""
     """A kind of which the logs may lack objects, and in which the rule is monotone."""
+    presumed: str = ""
+    """A kind of which a snapshot is only presumed to have all objects."""
     missing: str = ""
     """A kind of which a query has failed. The rule may have continued with its other demands."""
     seeks_excuse: bool = False
@@ -73,6 +85,8 @@ class RecordedStore(Store):
         super().__init__()
         self.reading = Reading()
         self.listed: set[str] = set()
+        self.scopes: dict[tuple[str, str], bool] = {}
+        """As in `Start`."""
         self.reduced: set[str] = set()
         """The kinds of which a recording has objects without their content. The items of a list come before that list."""
         self.audited = audited
@@ -136,7 +150,7 @@ class RecordedStore(Store):
     def mark_unknown(self, kind: str, key: Key, until: float = inf, *, is_new: bool = False) -> None:
         """Mark an object as unknown in all states before the one with the number `until`."""
         is_recorded = kind in self.listed or kind in self.reduced or kind in self.audited.with_bodies
-        if not is_recorded and key not in self.latest[kind]:
+        if not is_recorded and key not in self.latest[kind] and self._find_scope(kind, key[0]) is None:
             return  # nothing is known of this kind
         self._uncertain[kind][key] = until
         namespace, own_name = key
@@ -155,6 +169,7 @@ class RecordedStore(Store):
         """Mark as unknown all objects that are known only from audit logs."""
         self._created.clear()
         self._accounted.clear()
+        self.scopes.clear()
         for kind in self.latest.keys() - self.listed:
             for key in [key for key, version in self.latest[kind].items() if version.write.new]:
                 self.mark_unknown(kind, key)
@@ -229,12 +244,26 @@ class RecordedStore(Store):
         is_new = (index, value) in self._created
         if index == OF and not is_new:
             is_new = self._accounted[kind].get(value, inf) <= self.reading.observed
-        if kind not in self.listed and not (kind in self.audited.with_bodies and (is_new or self.is_created(index, value))):
+        is_logged = kind in self.audited.with_bodies and (is_new or self.is_created(index, value))
+        if not (kind in self.listed or is_logged or (self.scopes and self._is_in_snapshot(kind, index, value))):
             return False
         if self._may_include(self._unindexed[kind, True], index, value):
             return False
         # An object that is older than the logs belongs to nothing that is newer.
         return is_new or not self._may_include(self._unindexed[kind, False], index, value)
+
+    def _is_in_snapshot(self, kind: str, index: str, value: str) -> bool:
+        """Whether a snapshot has all objects that an index may have under a value."""
+        is_certain = self._find_scope(kind, value if index == IN else self._find_namespace_of_workload(value))
+        if is_certain is False:
+            self.reading.presumed = kind
+        return is_certain is not None
+
+    def _find_scope(self, kind: str, namespace: str) -> bool | None:
+        return self.scopes.get((kind, ""), self.scopes.get((kind, namespace)))
+
+    def _find_namespace_of_workload(self, its_uid: str) -> str:
+        return next((self.keys[kind, its_uid][0] for kind in WORKLOADS.values() if (kind, its_uid) in self.keys), "")
 
     def _may_include(self, namespaces: Collection[str], index: str, value: str) -> bool:
         """Whether an index may have objects of some namespaces under a value."""
@@ -242,8 +271,8 @@ class RecordedStore(Store):
             return False
         if index == IN:
             return value in namespaces or "" in namespaces
-        owners = [self.keys[kind, value] for kind in WORKLOADS.values() if (kind, value) in self.keys]
-        return not owners or owners[0][0] in namespaces
+        namespace = self._find_namespace_of_workload(value)
+        return not namespace or namespace in namespaces
 
     @contextmanager
     def postpone(self, postponed: Iterable[Version], checked: int) -> Iterator[None]:

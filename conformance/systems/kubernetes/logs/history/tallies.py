@@ -25,7 +25,7 @@ from kubeproof.conformance.systems.kubernetes.logs.facts.properties import MAX_S
 from kubeproof.conformance.systems.kubernetes.logs.facts.providers import GKE, GKE_REQUEST_S
 from kubeproof.conformance.systems.kubernetes.logs.facts.reading import Audited
 from kubeproof.conformance.systems.kubernetes.logs.history.completeness import Completeness, name_scope
-from kubeproof.conformance.systems.kubernetes.logs.history.gaps import Reading, RecordedStore
+from kubeproof.conformance.systems.kubernetes.logs.history.gaps import Reading, RecordedStore, Start
 from kubeproof.conformance.systems.kubernetes.logs.history.history import REMEMBERED
 from kubeproof.conformance.systems.kubernetes.logs.history.notices import Changed, Listed, Notice, Renewed, Responded, Vanished
 from kubeproof.conformance.systems.kubernetes.logs.history.patches import Ambiguous
@@ -179,6 +179,10 @@ class Tallies:
         usual_s = LONGEST_LAG_S if self._audited.is_simulated else LAG_S
         return usual_s if self._settings.lag_s is None else self._settings.lag_s
 
+    def start_from(self, start: Start) -> None:
+        """Take the objects at the start of the logs, before any notice."""
+        self._writes.start_from(start)
+
     def take(self, notice: Notice) -> None:
         """Take the next notice."""
         match notice:
@@ -292,17 +296,18 @@ class Tallies:
             cluster.observed = cluster.read = usual
         if doubt != "":
             return doubt
-        if reading.doubt:
-            return self._describe_doubt()
+        if doubt := self._describe_doubt():
+            return doubt
         if is_slow or not is_kept:
             return "its sync may have started long before; raise --cache-lag"
         return ""
 
     def _describe_doubt(self) -> str:
-        """Name an object that the rule has read, and of which the logs may lack a version. Without one, return ""."""
-        if self._store.reading.doubt is None:
-            return ""
-        kind, key = self._store.reading.doubt
+        """Say what the input may lack of the objects that the rule has read, or return ""."""
+        reading = self._store.reading
+        if reading.doubt is None:
+            return f"the snapshot may lack some {reading.presumed}; {RECORD}" if reading.presumed else ""
+        kind, key = reading.doubt
         return f"the logs may lack a recent version of {describe_named_object(kind, '/'.join(key))}; {RECORD}"
 
     def _try_orders(self, rule: Rule, write: Write) -> str | None:
@@ -333,7 +338,7 @@ class Tallies:
     def _add_suspect(self, rule: Rule, violation: Mismatch, write: Write, place: int, doubt: str) -> None:
         tally = self._tallies[rule.id]
         request = self._timing.get_request()
-        if rule is ports_are_exclusive:
+        if self._is_about_ports(rule, violation):
             violation, doubt = self._examine_ports(violation, write, doubt)
         webhooks: Sequence[str] = ()
         if request and request.admission:
@@ -374,6 +379,9 @@ class Tallies:
 
     def _describe_violation(self, violation: Mismatch, write: Write) -> str:
         return describe(violation, write)
+
+    def _is_about_ports(self, rule: Rule, violation: Mismatch) -> bool:  # noqa: ARG002
+        return rule is ports_are_exclusive
 
     def _examine_ports(self, violation: Mismatch, write: Write, doubt: str) -> tuple[Mismatch, str]:
         """Return a violation with the code of the known bug if that has freed each port, or with a doubt if it may have."""

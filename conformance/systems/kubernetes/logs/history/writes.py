@@ -14,9 +14,11 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Sequence
+from contextlib import suppress
 from functools import cache, cached_property
 from typing import NamedTuple
 
+import msgspec
 from msgspec.structs import replace
 
 from kubeproof.conformance.systems.kubernetes.logs.facts import facts
@@ -30,8 +32,8 @@ from kubeproof.conformance.systems.kubernetes.logs.facts.objects import (
 )
 from kubeproof.conformance.systems.kubernetes.logs.facts.providers import GKE
 from kubeproof.conformance.systems.kubernetes.logs.history.completeness import Completeness, find_edges, name_scope
-from kubeproof.conformance.systems.kubernetes.logs.history.decoding import Undecodable, decode_version
-from kubeproof.conformance.systems.kubernetes.logs.history.gaps import RecordedStore
+from kubeproof.conformance.systems.kubernetes.logs.history.decoding import Undecodable, decode_content, decode_version
+from kubeproof.conformance.systems.kubernetes.logs.history.gaps import RecordedStore, Start
 from kubeproof.conformance.systems.kubernetes.logs.history.inference import apply_outcome, mark_deleted
 from kubeproof.conformance.systems.kubernetes.logs.history.notices import Changed, Vanished
 from kubeproof.conformance.systems.kubernetes.logs.history.patches import Ambiguous
@@ -102,6 +104,8 @@ class WriteReconstructor:
         """By kind and namespace, the creations that may have been stored although they have failed."""
         self.invalid: dict[str, Invalid] = {}
         """By kind, the first object that was skipped because it is invalid."""
+        self._started: dict[str, int] = {}
+        """By UID, the revisions of the objects that a snapshot has supplied."""
         self._begin = 0
         """The first revision that a request in the audit logs has certainly made."""
 
@@ -114,8 +118,23 @@ class WriteReconstructor:
     def _edges(self) -> Edges:
         return find_edges(self._store.audited, self._clocks)
 
+    def start_from(self, start: Start) -> None:
+        """Add the objects that have existed at the start of the logs. An invalid one is unknown."""
+        self._store.scopes |= start.scopes
+        for (kind, key), value in start.objects.items():
+            self._store.mark_unknown(kind, key)
+            if value is None:
+                continue
+            # A copy has only the fields of logged versions, and so differs from these only where the object has changed.
+            with suppress(Undecodable, *READ_ERRORS):
+                self._timing.add(Write("", kind, None, decode_content(msgspec.json.encode(value), key, uid(value))))
+                self._started[uid(value)] = parse_resource_version(value["metadata"]["resourceVersion"])
+                self._store.mark_unknown(kind, key, 0)
+
     def take_version(self, version: Changed) -> None:
         """Add the write that has made a version."""
+        if self._started and version.at <= self._started.get(version.uid, -1):
+            return
         self._history.now = version.time
         kind = version.resource
         try:

@@ -21,6 +21,7 @@ from kubeproof.conformance.systems.kubernetes.logs.facts.objects import EVENTS, 
 from kubeproof.conformance.systems.kubernetes.logs.facts.properties import MAX_SUSPECTED, ONE_LEADER, PROPERTIES
 from kubeproof.conformance.systems.kubernetes.logs.facts.providers import GKE
 from kubeproof.conformance.systems.kubernetes.logs.history.completeness import Completeness, find_edges, find_filter
+from kubeproof.conformance.systems.kubernetes.logs.history.gaps import Start
 from kubeproof.conformance.systems.kubernetes.logs.history.history import TOO_FEW_VERSIONS, Life, Version
 from kubeproof.conformance.systems.kubernetes.logs.history.notices import (
     Listed,
@@ -126,6 +127,10 @@ class Controllers(of_logs.Rule):
         """Have a worker process check the writes, while this one continues with the history. All logs must have been read."""
         with fork_consumer(self._tallies, Notice, check) as self._consumer:
             yield
+
+    def start_from(self, start: Start) -> None:
+        """Take the objects at the start of the logs, before any version."""
+        self._tallies.start_from(start)
 
     def changed(self, version: Version, _known: Version | None) -> None:
         life = version.life

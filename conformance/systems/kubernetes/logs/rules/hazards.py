@@ -189,7 +189,7 @@ TOLERATED = _index(
     Excuse(
         SHARED_PORTS_FREED,
         "a known bug: kube-scheduler takes a host port for free when one of two pods with it has left the node",
-        ("ports_are_exclusive",),
+        ("ports_are_exclusive", "filters"),
         ALL_RELEASES,
         lambda _finding, code: code == SHARED_PORTS_FREED,
     ),

@@ -118,6 +118,16 @@ class Baseline:
                     hints[resource, key] = Version(call, began, began, 0, 0, value, NO_MATCH)
         return Summary(versions, set(), []), Summary(versions | hints, set(), []) if hints else None
 
+    def list_objects(self) -> Iterator[tuple[Resource, Key, Object | None]]:
+        """Yield the objects that may have existed at the start, each with its content if that is certain."""
+        for (resource, key), state in self._states.items():
+            yield resource, key, state.value if state.trust is Trust.CERTAIN else None
+
+    def describe_foreign(self) -> list[str]:
+        """Return a remark on the first snapshot that was not used, if there is one."""
+        reason = "it shares no object with the audit logs, and may be of another cluster"
+        return [f"{path} was not used: {reason}" for path in self.foreign[:1]]
+
     # ---- which cluster
 
     def _shares_uid(self, snapshot: Snapshot) -> bool:

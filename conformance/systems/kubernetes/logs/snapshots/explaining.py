@@ -31,10 +31,7 @@ def explain_from_snapshots(
     settings = settings._replace(listed=baseline.listed, presumed=baseline.listed.keys() - baseline.complete)
     start, hints = baseline.summarize()
     account = explain_writes(list_calls(), settings, jobs=jobs, check=limits.check, start=start, hints=hints)
-    remarks = [
-        f"{path} was not used: it shares no object with the audit logs, and may be of another cluster"
-        for path in baseline.foreign[:1]
-    ]
+    remarks = baseline.describe_foreign()
     for place in [place for place in account.invalid if place < 0]:
         remarks.append(f"{snapshots[~place].path}: an object was not used: {shortened(account.invalid.pop(place))}")
     return account, remarks

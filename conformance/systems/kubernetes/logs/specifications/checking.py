@@ -45,7 +45,7 @@ def _check_recordings(
     leases = Leases(checker.shared)
     if election:
         checker.add_rule(leases)
-    files, paths = replay_recordings(recordings, checker, limits, options.jobs)
+    files, paths, remarks = replay_recordings(recordings, checker, limits, options.jobs)
 
     results = {name: score.build_result(files, _NEEDS[name]) for name, score in scores.items()}
     if election:
@@ -54,7 +54,7 @@ def _check_recordings(
     result, *others = results.values()
     if others:
         result = sum_up(results, [remark for score in scores.values() for remark in score.list_exceptions(files)])
-    return result._replace(remarks=[*result.remarks, *files.remarks], files=paths)
+    return result._replace(remarks=[*result.remarks, *remarks], files=paths)
 
 
 JOINT_CHECK = JointCheck((*_NEEDS, ELECTION), _check_inputs)

@@ -18,7 +18,7 @@ class WriteOracle(NamedTuple):
 
     Empty means all. `decide` gets the latest write of the history, and returns None if the specification says nothing about it.
     A cache may have any state from `history.observed` on. It may be called again for the same write, so it keeps no state.
-    `needs` says what logs must have, for the case that it decides about no write.
+    `needs` completes "the logs lack", for the case that it decides about no write.
     """
 
     name: str

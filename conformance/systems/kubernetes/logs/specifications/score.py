@@ -44,7 +44,12 @@ class Rejection(NamedTuple):
     @classmethod
     def of(cls, place: int, about: ObjectName, what: str, error: NotAllowed) -> Rejection:
         """Return the rejection of a write by a checker of steps."""
-        return cls(place, about, what, str(error), error.reason)
+        return cls(place, about, what, describe_refusal(error), error.reason)
+
+
+def describe_refusal(error: NotAllowed) -> str:
+    """Say why a specification forbids a write."""
+    return f"the guard {error.reason} does not hold" if error.guard else str(error)
 
 
 class Score:
@@ -56,7 +61,7 @@ class Score:
         self.warnings: list[Citation] = []
         """Accepted writes that a user should know of."""
         self.invalid: list[Citation] = []
-        """The invalid objects that have kept writes from being checked."""
+        """What has kept writes from being checked, such as invalid objects."""
         self._counts = SpecificationCounts(0, 0, 0, 0)
         self._actions = Counter[str]()
         self._skipped = Counter[str]()
@@ -88,7 +93,7 @@ class Score:
         does at a guard that stands for one.
         """
         if assumed := self.specification.find_hypothesis(rejection.code):
-            hypothesis = assumed.name
+            hypothesis = f"that {assumed.sentence} ({assumed.name})"
         if excuse:
             self._counts.outside += 1
             _keep(self._excused, (rejection, excuse))
@@ -111,7 +116,7 @@ class Score:
         actions = {action: self._actions[action] for action in self.specification.actions}
         remarks = [*self.list_exceptions(files), *self._list_unchecked()]
         if self._excused or self._excluded or not self._counts.accepted:
-            account.outside[FOLLOWS] = remarks[0] if remarks else f"{name} needs {needs}"
+            account.outside[FOLLOWS] = remarks[0] if remarks else f"the logs lack {needs}"
         else:
             account.checked.append(FOLLOWS)
         if self._counts.accepted:
@@ -124,7 +129,7 @@ class Score:
         name = self.specification.name
         file, line = files.locate(rejection.place)
         action, _, guard = rejection.code.partition(".")
-        message = f"{rejection.what}, but in {name}, {rejection.why}"
+        message = self._describe(rejection)
         evidence = [Evidence(*files.locate(place), what) for place, what in rejection.evidence]
         return TraceFinding(
             FOLLOWS,
@@ -137,10 +142,12 @@ class Score:
             ADVICE.format(name=name),
         )
 
+    def _describe(self, rejection: Rejection) -> str:
+        return f"{rejection.what}, which {self.specification.name} forbids: {rejection.why}"
+
     def _list_gaps(self, files: Sources) -> Iterator[Gap]:
         for rejection, doubt in self._doubted:
-            what = f"{rejection.what}, but in {self.specification.name}, {rejection.why}"
-            reason = f"{_cite(rejection.place, files)}: {what}. That proves nothing: {doubt}"
+            reason = f"{_cite(rejection.place, files)}: {self._describe(rejection)}. That is not certain, since {doubt}"
             yield Gap(GapKind.UNSETTLED, reason, (FOLLOWS,), files.locate(rejection.place))
         for place, problem in self.invalid:
             yield Gap(GapKind.UNREAD, f"{_cite(place, files)}: {shortened(problem)}", (FOLLOWS,), files.locate(place))
@@ -150,7 +157,7 @@ class Score:
         name = self.specification.name
         for rejection, hypothesis in self._excluded[:1]:
             outside = f"outside the claim of {name}, which assumes {hypothesis}"
-            yield f"{_cite(rejection.place, files)}: {rejection.what}. That is {outside}: {rejection.why}"
+            yield f"{_cite(rejection.place, files)}: {rejection.what}, although {rejection.why}. That is {outside}"
         for rejection, excuse in self._excused[:1]:
             yield f"{_cite(rejection.place, files)}: {rejection.what}, which {name} forbids: {excuse.effect}"
         for place, warning in self.warnings:

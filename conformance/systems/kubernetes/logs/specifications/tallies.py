@@ -15,6 +15,7 @@ from functools import partial
 from kubeproof.conformance.refinement.judge import StepChecker
 from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import Clocks
 from kubeproof.conformance.systems.kubernetes.logs.facts.findings import ObjectName
+from kubeproof.conformance.systems.kubernetes.logs.facts.properties import MAX_SUSPECTED
 from kubeproof.conformance.systems.kubernetes.logs.facts.reading import Audited
 from kubeproof.conformance.systems.kubernetes.logs.history.gaps import Reading
 from kubeproof.conformance.systems.kubernetes.logs.history.history import REMEMBERED
@@ -23,7 +24,7 @@ from kubeproof.conformance.systems.kubernetes.logs.rules.controllers import LOST
 from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Shared
 from kubeproof.conformance.systems.kubernetes.logs.specifications.caches import SET_LAG
 from kubeproof.conformance.systems.kubernetes.logs.specifications.oracle import WriteOracle
-from kubeproof.conformance.systems.kubernetes.logs.specifications.score import Rejection, Score
+from kubeproof.conformance.systems.kubernetes.logs.specifications.score import Rejection, Score, describe_refusal
 from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.objects.sentences import compose_sentence, describe_object_change
 from kubeproof.conformance.systems.kubernetes.objects.states import Unrecorded
@@ -84,7 +85,7 @@ class _Tallies(Tallies):
             return None
         if decision.rejection is None:
             return True
-        return Mismatch("", str(decision.rejection), code=decision.rejection.reason)
+        return Mismatch("", describe_refusal(decision.rejection), decision.about, code=decision.rejection.reason)
 
     @contextmanager
     def _widen_window(self) -> Iterator[None]:
@@ -132,6 +133,9 @@ class _Tallies(Tallies):
             return describe_missing(str(missing))
         return self._describe_doubt() if doubt == "" else doubt
 
+    def _is_about_ports(self, rule: Rule, violation: Mismatch) -> bool:
+        return (rule.id, violation.code) == ("filters", "assume.node_ports")
+
     def _describe_violation(self, violation: Mismatch, write: Write) -> str:
         what = compose_sentence(write.actor or "a client", [describe_object_change(write.old, write.new)])
         return f"{what}{_BUT}{violation.got}"
@@ -163,6 +167,10 @@ class Writers(Controllers):
                 score.omit(caveat, count)
             if invalid := self.invalid.get(name):
                 score.invalid.append(invalid)
+            if len(tally.suspects) >= MAX_SUSPECTED:
+                score.invalid.append(
+                    (tally.suspects[-1].place, f"from here on, too many writes seem to break {name} to examine all")
+                )
             for suspect in tally.suspects + tally.doubtful + tally.mutated:
                 what, _, why = suspect.sentence.rpartition(_BUT)
                 about = ObjectName(suspect.resource, suspect.name)
