@@ -56,7 +56,7 @@ _OPTIONS = (
     click.option(
         "--cache-lag",
         type=Seconds(),
-        help="How stale the caches of Kubernetes' controllers and scheduler may be. Default: 5s, 1m after a disturbance; with --spec, any.",
+        help="How stale the caches of Kubernetes' components may be. Default: 5s, 1m after a disturbance, any with --spec.",
     ),
     click.option(
         "--scheduler-profile",
