@@ -1,0 +1,3 @@
+unseen:
+  - names: ["*"]
+    because: It describes a store that checks fencing tokens, which no release has.
