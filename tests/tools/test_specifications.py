@@ -2,11 +2,15 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 import pytest
 
+from kubeproof.models import catalogue
 from kubeproof.models.logic import Element, Formula, Specification, forall
 from kubeproof.models.logic.obligations import all_names
 from tests.models.lock import build
+from tools.manual.evidence import list_evidence_rows, list_reason_rows
 from tools.manual.specifications import FOLDER, index, page, pages
 
 pytestmark = pytest.mark.fast
@@ -64,3 +68,10 @@ def test_an_obligation_outside_epr_is_told_with_its_cycle() -> None:
     told = "\n".join(page(spec))
     assert "1 are outside EPR" in told
     assert "| `next_is_full` | `(initially)` | place -> place (function following) | rows go on |" in told
+
+
+def test_what_has_no_real_trace_is_shown_as_open():
+    spec = replace(catalogue.load("availability"), name="untraced")
+    [row] = list_evidence_rows([spec])
+    assert row[-2:] == ("0 of 4 (4 open)", "0 of 2 (2 open)")
+    assert [*list_reason_rows([spec])] == [("`untraced`", "all", "**Not covered, and no reason is known.**")]

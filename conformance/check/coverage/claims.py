@@ -92,9 +92,10 @@ class Coverage(NamedTuple):
     guards: Tally
 
 
-def list_claimed(folder: Path = FOLDER) -> list[str]:
-    """Return the names of the specifications that have claims, in the order of the catalogue."""
-    return [name for name in catalogue.NAMES if (folder / f"{name}.yaml").exists()]
+def list_recorded() -> list[str]:
+    """Return the names of the specifications that have recordings, in the order of the catalogue. Others have only reasons."""
+    paths = [FOLDER / f"{name}.yaml" for name in catalogue.NAMES]
+    return [path.stem for path in paths if path.exists() and "recordings:" in path.read_text().splitlines()]
 
 
 def load_claims(spec: Specification, folder: Path = FOLDER) -> Claims:

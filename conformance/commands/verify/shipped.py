@@ -22,7 +22,7 @@ import msgspec
 from kubeproof.conformance.catalogue import load_simulation
 from kubeproof.conformance.check import check_file
 from kubeproof.conformance.check.coverage.checking import check_coverage
-from kubeproof.conformance.check.coverage.claims import list_claimed
+from kubeproof.conformance.check.coverage.claims import list_recorded
 from kubeproof.conformance.nodes.recorded_steps import replay_steps
 from kubeproof.conformance.proofs import work
 from kubeproof.conformance.proofs.prove import load_hints, prove
@@ -204,7 +204,7 @@ def check_specifications_on_traces(
     limits: Callable[[], Limits], executor: Executor | None, *, is_quick: bool
 ) -> Iterator[Result]:
     """Check that real traces cover the actions and guards that traces/specifications/ claims. Each specification has a result."""
-    names = [name for name in list_claimed() if not is_quick or name in QUICK_COVERED]
+    names = [name for name in list_recorded() if not is_quick or name in QUICK_COVERED]
     check = partial(check_coverage, sample=QUICK_TRACES if is_quick else None)
     yield from map(Ahead("check", check, names, limits, executor), names)
 

@@ -6,20 +6,36 @@ import re
 import pytest
 
 from kubeproof.conformance.check.check import detect_format
-from kubeproof.conformance.check.coverage.claims import FOLDER, list_claimed, load_claims
+from kubeproof.conformance.check.coverage.claims import FOLDER, list_recorded, load_claims
+from kubeproof.conformance.commands.verify.shipped import check_specifications_on_traces
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.workers.processes import make_local_executor
 from kubeproof.models import catalogue
 
 RECORDINGS = sorted(path for path in FOLDER.glob("*/**/*") if path.is_file())
 
 
 def test_each_file_of_claims_is_about_a_specification():
-    assert {path.stem for path in FOLDER.glob("*.yaml")} == {*list_claimed()}
+    assert {path.stem for path in FOLDER.glob("*.yaml")} <= {*catalogue.NAMES}
+
+
+@pytest.mark.long
+def test_all_that_the_table_counts_is_checked():
+    assert list_recorded() == [name for name in catalogue.NAMES if load_claims(catalogue.load(name)).recordings]
+
+
+@pytest.mark.long
+def test_verify_checks_a_sample_when_it_is_quick():
+    results = [*check_specifications_on_traces(Limits, make_local_executor(1), is_quick=True)]
+    assert {result.verdict for result in results} == {Verdict.HOLDS}
+    [job] = [result for result in results if result.subject == "traces of job"]
+    assert job.message == "9 of 9 actions occur, 2 of 15 guards reject an edit"
 
 
 @pytest.mark.long
 def test_each_recording_is_used_and_is_of_a_real_format():
-    claims = [load_claims(catalogue.load(name)) for name in list_claimed()]
+    claims = [load_claims(catalogue.load(name)) for name in list_recorded()]
     used = {(FOLDER / file).resolve() for each in claims for recording in each.recordings for file in recording.files}
     assert {path.resolve() for path in RECORDINGS} <= used
     first_files = {FOLDER / recording.files[0] for each in claims for recording in each.recordings}
