@@ -188,6 +188,7 @@ class Execution:
             total_silence_s=sum(self._log.silences_s),
             processor_s=self._deployment.processor_s,
             checked_rules=frozenset(self._cluster.rules.monitor.checked),
+            unchecked_rules=self._cluster.rules.unchecked,
             rule_findings=tuple(self._cluster.rules.findings),
             title=self._log.title,
             rests=tuple(self._log.rests),

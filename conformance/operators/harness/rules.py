@@ -109,6 +109,9 @@ class Rules:
             self.history.add(write)
         self.monitor = Monitor(RELEASE_CHECKER if replacement.names else REFERENCE_CHECKER, self.history, self._add_finding)
         self.findings: list[RuleFinding] = []
+        self.unchecked: dict[str, str] = {}
+        """The rules that could not judge some object at the end of a step, each with the reason."""
+        self._unsettled: dict[str, str] = {}
         self.step = 0
         self.position = 0
         self._recorded: RecordedWrite | None = None
@@ -161,6 +164,7 @@ class Rules:
     def check_converged(self, now: float) -> None:
         """Check the state at the end of a step."""
         self.monitor.note(self._evaluate_converged(now), None)
+        self.unchecked |= self._unsettled
 
     def note_settled(self, *, is_any_cache_stale: bool) -> None:
         """Note that no component has work. A replaced controller whose cache is stale may still act on earlier states."""
@@ -188,12 +192,16 @@ class Rules:
     def _evaluate_converged(self, now: float) -> dict[str, Check]:
         self._set_time(now)
         results = {}
+        self._unsettled = {}
         due = self._converged
         if script := self._replacement.script:
             due = due & find_due_rules(script, self.step)
         # A result names the first violation, and a missing pod says more than a wrong count of pods.
         for id_ in sorted(due, key=lambda id_: (CONFORM in load_all_rules()[id_].needs, id_)):
+            self.history.unsettled = ""
             results[id_] = load_all_rules()[id_].holds(None, self.history)
+            if self.history.unsettled:
+                self._unsettled[id_] = self.history.unsettled
         return results
 
     def _set_time(self, now: float) -> None:

@@ -91,6 +91,8 @@ class History:
     """The number of the latest state that all caches are known to have observed."""
     read: int = 0
     """The number of the state at the first request of the actor's current sync."""
+    unsettled: str = ""
+    """Why the last rule about the converged state could not judge some object. Its caller resets this, and reports a gap."""
     store: Store = field(default_factory=Store)
     _versions: deque[Version] = field(default_factory=deque)
 

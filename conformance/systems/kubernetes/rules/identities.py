@@ -130,6 +130,8 @@ def list_stateful_sets(history: History) -> list[tuple[Object, list[Object]]]:
         numbered = [pod for pod in pods if _parse_ordinal(pod) >= 0]
         if len({*map(_parse_ordinal, numbered)}) == len(numbered):
             pairs.append((stateful_set, numbered))
+        else:
+            history.unsettled = f"two pods of the StatefulSet {name(stateful_set)} have the same ordinal"
     return pairs
 
 

@@ -195,22 +195,32 @@ def _has_orphaned_slice(objects: Objects, service: Object) -> bool:
     return any(labels(value).get("kubernetes.io/service-name") == name(service) and not owners(value) for value in slices)
 
 
+def _allow_for_closed_namespace(checks: Iterator[Check], service: Object, history: History) -> Iterator[Check]:
+    """A terminating namespace rejects new slices, and the controller then omits its updates. So a mismatch proves nothing."""
+    for check in checks:
+        if isinstance(check, Mismatch) and history.is_in_terminating_namespace(service):
+            history.unsettled = f"the endpoints of the Service {name(service)} lag, and its namespace is being deleted"
+            return
+        yield check
+
+
 @converged("services", "pods", "nodes", "endpoints", "endpointslices", source=SLICES_PAGE)
 def endpoints_are_ready_pods(history: History) -> Iterator[Check]:
     """The Endpoints and EndpointSlices of a Service have the addresses of its ready pods, each once, and no others as ready.
     Without a selector, the slices mirror the Endpoints. Otherwise traffic goes to the wrong pods."""
     objects = history.objects
-    for service in objects.all("services"):
+
+    def check(service: Object) -> Iterator[Check]:
         spec = service["spec"]
         endpoints = objects.get("endpoints", name(service), namespace(service))
         if spec.get("type") == "ExternalName" or labels(endpoints).get("endpointslice.kubernetes.io/skip-mirror") == "true":
-            continue
+            return
         if not spec.get("selector") and LEADER in (at(endpoints, "metadata", "annotations") or ()):
-            continue  # The lock of an election is not mirrored.
-        if is_deleted(service) or history.is_in_terminating_namespace(service):
-            continue  # It gets no new slices.
+            return  # The lock of an election is not mirrored.
+        if is_deleted(service):
+            return  # It gets no new slices.
         if not spec.get("selector") and _has_orphaned_slice(objects, service):
-            continue
+            return
         family = (spec.get("ipFamilies") or ["IPv4"])[0]
         listed = {address["ip"] for subset in items(endpoints, "subsets") for address in items(subset, "addresses")}
         wanted = _list_ready_pods(objects, service, family) if spec.get("selector") else sorted(listed)
@@ -224,6 +234,9 @@ def endpoints_are_ready_pods(history: History) -> Iterator[Check]:
             yield Mismatch(f"Endpoints with the ready addresses {wanted}", sorted(listed), service, code="endpoints")
         yield True
 
+    for service in objects.all("services"):
+        yield from _allow_for_closed_namespace(check(service), service, history)
+
 
 @converged("services", "pods", "nodes", "endpointslices", needs=CONFORM, source=SLICES_PAGE + "#conditions")
 def slices_describe_their_pods(history: History) -> Iterator[Check]:
@@ -232,8 +245,6 @@ def slices_describe_their_pods(history: History) -> Iterator[Check]:
     objects = history.objects
 
     def check(service: Object) -> Iterator[Check]:
-        if history.is_in_terminating_namespace(service):
-            return
         slices = filter(_is_managed, objects.list_controlled("endpointslices", uid(service)))
         listed = {at(endpoint, "targetRef", "uid"): endpoint for value in slices for endpoint in items(value, "endpoints")}
         for pod in objects.all("pods", namespace(service)):
@@ -261,7 +272,7 @@ def slices_describe_their_pods(history: History) -> Iterator[Check]:
 
     for service in objects.all("services"):
         if _selects_pods(service) and not is_deleted(service):
-            yield from check(service)
+            yield from _allow_for_closed_namespace(check(service), service, history)
 
 
 def _selects_pods(service: Object) -> bool:

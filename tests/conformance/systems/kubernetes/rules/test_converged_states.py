@@ -13,11 +13,21 @@ NODE = make("Node", "a", GLOBAL, spec={}, status=READY)
 TERMINATING = make("Namespace", "shop", GLOBAL | {"deletionTimestamp": timestamp()})
 
 
-def violates(rule, *values):
+def make_history(*values):
     cluster = Cluster(volumes)
     for value in values:
         cluster.put(value, kind="endpoints" if value["kind"] == "Endpoints" else None)
-    return is_violated(rule.holds(None, cluster.history))
+    return cluster.history
+
+
+def violates(rule, *values):
+    return is_violated(rule.holds(None, make_history(*values)))
+
+
+def find_unsettled(rule, *values):
+    history = make_history(*values)
+    rule.holds(None, history)
+    return history.unsettled
 
 
 @pytest.mark.parametrize(
@@ -65,4 +75,6 @@ def test_slices_omit_the_pod_of_a_deleted_node_or_namespace(publishes):
     for rule in readiness.endpoints_are_ready_pods, readiness.slices_describe_their_pods:
         assert violates(rule, *values, NODE)
         assert not violates(rule, *values, NODE, TERMINATING)
+        assert "namespace is being deleted" in find_unsettled(rule, *values, NODE, TERMINATING)
+        assert rule.holds(None, make_history(values[0], NODE, TERMINATING)) is True
     assert violates(readiness.endpoints_are_ready_pods, *values) == publishes
