@@ -47,7 +47,6 @@ REFERENCES = {
     for prefix, kind in (("configMap", "ConfigMap"), ("secret", "Secret"))
     for suffix in ("", "Ref", "KeyRef")
 }
-TOPOLOGY_ANNOTATIONS = "topology-mode", "topology-aware-hints"
 PODS, CLAIMS = ("pods",), ("persistentvolumeclaims",)
 REGISTRATION = "admissionregistration.k8s.io"
 GAPS = (
@@ -93,12 +92,6 @@ GAPS = (
     Gap(PODS, "spec.containers.restartPolicy", "the restartPolicy of the pod applies, without restartPolicyRules"),
     Gap(PODS, "", "the containers never start", subresource="ephemeralcontainers"),
     Gap(PODS, "", "the status does not report the new resources", subresource="resize"),
-    Gap(
-        ("services",),
-        "metadata.annotations",
-        "topology-mode: Auto gives endpoints no hints",
-        lambda found: any(found.get(f"service.kubernetes.io/{name}") in ("Auto", "auto") for name in TOPOLOGY_ANNOTATIONS),
-    ),
     Gap(("cronjobs.batch",), "", "no Job is created", only_simulated=True),
     Gap(("horizontalpodautoscalers.autoscaling",), "", "nothing is scaled", only_simulated=True),
     Gap(("replicationcontrollers",), "", "no pod is created", only_simulated=True),

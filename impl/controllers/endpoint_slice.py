@@ -5,34 +5,31 @@ See kubernetes, pkg/controller/endpointslice, and k8s.io/endpointslice.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Hashable, Iterable, Iterator
 from functools import partial
 
-from kubeproof.impl.apiserver.registry.service import TOPOLOGY_HINTS, TOPOLOGY_MODE
-from kubeproof.impl.client.controller import Change, Controller, Next, Step, Watched, no_keys
+from kubeproof.impl.client.conditions import has_condition
+from kubeproof.impl.client.controller import Change, Controller, Next, Step, Watched
 from kubeproof.impl.client.requests import ENDPOINT_SLICES, NODES, PODS, SERVICES, Object
 from kubeproof.impl.client.view import Key, View, by_label, key_of
-from kubeproof.impl.controllers import services
+from kubeproof.impl.controllers import services, topology_hints
 from kubeproof.impl.controllers.adoption import labels_of
 from kubeproof.impl.controllers.bugs import NO_BUGS, Bugs
 from kubeproof.impl.controllers.options import Options
 from kubeproof.impl.controllers.pods import is_deleted, is_ready, reference_to
-from kubeproof.impl.controllers.slices import MANAGED_BY, SERVICE_NAME, Group, planned, ports_key, written
+from kubeproof.impl.controllers.slices import MANAGED_BY, SERVICE_NAME, Group, Plan, planned, ports_key, written
 from kubeproof.impl.controllers.ties import Pick, first
+from kubeproof.impl.controllers.topology_hints import ZONE, Prefer, is_topology_aware
 from kubeproof.impl.release import Behaviour
 
 NAME = "endpointslice-controller.k8s.io"
-ZONE = "topology.kubernetes.io/zone"
 CLOSE = ("PreferClose", "PreferSameZone", "PreferSameNode")
-
-Allocate = Callable[[Object], Object]
-"""Returns the hints of a ready pod under `topology-mode: Auto`. The release breaks their ties by the order of a map."""
 
 
 def endpoint_slices(
     options: Options,
     pick: Pick = first,
-    allocate: Allocate = lambda _pod: {},
+    prefer: Prefer = lambda _endpoint: "",
     pick_slices: Pick = first,
     pick_families: Pick = first,
     bugs: Bugs = NO_BUGS,
@@ -40,15 +37,15 @@ def endpoint_slices(
     """Return the controller for services that select pods.
 
     `pick` decides in which order new endpoints fill the slices, and `pick_slices` which slices are filled or reused.
-    `pick_families` orders IPv4 and IPv6.
+    `pick_families` orders IPv4 and IPv6, and `prefer` breaks the ties of hints.
     """
     watches = (
         Watched(SERVICES),
         Watched(PODS, services.services_of_pod),
         Watched(ENDPOINT_SLICES, _service_of_slice),
-        Watched(NODES, no_keys),
+        Watched(NODES, _overloaded_services),
     )
-    reconcile = partial(_reconcile, options.max_endpoints_per_slice, pick, pick_slices, pick_families, allocate, bugs)
+    reconcile = partial(_reconcile, options.max_endpoints_per_slice, pick, pick_slices, pick_families, prefer, bugs)
     return Controller("endpointslice-controller", watches, reconcile)
 
 
@@ -60,12 +57,35 @@ def _service_of_slice(_view: View, change: Change) -> Iterable[Key]:
             yield Key(key_of(change.value).namespace, labels[SERVICE_NAME])
 
 
+def _overloaded_services(view: View, change: Change) -> Iterator[Key]:
+    """The services whose hints no longer suit the zones, after a node has come, gone, moved or changed its readiness."""
+    old, new = change.old, change.new
+    if old and new and (has_condition(old, "Ready"), _zone(old)) == (has_condition(new, "Ready"), _zone(new)):
+        return
+    if aware := view.select(SERVICES, _by_awareness, True):
+        shares = topology_hints.compute_shares(view.all(NODES))
+        for key in map(key_of, aware):
+            own = _list_slices(view, key)
+            families = [[each for each in own if each["addressType"] == family] for family in ("IPv4", "IPv6")]
+            if any(topology_hints.is_overloaded(slices, shares) for slices in families):
+                yield key
+
+
+def _by_awareness(service: Object) -> Iterable[Hashable]:
+    return (True,) if is_topology_aware(service) else ()
+
+
+def _list_slices(view: View, service: Key) -> list[Object]:
+    labelled = view.select(ENDPOINT_SLICES, by_label, (service.namespace, SERVICE_NAME, service.name))
+    return [each for each in labelled if each["metadata"]["labels"].get(MANAGED_BY) == NAME and not is_deleted(each)]
+
+
 def _reconcile(
     limit: int,
     pick: Pick,
     pick_slices: Pick,
     pick_families: Pick,
-    allocate: Allocate,
+    prefer: Prefer,
     bugs: Bugs,
     view: View,
     known: frozenset[Key] | None,
@@ -82,11 +102,7 @@ def _reconcile(
         is_complete = len(placed) == len(pods)
         pods = placed
     pods = [*pick(pods, len(pods))]
-    own = [
-        each
-        for each in view.select(ENDPOINT_SLICES, by_label, (key.namespace, SERVICE_NAME, key.name))
-        if each["metadata"]["labels"].get(MANAGED_BY) == NAME and not is_deleted(each)
-    ]
+    own = _list_slices(view, key)
     names = frozenset(map(key_of, own))
     missing = [view.get(ENDPOINT_SLICES, each) for each in (known or names) - names]
     if any(each and not is_deleted(each) for each in missing):
@@ -96,31 +112,34 @@ def _reconcile(
     families = service["spec"].get("ipFamilies") or ["IPv4"]
     for family in pick_families(families, len(families)):
         old = [each for each in pick_slices(own, len(own)) if each["addressType"] == family]
-        yield from _write(view, service, _group(view, service, pods, family, allocate), old, family, limit, pick_slices)
+        yield from _write(view, service, _group(view, service, pods, family), old, family, limit, pick_slices, prefer)
     other = [each for each in own if each["addressType"] not in families]
     yield from written(planned(other, (), {}, limit, {}), key.namespace)
     return Next(names, has_failed=not is_complete)  # pods of unknown nodes are omitted, and tried again
 
 
-def _group(view: View, service: Object, pods: list[Object], family: str, allocate: Allocate) -> Iterable[Group]:
+def _group(view: View, service: Object, pods: list[Object], family: str) -> Iterable[Group]:
     """Return the endpoints of a family of addresses, by their ports."""
     groups: dict[object, Group] = {}
     for pod in pods:
         if addresses := services.addresses(pod, family):
             ports = services.ports(service, pod, with_sidecars=view.release.has(Behaviour.SIDECAR_PORTS_IN_SLICES))
             group = groups.setdefault(ports_key(ports), Group(ports, []))
-            group.endpoints.append(_endpoint(view, service, pod, addresses, allocate))
+            group.endpoints.append(_endpoint(view, service, pod, addresses))
     return groups.values()
 
 
-def _write(view: View, service: Object, groups: Iterable[Group], old: list[Object], family: str, limit: int, pick: Pick) -> Step:
+def _write(
+    view: View, service: Object, groups: Iterable[Group], old: list[Object], family: str, limit: int, pick: Pick, prefer: Prefer
+) -> Step:
     """Bring the slices of a family of addresses up to date."""
     empty, uid = _empty(service, family), service["metadata"]["uid"]
     owned = [each for each in old if any(owner["uid"] == uid for owner in each["metadata"].get("ownerReferences") or ())]
     matched = owned
     if not view.release.has(Behaviour.PORTLESS_SLICES_KEPT):
         matched = [each for each in owned if each.get("ports")]
-    plan = planned(matched, groups, empty["metadata"]["labels"], limit, empty)
+    distribute = partial(planned, groups=groups, labels=empty["metadata"]["labels"], limit=limit, empty=empty)
+    plan = _plan_hints(view, matched, distribute, pick, prefer) if is_topology_aware(service) else distribute(matched)
     plan.surplus.extend([each for each in old if each not in matched])
     if len(plan.surplus) == len(old) and not plan.new:
         if len(old) == 1 and old == owned and _is_empty(old[0], empty):
@@ -130,6 +149,14 @@ def _write(view: View, service: Object, groups: Iterable[Group], old: list[Objec
         plan.new.clear()
     yield from written(plan, service["metadata"]["namespace"], pick, may_create=not is_deleted(service))
     return None
+
+
+def _plan_hints(view: View, old: list[Object], distribute: Callable[[list[Object]], Plan], pick: Pick, prefer: Prefer) -> Plan:
+    """Distribute the endpoints regardless of their hints, and then add these."""
+    plan = distribute([*map(topology_hints.remove_hints, old)])
+    touched = {*map(key_of, plan.changed), *map(key_of, plan.surplus)}
+    unchanged = [each for each in old if key_of(each) not in touched]
+    return topology_hints.add_hints(plan, unchanged, topology_hints.compute_shares(view.all(NODES)), pick, prefer)
 
 
 def _is_empty(value: Object, empty: Object) -> bool:
@@ -149,7 +176,7 @@ def _empty(service: Object, family: str) -> Object:
     return {"metadata": own, "addressType": family, "endpoints": [], "ports": []}
 
 
-def _endpoint(view: View, service: Object, pod: Object, addresses: list[str], allocate: Allocate) -> Object:
+def _endpoint(view: View, service: Object, pod: Object, addresses: list[str]) -> Object:
     """A pod as an endpoint. While it is being deleted it serves as long as it is ready, but counts as not ready."""
     serving, terminating, spec = is_ready(pod), is_deleted(pod), service["spec"]
     ready = bool(spec.get("publishNotReadyAddresses")) or (serving and not terminating)
@@ -163,14 +190,12 @@ def _endpoint(view: View, service: Object, pod: Object, addresses: list[str], al
     node, name = _node(view, pod), pod["spec"].get("nodeName")
     if name:
         endpoint["nodeName"] = name
-    zone = ((node or {"metadata": {}})["metadata"].get("labels") or {}).get(ZONE)
+    zone = _zone(node) if node else None
     if zone:
         endpoint["zone"] = zone
     distribution = spec.get("trafficDistribution")
     hints: Object = {}
-    if ready and _is_topology_aware(service):
-        hints = allocate(pod)
-    elif ready and distribution in CLOSE:
+    if ready and distribution in CLOSE and not is_topology_aware(service):
         if zone or not view.release.has(Behaviour.ZONELESS_HINTS_OMITTED):
             hints = {"forZones": [{"name": zone or ""}]}
         hints |= {"forNodes": [{"name": name}]} if name and distribution == "PreferSameNode" else {}
@@ -179,10 +204,8 @@ def _endpoint(view: View, service: Object, pod: Object, addresses: list[str], al
     return endpoint
 
 
-def _is_topology_aware(service: Object) -> bool:
-    """Whether an annotation asks for hints. It overrides `trafficDistribution`, and the old one the new one (hintsEnabled)."""
-    annotations = service["metadata"].get("annotations") or {}
-    return annotations.get(TOPOLOGY_HINTS, annotations.get(TOPOLOGY_MODE)) in ("Auto", "auto")
+def _zone(node: Object) -> str | None:
+    return labels_of(node).get(ZONE)
 
 
 def _node(view: View, pod: Object) -> Object | None:

@@ -123,3 +123,46 @@ def test_a_slice_with_changed_labels_is_not_replaced_until_it_is_deleted(label: 
     cluster.patch(f"{SERVICES}/web", {"metadata": {"annotations": {"a": "b"}}})
     cluster.settle()
     assert sizes(cluster) == [2]
+
+
+def add_zone(world: World, zone: str, processors: str) -> None:
+    """A ready node, which is named after its zone."""
+    status = {"allocatable": {"cpu": processors}, "conditions": [{"type": "Ready", "status": "True"}]}
+    world.create(zone, "/api/v1/nodes", metadata={"labels": {"topology.kubernetes.io/zone": zone}}, status=status)
+    world.settle()
+
+
+def list_served_zones(world: World) -> str:
+    endpoints = [endpoint for each in world.get(SLICES)["items"] for endpoint in each["endpoints"]]
+    return "".join(sorted(zone["name"] for each in endpoints for zone in each.get("hints", {}).get("forZones", ())))
+
+
+def make_zoned_world(pods: int, processors: dict[str, str]) -> World:
+    made = world()
+    for zone, amount in processors.items():
+        add_zone(made, zone, amount)
+    change = {"metadata": {"annotations": {"service.kubernetes.io/topology-mode": "Auto"}}}
+    made.do("PATCH", f"{SERVICES}/web", change, **{"Content-Type": "application/merge-patch+json"})
+    for number in range(pods):
+        add_pod(made, f"web-{number}", nodeName="a")
+    return made
+
+
+@pytest.mark.parametrize(
+    ("pods", "processors", "served"),
+    [
+        (4, {"a": "1", "b": "1"}, "aabb"),
+        (4, {"a": "1", "b": "3"}, "abbb"),
+        (3, {"a": "1", "b": "1"}, ""),
+        (4, {"a": "1"}, ""),
+        (4, {"a": "1", "b": "1", "c": "0"}, ""),
+    ],
+)
+def test_zones_are_served_in_proportion_to_their_processors(pods: int, processors: dict[str, str], served: str) -> None:
+    assert list_served_zones(make_zoned_world(pods, processors)) == served
+
+
+def test_a_new_zone_gets_its_share_of_the_hints() -> None:
+    cluster = make_zoned_world(6, {"a": "1", "b": "1"})
+    add_zone(cluster, "c", "1")
+    assert list_served_zones(cluster) == "aabbcc"

@@ -28,10 +28,10 @@ from kubeproof.impl.client.view import Key, key_of
 from kubeproof.impl.controllers.adoption import labels_of
 from kubeproof.impl.controllers.daemon_pods import GENERATION, GENERATION_LABEL
 from kubeproof.impl.controllers.deployment_revisions import REVISION, revision_of
-from kubeproof.impl.controllers.endpoint_slice import ZONE
 from kubeproof.impl.controllers.pods import pod_of, reference_to
 from kubeproof.impl.controllers.revisions import REVISION_LABEL, data_of
 from kubeproof.impl.controllers.services import HEADLESS
+from kubeproof.impl.controllers.topology_hints import ZONE
 
 LONG_AGO = timestamp(0)
 LIVE_STATES = ("Ready", "Running", "Pending")

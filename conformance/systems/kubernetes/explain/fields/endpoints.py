@@ -27,11 +27,12 @@ from kubeproof.impl.client.requests import ENDPOINT_SLICES, ENDPOINTS, NODES, PO
 from kubeproof.impl.client.view import Key, by_label
 from kubeproof.impl.controllers import services
 from kubeproof.impl.controllers.adoption import labels_of
-from kubeproof.impl.controllers.endpoint_slice import ZONE, endpoint_slices
+from kubeproof.impl.controllers.endpoint_slice import endpoint_slices
 from kubeproof.impl.controllers.endpoints import ENDPOINTS_OF_SERVICES, OVER_CAPACITY
 from kubeproof.impl.controllers.options import DEFAULT
 from kubeproof.impl.controllers.pods import has_ended, is_deleted, is_ready
 from kubeproof.impl.controllers.slices import SERVICE_NAME
+from kubeproof.impl.controllers.topology_hints import ZONE
 
 ADDRESSES = (("status", "podIP"), ("status", "podIPs"))
 CONTROLLERS = {ENDPOINTS: ENDPOINTS_OF_SERVICES, ENDPOINT_SLICES: endpoint_slices(DEFAULT)}

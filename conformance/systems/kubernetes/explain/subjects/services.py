@@ -7,21 +7,23 @@ from functools import partial
 from itertools import takewhile
 
 from kubeproof.conformance.systems.kubernetes.explain.calls import Call
+from kubeproof.conformance.systems.kubernetes.explain.comparison import compare_stored, matters
 from kubeproof.conformance.systems.kubernetes.explain.store import Store
 from kubeproof.conformance.systems.kubernetes.explain.subject import Attempt, Steps, Subject
 from kubeproof.conformance.systems.kubernetes.explain.subjects.owners import list_metadata
 from kubeproof.conformance.systems.kubernetes.objects.fields import at, items
 from kubeproof.impl.client.controller import Change, Controller, Watched
-from kubeproof.impl.client.requests import ENDPOINT_SLICES, NODES, PODS, Object
-from kubeproof.impl.client.view import Key, View, by_label
+from kubeproof.impl.client.requests import ENDPOINT_SLICES, NODES, PODS, SERVICES, Object
+from kubeproof.impl.client.view import Key, View
 from kubeproof.impl.controllers.adoption import labels_of
-from kubeproof.impl.controllers.endpoint_slice import ZONE, endpoint_slices
+from kubeproof.impl.controllers.endpoint_slice import endpoint_slices
 from kubeproof.impl.controllers.endpoint_slice_mirroring import ENDPOINT_SLICE_MIRRORING, reconcile
 from kubeproof.impl.controllers.endpoints import ENDPOINTS_OF_SERVICES, OVER_CAPACITY
 from kubeproof.impl.controllers.options import DEFAULT
 from kubeproof.impl.controllers.pods import has_ended, is_deleted, is_ready, phase
 from kubeproof.impl.controllers.services import services_of_pod
 from kubeproof.impl.controllers.slices import SERVICE_NAME, ports_key
+from kubeproof.impl.controllers.topology_hints import ZONE, is_topology_aware, list_hinted_zones, read_capacity
 
 
 def _pick_listed(attempt: Attempt, pods: Sequence[Object], count: int) -> Sequence[Object]:
@@ -68,25 +70,36 @@ def _pick_family(attempt: Attempt, families: Sequence[str], count: int) -> Seque
     return sorted(families, key=lambda family: family != at(value, "addressType"))[:count]
 
 
-def _read_hints(attempt: Attempt, pod: Object) -> Object:
-    """Return the hints that a pod has in the next write which lists it, or else in the cache."""
-    cached = attempt.view.select(ENDPOINT_SLICES, by_label, (attempt.key.namespace, SERVICE_NAME, attempt.key.name))
-    for value in (*[call.body for call in attempt.calls], *cached):
-        for endpoint in items(value, "endpoints"):
-            if at(endpoint, "targetRef", "uid") == pod["metadata"]["uid"]:
-                return endpoint.get("hints") or {}
-    return {}
+def _read_preferred_zone(attempt: Attempt, endpoint: Object) -> str:
+    """Return the zone that an endpoint serves in the next write which lists it, or else its own."""
+    for call in attempt.calls:
+        for logged in items(call.body, "endpoints"):
+            if logged.get("targetRef") == endpoint["targetRef"]:
+                return next(iter(list_hinted_zones(logged)), "")
+    return str(endpoint["zone"])
 
 
 def _start_slices(attempt: Attempt) -> Steps:
     controller = endpoint_slices(
         DEFAULT,
         partial(_pick_listed, attempt),
-        partial(_read_hints, attempt),
+        partial(_read_preferred_zone, attempt),
         partial(_pick_updated, attempt),
         partial(_pick_family, attempt),
     )
+    service = attempt.view.get(SERVICES, attempt.key)
+    if service and is_topology_aware(service) and any(_depends_on_hints(call, attempt.view.store) for call in attempt.calls):
+        # The release adds up the processors in a worker of its own, and not again when only their number changes.
+        attempt.view.note_lack("the logs do not show when the controller has last counted the processors of zones")
     return attempt.reconcile(controller)
+
+
+def _depends_on_hints(call: Call, store: Store) -> bool:
+    """Whether other hints could decide if a write is the next one: it changes nothing else, or comes after all updates."""
+    if call.method == "DELETE":
+        return True
+    differences = compare_stored(call, store) if call.method == "PUT" else None
+    return differences is not None and not any(map(matters, differences))
 
 
 def _read_wrong_name(attempt: Attempt, new: Object) -> str:
@@ -151,7 +164,7 @@ OF_SERVICES = (
         "endpointslice-controller",
         _start_slices,
         _find_service_keys,
-        digests={PODS: _digest_endpoint, NODES: lambda node: [labels_of(node).get(ZONE)]},
+        digests={PODS: _digest_endpoint, NODES: lambda node: [labels_of(node).get(ZONE), read_capacity(node)]},
         doubt=_doubt_size,
         watcher=_ignore_phases(endpoint_slices(DEFAULT)),
     ),
