@@ -29,8 +29,9 @@ from kubeproof.impl.cloud.resources import find
 from kubeproof.impl.cloud.volumes import ATTACHMENTS, by_place
 from kubeproof.impl.controllers.adoption import labels_of
 from kubeproof.impl.controllers.pods import is_deleted
-from kubeproof.impl.controllers.volume_binder import DEFAULT_CLASSES, SELECTED_NODE
+from kubeproof.impl.controllers.volume_binder import DEFAULT_CLASSES
 from kubeproof.impl.controllers.volume_plugins import PROVISIONED_BY, PROVISIONERS
+from kubeproof.impl.controllers.volumes import SELECTED_NODE
 
 DRIVER = "disk.kubeproof.io"
 ZONE = "topology.kubernetes.io/zone"

@@ -27,9 +27,11 @@ from kubeproof.impl.cloud.cloud import Cloud
 from kubeproof.impl.cloud.resources import Resources, find
 from kubeproof.impl.cloud.steps import CloudWork, called, in_cloud
 from kubeproof.impl.cloud.taints import has_taint
+from kubeproof.impl.scheduler.plugins.csi_migration import find_migration
 
 ATTACHMENTS = Resource("/apis/storage.k8s.io/v1", "volumeattachments")
 OUT_OF_SERVICE = "node.kubernetes.io/out-of-service"
+SAME_IDS = ("awsElasticBlockStore", "azureDisk", "cinder", "portworxVolume")
 LOOK_S = 1.0
 """A disk that cannot be attached or detached yet is looked at so often."""
 UNMOUNT_MAX_S = 360.0
@@ -53,8 +55,8 @@ def by_claim(pod: Object) -> Iterable[Key]:
 
 def place(view: View, since: float | None, node: str, now: float) -> Step:
     """Create the attachments that pods on a node need, and delete others. `since` is when one could not be deleted first."""
-    needed = {volume["metadata"]["name"]: volume for pod in view.select(PODS, by_node, node) for volume in _disks(view, pod)}
-    present = {name: each for each in view.select(ATTACHMENTS, by_place, node) if (name := _get_volume_name(each))}
+    needed = find_needed(view, node)
+    present = {name: each for each in view.select(ATTACHMENTS, by_place, node) if (name := get_volume_name(each))}
     must_wait = False
     for name, volume in needed.items():
         elsewhere = [each for each in view.select(ATTACHMENTS, by_place, ("volume", name)) if each["spec"]["nodeName"] != node]
@@ -70,7 +72,21 @@ def place(view: View, since: float | None, node: str, now: float) -> Step:
     return Next(after_s=LOOK_S) if must_wait else None
 
 
-def _get_volume_name(attachment: Object) -> str:
+def find_needed(view: View, node: str) -> dict[str, Object]:
+    """Return the disks that the pods of a node need, by their names."""
+    return {volume["metadata"]["name"]: volume for pod in view.select(PODS, by_node, node) for volume in _disks(view, pod)}
+
+
+def find_disk(volume: Object) -> Object | None:
+    """Return the CSI source of a volume, or what an in-tree source amounts to if its driver takes the same ID."""
+    spec = volume["spec"]
+    migration = find_migration(spec)
+    if migration and migration.source in SAME_IDS:
+        return {"driver": migration.driver, "volumeHandle": migration.read_handle(spec)}
+    return spec.get("csi") or None
+
+
+def get_volume_name(attachment: Object) -> str:
     """Return "" for an in-tree volume that a pod has inline. The reference leaves those alone."""
     return str(attachment["spec"]["source"].get("persistentVolumeName", ""))
 
@@ -80,7 +96,7 @@ def _disks(view: View, pod: Object) -> Iterator[Object]:
     for key in by_claim(pod) if pod["status"]["phase"] not in ("Succeeded", "Failed") else ():
         claim = view.get(PERSISTENT_VOLUME_CLAIMS, key)
         volume = view.get(PERSISTENT_VOLUMES, Key("", claim["spec"].get("volumeName", ""))) if claim else None
-        if volume and volume["spec"].get("csi"):
+        if volume and find_disk(volume):
             yield volume
 
 
@@ -90,7 +106,8 @@ def _has_unmounted(node: Object | None, since: float, now: float) -> bool:
 
 
 def _attachment(node: str, volume: Object) -> Object:
-    disk, name = volume["spec"]["csi"], volume["metadata"]["name"]
+    disk, name = find_disk(volume), volume["metadata"]["name"]
+    assert disk
     identity = sha256(f"{disk['volumeHandle']}{disk['driver']}{node}".encode()).hexdigest()
     spec = {"attacher": disk["driver"], "nodeName": node, "source": {"persistentVolumeName": name}}
     return {"metadata": {"name": f"csi-{identity}"}, "spec": spec}
@@ -118,23 +135,24 @@ def attach(view: View, _memory: None, key: Key, _now: float) -> CloudWork:
     if attachment is None:
         return
     spec, path, uid = attachment["spec"], ATTACHMENTS.path(*key), attachment["metadata"]["uid"]
-    volume = view.get(PERSISTENT_VOLUMES, Key("", _get_volume_name(attachment)))
+    volume = view.get(PERSISTENT_VOLUMES, Key("", get_volume_name(attachment)))
+    disk = find_disk(volume) if volume else None
     finalizer = f"external-attacher/{spec['attacher'].replace('.', '-')}"
     finalizers = attachment["metadata"].get("finalizers") or ()
     if "deletionTimestamp" in attachment["metadata"]:
         if finalizer in finalizers:
-            if volume:
-                yield from called(DetachDisk(spec["nodeName"], volume["spec"]["csi"]["volumeHandle"]))
+            if disk:
+                yield from called(DetachDisk(spec["nodeName"], disk["volumeHandle"]))
             change = {"metadata": {"uid": uid, "$deleteFromPrimitiveList/finalizers": [finalizer]}}
             yield from sent_unless_gone(patch(path, uid, change))
-    elif volume and not attachment["status"]["attached"]:
+    elif disk and not attachment["status"]["attached"]:
         if finalizer not in finalizers:
             yield from sent(patch(path, uid, {"metadata": {"uid": uid, "finalizers": [finalizer]}}))
-        disk = volume["spec"]["csi"]["volumeHandle"]
-        resources: Resources = yield from called(AttachDisk(spec["nodeName"], disk))
-        found = find(resources.disks, disk)
+        handle = disk["volumeHandle"]
+        resources: Resources = yield from called(AttachDisk(spec["nodeName"], handle))
+        found = find(resources.disks, handle)
         if found is None or found.node != spec["nodeName"]:
-            raise Failed(f"the disk {disk} is attached to another node")
+            raise Failed(f"the disk {handle} is attached to another node")
         yield from sent(patch(f"{path}/status", uid, {"status": {"attached": True}}))
 
 

@@ -1,11 +1,11 @@
 """Binds claims to volumes: each names the other, in four writes that can be completed after any of them.
 
-See kubernetes, pkg/controller/volume/persistentvolume/pv_controller.go. Volumes are provisioned and deleted by drivers outside.
+See kubernetes, pkg/controller/volume/persistentvolume/pv_controller.go. Drivers outside provision and delete most volumes.
 """
 
 from __future__ import annotations
 
-from collections.abc import Generator, Hashable, Iterable, Iterator
+from collections.abc import Callable, Generator, Hashable, Iterable, Iterator
 from contextlib import suppress
 from functools import partial
 from typing import NamedTuple
@@ -37,9 +37,13 @@ from kubeproof.impl.client.requests import (
 )
 from kubeproof.impl.client.view import Key, View, key_of
 from kubeproof.impl.controllers.bugs import NO_BUGS, Bugs
+from kubeproof.impl.controllers.host_paths import provision_host_path
 from kubeproof.impl.controllers.options import Options
+from kubeproof.impl.controllers.recycling import POLL_S, Recycling, finish_recycling, start_recycling
 from kubeproof.impl.controllers.volume_plugins import (
+    HOST_PATH,
     IN_TREE_FINALIZER,
+    MIGRATED_TO,
     PROVISIONED_BY,
     PROVISIONERS,
     can_delete,
@@ -49,12 +53,11 @@ from kubeproof.impl.controllers.volume_plugins import (
     migrate_volume,
     remove_finalizer,
 )
-from kubeproof.impl.controllers.volumes import best_match, fits, is_for
+from kubeproof.impl.controllers.volumes import BY_CONTROLLER, SELECTED_NODE, best_match, fits, is_for, refer_to_claim
 from kubeproof.impl.release import Behaviour, Release
 
-BY_CONTROLLER, COMPLETED = "pv.kubernetes.io/bound-by-controller", "pv.kubernetes.io/bind-completed"
-"""The controller has chosen the other side; the claim names its volume."""
-SELECTED_NODE = "volume.kubernetes.io/selected-node"
+COMPLETED = "pv.kubernetes.io/bind-completed"
+"""The claim names its volume."""
 DEFAULT_CLASSES = ("storageclass.kubernetes.io/is-default-class", "storageclass.beta.kubernetes.io/is-default-class")
 PRE_RESIZE_CAPACITY = "volume.alpha.kubernetes.io/pre-resize-capacity"
 ATTRIBUTES_CLASS = "currentVolumeAttributesClassName"
@@ -67,10 +70,12 @@ class Item(NamedTuple):
     key: Key
 
 
-def volume_binder(options: Options, bugs: Bugs = NO_BUGS) -> Controller:
-    """The controller for claims and volumes."""
+def volume_binder(options: Options, bugs: Bugs = NO_BUGS, name_folder: Callable[[], str] | None = None) -> Controller:
+    """The controller for claims and volumes. With `name_folder` it provisions host paths (--enable-hostpath-provisioner)."""
     watches = (Watched(PERSISTENT_VOLUMES, _volume), Watched(PERSISTENT_VOLUME_CLAIMS, _claim), Watched(STORAGE_CLASSES, no_keys))
-    return Controller("persistent-volume-binder", watches, partial(_reconcile, bugs, options.pvclaimbinder_sync_period))
+    return Controller(
+        "persistent-volume-binder", watches, partial(_reconcile, bugs, options.pvclaimbinder_sync_period, name_folder)
+    )
 
 
 def _volume(_view: View, change: Change) -> Iterator[Item]:
@@ -104,7 +109,15 @@ def free_by_class(volume: Object) -> Iterable[Hashable]:
     return () if volume["spec"].get("claimRef") else (storage_class(volume),)
 
 
-def _reconcile(bugs: Bugs, period: float, view: View, _memory: None, item: Item, _now: float) -> Step:
+def _reconcile(
+    bugs: Bugs,
+    period: float,
+    name_folder: Callable[[], str] | None,
+    view: View,
+    recycling: Recycling | None,
+    item: Item,
+    _now: float,
+) -> Step:
     value = view.get(*item)
     if value is None:
         return None
@@ -112,19 +125,20 @@ def _reconcile(bugs: Bugs, period: float, view: View, _memory: None, item: Item,
         migrate = migrate_volume if item.resource == PERSISTENT_VOLUMES else migrate_claim
         value = yield from _update(value, migrate(value))
     if item.resource == PERSISTENT_VOLUMES:
-        yield from _sync_volume(bugs, view, value)
-        return None
+        if recycling is Recycling.RUNNING:
+            return (yield from _continue_recycling(value, (yield from finish_recycling(value)), period))
+        return (yield from _sync_volume(bugs, view, value, period))
     if COMPLETED in _annotations(value):
         yield from _sync_bound(view, value)
         return None
-    yield from _sync_pending(view, value)
+    yield from _sync_pending(view, value, name_folder)
     return Next(after_s=period)  # a volume that is free now does not announce itself to claims
 
 
 # ---- claims
 
 
-def _sync_pending(view: View, claim: Object) -> Work:
+def _sync_pending(view: View, claim: Object, name_folder: Callable[[], str] | None) -> Work:
     """Bind a claim to the volume that it names, or to the best one."""
     name = claim["spec"].get("volumeName")
     if name:
@@ -145,15 +159,21 @@ def _sync_pending(view: View, claim: Object) -> Work:
         spec = claim["spec"] | {"storageClassName": default}
         yield from sent_unless_gone(replace(_path(claim), claim | {"spec": spec}))
     elif class_ and (not waits or SELECTED_NODE in _annotations(claim)) and (driver := find_driver(class_)):
-        yield from _request_volume(claim, driver)
+        if driver == HOST_PATH and claim["spec"].get("dataSource"):
+            return
+        requesting = yield from _request_volume(claim, driver)
+        if requesting and driver == HOST_PATH and name_folder:
+            yield from provision_host_path(requesting, class_, name_folder())
     else:
         yield from _set_claim_status(view.release, claim, "Pending", None)
 
 
-def _request_volume(claim: Object, driver: str) -> Work:
+def _request_volume(claim: Object, driver: str) -> Generator[Request, Response, Object | None]:
     """Name the driver that is to provision a volume for a claim (setClaimProvisioner)."""
-    if _annotations(claim).get(PROVISIONERS[-1]) != driver:
-        yield from sent_unless_gone(replace(_path(claim), migrate_claim(_annotated(claim, dict.fromkeys(PROVISIONERS, driver)))))
+    if _annotations(claim).get(PROVISIONERS[-1]) == driver:
+        return claim
+    requesting = migrate_claim(_annotated(claim, dict.fromkeys(PROVISIONERS, driver)))
+    return (yield from sent_unless_gone(replace(_path(claim), requesting)))
 
 
 def _sync_bound(view: View, claim: Object) -> Work:
@@ -183,12 +203,9 @@ def _default_class(view: View, claim: Object) -> str:
 
 def _bind(release: Release, volume: Object, claim: Object) -> Work:
     """Let a volume and a claim name each other. What is written already stays as it is."""
-    own = {name: claim["metadata"][name] for name in ("namespace", "name", "uid")}
     before = volume["spec"].get("claimRef") or {}
-    if before.get("uid") != own["uid"]:
-        reference = {"kind": "PersistentVolumeClaim", "apiVersion": "v1", **own}
-        reference["resourceVersion"] = claim["metadata"]["resourceVersion"]
-        chosen = volume | {"spec": volume["spec"] | {"claimRef": reference}}
+    if before.get("uid") != claim["metadata"]["uid"]:
+        chosen = volume | {"spec": volume["spec"] | {"claimRef": refer_to_claim(claim)}}
         volume = yield from sent(replace(_path(volume), chosen if before else _annotated(chosen, {BY_CONTROLLER: "yes"})))
     volume = yield from _set_volume_phase(volume, "Bound")
     wanted = {COMPLETED: _annotations(claim).get(COMPLETED, "yes")}
@@ -235,13 +252,15 @@ def _set_volume_phase(volume: Object, phase: str) -> Generator[Request, Response
 # ---- volumes
 
 
-def _sync_volume(bugs: Bugs, view: View, volume: Object) -> Work:
+def _sync_volume(bugs: Bugs, view: View, volume: Object, period: float) -> Step:
     """Keep the phase of a volume, and release it when its claim is gone or has another volume."""
     reference = volume["spec"].get("claimRef")
     if not reference or not reference.get("uid"):
         yield from _set_volume_phase(volume, "Available")
-        return
+        return None
     claim = yield from _claimant(bugs, view, reference)
+    if claim is None and _policy(volume) == "Recycle" and MIGRATED_TO not in _annotations(volume):
+        return (yield from _recycle(view, volume, period))
     if claim is None:
         yield from _release(view, volume)
     elif claim["spec"].get("volumeName") == volume["metadata"]["name"]:
@@ -250,7 +269,8 @@ def _sync_volume(bugs: Bugs, view: View, volume: Object) -> Work:
         if PROVISIONED_BY in _annotations(volume) and _policy(volume) == "Delete":
             yield from _release(view, volume)
         else:
-            yield from _set_volume_phase((yield from sent(replace(_path(volume), _unbound(volume)))), "Available")
+            yield from _unbind(volume)
+    return None
 
 
 def _claimant(bugs: Bugs, view: View, reference: Object) -> Generator[Request, Response, Object | None]:
@@ -266,8 +286,7 @@ def _claimant(bugs: Bugs, view: View, reference: Object) -> Generator[Request, R
 
 def _release(view: View, volume: Object) -> Work:
     """Keep the volume of a claim that is gone, for its data, or delete it. What cannot be deleted has failed."""
-    if volume["status"].get("phase") not in ("Released", "Failed"):
-        volume = yield from _set_volume_phase(volume, "Released")
+    volume = yield from _mark_released(volume)
     if _policy(volume) != "Delete" or is_left_to_driver(view.release, volume):
         return
     if not can_delete(volume):
@@ -282,6 +301,37 @@ def _release(view: View, volume: Object) -> Work:
             yield from _set_volume_phase(volume, "Failed")
             raise
         yield from sent_unless_gone(delete_by_name(_path(volume)))
+
+
+def _mark_released(volume: Object) -> Generator[Request, Response, Object]:
+    """A failure stays visible while the binder tries again."""
+    if volume["status"].get("phase") == "Failed":
+        return volume
+    return (yield from _set_volume_phase(volume, "Released"))
+
+
+def _recycle(view: View, volume: Object, period: float) -> Step:
+    """Start to empty a released volume. It is read again, since it may have been bound anew."""
+    volume = yield from _mark_released(volume)
+    latest = yield from sent_unless_gone(get(_path(volume)))
+    if not latest or latest["spec"].get("claimRef") != volume["spec"]["claimRef"]:
+        return None
+    return (yield from _continue_recycling(latest, (yield from start_recycling(view, latest)), period))
+
+
+def _continue_recycling(volume: Object, recycling: Recycling, period: float) -> Step:
+    if recycling is Recycling.RUNNING:
+        return Next(recycling, POLL_S)
+    if recycling is Recycling.FAILED:
+        yield from _set_volume_phase(volume, "Failed")
+    elif recycling is Recycling.SUCCEEDED and volume["spec"].get("claimRef"):
+        yield from _unbind(volume)
+    return Next(None, period)
+
+
+def _unbind(volume: Object) -> Work:
+    unbound = yield from sent(replace(_path(volume), _unbound(volume)))
+    yield from _set_volume_phase(unbound, "Available")
 
 
 def _unbound(volume: Object) -> Object:

@@ -23,8 +23,10 @@ DELETABLE = re.compile("/tmp/.+")
 
 
 def find_driver(class_: Object) -> str:
-    """Return the external provisioner of a class, or "" if it has none (provisionClaimOperationExternal)."""
+    """Return who provisions the volumes of a class, or "" if nobody does (findProvisionablePlugin)."""
     provisioner: str = class_["provisioner"]
+    if provisioner == HOST_PATH:
+        return provisioner
     return DRIVERS.get(provisioner, "") if provisioner.startswith(BUILT_IN) else provisioner
 
 

@@ -11,6 +11,16 @@ from kubeproof.impl.apiserver.selectors import labels_of
 from kubeproof.impl.client.requests import Object
 from kubeproof.impl.controllers.pods import is_deleted
 
+BY_CONTROLLER = "pv.kubernetes.io/bound-by-controller"
+"""The controller has chosen the other side."""
+SELECTED_NODE = "volume.kubernetes.io/selected-node"
+
+
+def refer_to_claim(claim: Object) -> Object:
+    """Return the claimRef of a volume that is bound to a claim."""
+    own = {name: claim["metadata"][name] for name in ("namespace", "name", "uid", "resourceVersion")}
+    return {"kind": "PersistentVolumeClaim", "apiVersion": "v1", **own}
+
 
 def best_match(claim: Object, volumes: Iterable[Object], *, waits_for_pod: bool) -> Object | None:
     """Of the volumes with the fewest access modes, return one that is reserved for a claim, or else the smallest (findByClaim).

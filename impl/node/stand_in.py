@@ -12,6 +12,7 @@ from math import inf
 from typing import Any, NamedTuple
 
 from kubeproof.impl.client.requests import Object
+from kubeproof.impl.controllers.recycling import RECYCLER
 from kubeproof.impl.node import images
 from kubeproof.impl.node.images import WORK_S, Behaviour
 from kubeproof.impl.node.scripts import Outcome, outcome, sum_sleeps
@@ -152,7 +153,9 @@ def _ordinary(pod: Object, container: Object) -> Behaviour:
 
 
 def _is_task(metadata: Object) -> bool:
-    """Whether a pod belongs to a Job, or is a hook of Helm."""
+    """Whether a pod belongs to a Job, recycles a volume, or is a hook of Helm."""
+    if metadata.get("name", "").startswith(RECYCLER):
+        return True
     is_owned = any(each["kind"] == "Job" for each in metadata.get("ownerReferences") or ())
     return is_owned or JOB_LABEL in (metadata.get("labels") or {}) or HOOK in (metadata.get("annotations") or {})
 

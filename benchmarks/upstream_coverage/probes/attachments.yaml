@@ -108,3 +108,25 @@ probes:
     - {create: Pod db}
     - {create: Node unmanaged, metadata: {annotations: null}}
     - {delete: Node unmanaged}
+  migrated:
+    steps:
+    - {create: Node n-1}
+    - create: CSINode n-1
+      metadata: {annotations: {storage.alpha.kubernetes.io/migrated-plugins: "kubernetes.io/aws-ebs,kubernetes.io/portworx-volume"}}
+      spec: {drivers: []}
+    - {create: PersistentVolume disk, spec: {csi: null, awsElasticBlockStore: {volumeID: "aws://zone/vol-1"}}}
+    - {create: PersistentVolumeClaim data}
+    - {create: Pod db}
+    - {wait: 1}
+    - *attached
+    - {create: PersistentVolume other, spec: {csi: null, portworxVolume: {volumeID: other}}}
+    - {create: PersistentVolumeClaim other}
+    - {create: Pod other, spec: {volumes: [{name: data, persistentVolumeClaim: {claimName: other}}]}}
+    - {wait: 1}
+    - {patch: VolumeAttachment 1, status: {attached: true}}
+    - {wait: 2}
+    - {patch: Node n-1, metadata: {labels: {tier: back}}, faults: [down]}
+    - {lose-pod: {name: db}}
+    - {wait: 2}
+    - {lose-pod: {name: other}}
+    - {wait: 2}

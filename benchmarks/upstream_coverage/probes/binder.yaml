@@ -126,8 +126,65 @@ probes:
       faults: [reject update persistentvolumes]
     - {create: PersistentVolume static, spec: *released, faults: [reject delete persistentvolumes]}
   recycling:
+    nodes: 0  # No kubelet ends a recycler before the probe does.
     errors: false
     steps:
-    - {create: PersistentVolume fibre, spec: {<<: *fibre, persistentVolumeReclaimPolicy: Recycle}}
-    - {create: PersistentVolume disk, spec: {<<: *released, persistentVolumeReclaimPolicy: Recycle}}
-    - {patch: Pod recycler-for-disk, status: {phase: Succeeded}, optional: true}
+    - {create: PersistentVolume fibre, spec: {<<: *fibre, persistentVolumeReclaimPolicy: Recycle}, faults: [reject update persistentvolumes/status 2]}
+    - {wait: 3}
+    - {create: Pod done, spec: &user {nodeName: absent, containers: [{name: db, image: db}], volumes: [{name: data, persistentVolumeClaim: {claimName: gone}}]}}
+    - {patch: Pod done, status: {phase: Succeeded}}
+    - {create: Pod user, spec: *user}
+    - {create: PersistentVolume disk, spec: &recycled {<<: *released, persistentVolumeReclaimPolicy: Recycle}, faults: [fail-read get persistentvolumes]}
+    - {wait: 3}
+    - {lose-pod: {name: user}}
+    - {wait: 3}
+    - {patch: Pod recycler-for-disk, status: {phase: Succeeded}}
+    - {create: PersistentVolume share, metadata: *chosen, spec: {<<: *recycled, capacity: {storage: 20Gi}, hostPath: null, nfs: {server: nfs.example.com, path: /data}}}
+    - {patch: Pod recycler-for-share, status: {phase: Succeeded}}
+  failed-recycling:
+    nodes: 0
+    errors: false
+    steps:
+    - {create: PersistentVolume disk, spec: *recycled}
+    - {patch: Pod recycler-for-disk, status: {phase: Failed}, faults: [reject update persistentvolumes/status]}
+    - {wait: 3}
+    - {patch: Pod recycler-for-disk, status: {phase: Succeeded}, faults: [reject update persistentvolumes]}
+    - {wait: 3}
+    - {create: ConfigMap restart, faults: [down]}
+    - {wait: 3}
+    - {patch: Pod recycler-for-disk, status: {phase: Succeeded}}
+  # The binder makes folders in /tmp/hostpath_pv. It removes each with its volume.
+  host-paths:
+    needs: [persistentvolumeclaim-protection-controller, persistentvolume-protection-controller]
+    errors: false
+    flags: [--enable-hostpath-provisioner]
+    steps:
+    - {create: StorageClass manual, provisioner: kubernetes.io/host-path}
+    - {create: StorageClass options, provisioner: kubernetes.io/host-path, mountOptions: [ro]}
+    - {create: PersistentVolumeClaim data, faults: [reject update persistentvolumeclaims, fail-read get persistentvolumes]}
+    - {wait: 5}
+    - {create: PersistentVolumeClaim copy, spec: {dataSource: {kind: PersistentVolumeClaim, name: data}}}
+    - {create: PersistentVolumeClaim options, spec: {storageClassName: options}}
+    - {create: PersistentVolumeClaim stray, metadata: {annotations: {volume.kubernetes.io/selected-node: absent}}}
+    - {create: PersistentVolumeClaim block, metadata: &placed {annotations: {volume.kubernetes.io/selected-node: node-1}}, spec: {volumeMode: Block}, faults: [reject update persistentvolumeclaims 2]}
+    - {wait: 5}
+    - {create: PersistentVolumeClaim placed, metadata: *placed}
+    - {delete: PersistentVolumeClaim data}
+    - {delete: PersistentVolumeClaim placed}
+    - {wait: 1}
+  rejected-host-path:
+    needs: [persistentvolumeclaim-protection-controller, persistentvolume-protection-controller]
+    errors: false
+    flags: [--enable-hostpath-provisioner]
+    steps:
+    - {create: StorageClass manual, provisioner: kubernetes.io/host-path}
+    - {create: PersistentVolumeClaim data, faults: [reject create persistentvolumes]}
+    - wait: 55  # The binder tries five times, ten seconds apart, and then starts anew.
+      faults: [reject create persistentvolumes 1, reject create persistentvolumes 2, reject create persistentvolumes 3, reject create persistentvolumes 4]
+    - {delete: PersistentVolumeClaim data}
+    - {wait: 1}
+  no-host-paths:
+    errors: false
+    steps:
+    - {create: StorageClass manual, provisioner: kubernetes.io/host-path}
+    - {create: PersistentVolumeClaim data}

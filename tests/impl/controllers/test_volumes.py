@@ -112,3 +112,17 @@ def test_a_claim_of_a_migrated_plugin_is_left_to_its_driver(plugin: str, driver:
     claim(cluster)
     annotations = cluster.get(f"{CLAIMS}/c")["metadata"].get("annotations", {})
     assert annotations.get("volume.kubernetes.io/storage-provisioner") == driver
+
+
+@pytest.mark.parametrize(("ending", "phase"), [("Succeeded", "Available"), ("Failed", "Failed")])
+def test_a_recycled_volume_is_offered_again_only_after_its_pod_has_emptied_it(ending: str, phase: str) -> None:
+    cluster = world(disk={"persistentVolumeReclaimPolicy": "Recycle"})
+    assert claim(cluster) == "disk"
+    cluster.do("DELETE", f"{CLAIMS}/c")
+    cluster.pass_time(30)
+    assert cluster.get(f"{VOLUMES}/disk")["status"]["phase"] == "Released"
+    change = {"status": {"phase": ending}}
+    cluster.do("PATCH", f"{PODS}/recycler-for-disk/status", change, **{"Content-Type": "application/merge-patch+json"})
+    cluster.pass_time(1)
+    assert cluster.get(f"{VOLUMES}/disk")["status"]["phase"] == phase
+    assert ("persistent-volume-binder", "DELETE", f"{PODS}/recycler-for-disk") in cluster.writes

@@ -27,7 +27,18 @@ from kubeproof.impl.client.requests import DEPLOYMENTS, Object
 IGNORED = frozenset({"managedFields", "message", "endpoints.kubernetes.io/last-change-trigger-time"})
 SET_BY_SERVERS = ("namespace", "generation", "creationTimestamp")
 SETS = frozenset(
-    {"conditions", "endpoints", "subsets", "addresses", "notReadyAddresses", "ports", "succeeded", "failed", "volumes"}
+    {
+        "conditions",
+        "endpoints",
+        "subsets",
+        "addresses",
+        "notReadyAddresses",
+        "ports",
+        "succeeded",
+        "failed",
+        "volumes",
+        "volumesAttached",
+    }
 )
 """The lists that controllers fill in the order of a map or of their cache."""
 TIE_BREAKERS = {"endpoints": ("addresses", "hostname"), "ports": ("protocol", "appProtocol")}
@@ -37,7 +48,9 @@ POINTERS = frozenset({"gracePeriodSeconds", "terminationGracePeriodSeconds", "ru
 MINOR = frozenset({"annotations", "reason", "hints", "preconditions", "propagationPolicy", "terminatingReplicas", "startTime"})
 """A difference only in these proves no violation: they describe, or depend on feature gates or on objects that logs omit."""
 _TIME = re.compile(r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d")
-_STRATEGIES = {kind.plural: kind.strategy for kind in KINDS if kind.name in ("Pod", "Job", "PersistentVolumeClaim")}
+_STRATEGIES = {
+    kind.plural: kind.strategy for kind in KINDS if kind.name in ("Pod", "Job", "PersistentVolumeClaim", "PersistentVolume")
+}
 """The kinds that controllers create from templates, which lack some defaults of a whole object."""
 
 
