@@ -33,7 +33,6 @@ NOT_MODELLED = (
     "plan/autoscaler+errors",
     "plan/device*",
     "probe/attachments/in-tree",
-    "probe/binder/recycling",
     "probe/nodes/dual-stack-ranges",
     "probe/statefulset/twin-ordinals",
 )

@@ -1,12 +1,14 @@
 """Stands in for aggregated APIs, which the harness lacks: an adapter of custom and external metrics, and APIs that are down.
 
 A metric has the amount in the annotation `kubeproof.io/usage` of its pod, or of the only autoscaler in its namespace. Discovery
-lists the adapter if a probe has a CustomResourceDefinition in its group, and any APIService with a Service is down.
+lists the adapter if a probe has a CustomResourceDefinition in its group, and any APIService with a Service is down. The kinds
+of the group `simple.example.com` lack `deletecollection`.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
+from copy import deepcopy
 
 from kubeproof.conformance.operators.harness.cluster import Cluster
 from kubeproof.conformance.operators.harness.endpoint import Call
@@ -20,6 +22,7 @@ from kubeproof.impl.apiserver.strategy import Object
 from kubeproof.impl.controllers.autoscaler_metrics import NoMetric, Workload, proposal, read_usage
 
 LISTS = {"custom.metrics.k8s.io": "MetricValueList", "external.metrics.k8s.io": "ExternalMetricValueList"}
+SIMPLE = "simple.example.com"
 
 
 def start_request(
@@ -29,10 +32,13 @@ def start_request(
     cluster = service._cluster
     if call.attributes.group in LISTS:
         return Outcome(result=Response(200, _list_metrics(call.request, cluster)))
+    if (call.attributes.group, call.attributes.verb) == (SIMPLE, "deletecollection"):
+        return Outcome(result=Response(405, {"apiVersion": "v1", "kind": "Status", "status": "Failure", "code": 405}))
     if call.request.path == "/apis":
         down = {value["spec"]["group"] for value in list_by_age(cluster, "APIService", "", {}) if at(value, "spec", "service")}
-        if down:
-            return Outcome(result=_mark_stale(cluster.read(call.request), down))
+        definitions = list_by_age(cluster, "CustomResourceDefinition", "", {})
+        if down or any(value["spec"]["group"] == SIMPLE for value in definitions):
+            return Outcome(result=_edit_discovery(cluster.read(call.request), down))
     return start(service, replica, call, is_leader=is_leader)
 
 
@@ -70,11 +76,13 @@ def _list_metrics(request: Request, cluster: Cluster) -> Object:
     return {"apiVersion": f"{group}/{version}", "kind": LISTS[group], "metadata": {}, "items": values}
 
 
-def _mark_stale(discovery: Response, down: set[str]) -> Response:
-    groups = [
-        group | {"versions": [version | {"freshness": "Stale"} for version in group["versions"]]}
-        if name(group) in down
-        else group
-        for group in discovery.body["items"]
-    ]
-    return discovery._replace(body=discovery.body | {"items": groups})
+def _edit_discovery(discovery: Response, down: set[str]) -> Response:
+    body = deepcopy(discovery.body)
+    for group in body["items"]:
+        for version in group["versions"]:
+            if name(group) in down:
+                version["freshness"] = "Stale"
+            elif name(group) == SIMPLE:
+                for resource in version["resources"]:
+                    resource["verbs"] = [verb for verb in resource["verbs"] if verb != "deletecollection"]
+    return discovery._replace(body=body)

@@ -36,6 +36,8 @@ from kubeproof.impl.release import Release
 
 RELEASE = Release.parse("1.34")
 PLANS_PER_FAMILY = 5
+UNSERVED = frozenset({NODE_RANGES, "legacy-serviceaccount-token-cleaner-controller"})
+"""The reference explains the writes of these controllers, although no served cluster runs them."""
 NO_WRITE = "no write was compared"
 
 
@@ -80,7 +82,7 @@ def _generate_pair(name: str, make_probe: Callable[[], Probe], content: str) -> 
 
     def compare() -> list[str]:
         probe = make_probe()
-        if NODE_RANGES not in probe.plan.replaces and not has_reference(probe.plan.make_operator(())):
+        if UNSERVED.isdisjoint(probe.plan.replaces) and not has_reference(probe.plan.make_operator(())):
             return ["the reference does not implement what this plan tests"]
         record = run_probe(probe)
         for fault, position in zip(probe.faults, record.reached, strict=True):

@@ -24,11 +24,13 @@ Each controller is one file:
 - cron_job creates Jobs by a schedule, and autoscaler scales anything that has a `scale` subresource.
 - events reports what the controllers of workloads and claims have done, or why they cannot.
 - endpoint_slice, endpoints and endpoint_slice_mirroring publish the addresses of the pods of a Service.
+- topology_hints divides those addresses among the zones.
 - garbage_collector deletes what has no owner, in the background or foreground, or orphans it.
 - namespace, service_account, tokens and root_certificates furnish a namespace and empty it.
 - node_lifecycle, node_conditions, taint_eviction and pod_garbage_collector notice unreachable nodes and evict their pods.
 - node_ipam gives each node a range of pod addresses.
 - volume_binder, volume_protection and ephemeral_volume bind claims to the best volumes, and keep those in use.
+- recycling, host_paths and legacy_tokens empty volumes, provision folders, and remove unused tokens.
 - resource_quota counts what a namespace uses, and role_aggregation collects the rules of aggregated ClusterRoles.
 
 The kubelet is in impl/node. Load balancers, routes and the provisioner of disks are in impl/cloud.

@@ -13,7 +13,7 @@ from typing import NamedTuple
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.client.conditions import Condition, with_conditions
 from kubeproof.impl.client.controller import Change, Controller, Failed, Next, Step, Watched, Work, sent, sent_unless_gone
-from kubeproof.impl.client.requests import NAMESPACES, PODS, Object, Resource, delete_all, get, replace
+from kubeproof.impl.client.requests import NAMESPACES, PODS, Object, Resource, delete_all, delete_by_name, get, replace
 from kubeproof.impl.client.times import seconds, timestamp
 from kubeproof.impl.client.view import Key, View, key_of
 from kubeproof.impl.controllers.bugs import Bugs
@@ -25,10 +25,15 @@ GRACE_S = 5
 FINALIZERS_S = 15
 """How long finalizers are expected to take."""
 OWN_FINALIZER = "kubernetes"
+UNSUPPORTED = (404, 405)
+"""After these responses, the objects of a collection are deleted one by one."""
 
 
 class Remaining(NamedTuple):
-    """The objects of a kind that are left after a deletion, and the time that they are expected to need."""
+    """The objects of a kind that are left after a deletion, and the time that they are expected to need.
+
+    An API that cannot be discovered has failed, and its resource has no plural.
+    """
 
     resource: Resource
     left: int
@@ -81,8 +86,10 @@ def _empty(release: Release, name: str, age: float) -> Generator[Request, Respon
     if pods and not pods.has_failed:
         return [pods]
     remaining = [pods]
-    for resource in (yield from _resources()):
-        if resource != PODS or not pods:
+    for resource in (yield from _resources(release)):
+        if not resource.plural:
+            remaining.append(Remaining(resource, 0, Counter(), 0, has_failed=True))
+        elif resource != PODS or not pods:
             remaining.append((yield from _try_delete(release, resource, name, age)))
     return [each for each in remaining if each]
 
@@ -107,7 +114,7 @@ def _delete(release: Release, resource: Resource, namespace: str, age: float) ->
         each["spec"].get("terminationGracePeriodSeconds") or 0 for each in items if resource == PODS and not has_ended(each)
     ]
     grace = max([each for each in graces if each > age], default=0)
-    yield from sent(delete_all(path, propagationPolicy="Background"))
+    yield from _delete_collection(path, items)
     items = (yield from sent(get(path)))["items"]
     if not items:
         return None
@@ -115,12 +122,28 @@ def _delete(release: Release, resource: Resource, namespace: str, age: float) ->
     return Remaining(resource, len(items), finalizers, grace or (FINALIZERS_S if finalizers else 0))
 
 
-def _resources() -> Generator[Request, Response, list[Resource]]:
-    """All kinds whose objects have a namespace and can be deleted."""
+def _delete_collection(path: str, items: list[Object]) -> Work:
+    """Delete some objects at once, or one by one if an aggregated API lacks `deletecollection`. Raises Failed."""
+    response = yield delete_all(path, propagationPolicy="Background")
+    if response.code in UNSUPPORTED:
+        for each in items:
+            yield from sent_unless_gone(delete_by_name(f"{path}/{each['metadata']['name']}", propagationPolicy="Background"))
+    elif response.code >= 400:
+        raise Failed(f"DELETE {path}: {response.code} {response.body.get('message', '')}")
+
+
+def _resources(release: Release) -> Generator[Request, Response, list[Resource]]:
+    """All kinds whose objects have a namespace and can be deleted, and one without a plural for each API that is down."""
     groups = (yield from sent(get("/apis")))["groups"]
     found = []
     for path in ("/api/v1", *[f"/apis/{each['preferredVersion']['groupVersion']}" for each in groups]):
-        resources = (yield from sent(get(path)))["resources"]
+        response = yield get(path)
+        if response.code == 503 and release.has(Behaviour.FAILED_DELETIONS_SKIPPED):
+            found.append(Resource(path, ""))
+            continue
+        if response.code >= 400:
+            raise Failed(f"GET {path}: {response.code} {response.body.get('message', '')}")
+        resources = response.body["resources"]
         found += [
             Resource(path, each["name"]) for each in resources if each["namespaced"] and {"list", "delete"} <= {*each["verbs"]}
         ]
@@ -131,7 +154,8 @@ def _report(
     bugs: Bugs, release: Release, value: Object, remaining: list[Remaining], now: float
 ) -> Generator[Request, Response, Object]:
     """Write what is left into the conditions of the namespace, and return it with its new version."""
-    unexpected = [each for each in remaining if each.is_unexpected]
+    unexpected = [each for each in remaining if each.is_unexpected and each.resource.plural]
+    undiscovered = ", ".join(each.resource.group_version for each in remaining if not each.resource.plural)
     remaining = [kind for kind in remaining if not kind.has_failed]
     waits_for_pods = release.has(Behaviour.PODS_DELETED_FIRST) and any(each.resource == PODS for each in remaining)
     if bugs.remaining_pods_denied and waits_for_pods:
@@ -139,7 +163,9 @@ def _report(
     objects = ", ".join(f"{each.resource.plural}: {each.left}" for each in remaining)
     finalizers = ", ".join(f"{name}: {count}" for name, count in sorted(_finalizers(remaining).items()))
     wanted = [
-        Condition("NamespaceDeletionDiscoveryFailure", "False", "ResourcesDiscovered", "All resources were found."),
+        Condition("NamespaceDeletionDiscoveryFailure", "True", "DiscoveryFailed", f"APIs are down: {undiscovered}")
+        if undiscovered
+        else Condition("NamespaceDeletionDiscoveryFailure", "False", "ResourcesDiscovered", "All resources were found."),
         Condition("NamespaceDeletionGroupVersionParsingFailure", "False", "ParsedGroupVersions", "All versions were read."),
         Condition("NamespaceDeletionContentFailure", "True", "ContentDeletionFailed", "Objects remain that nothing holds.")
         if unexpected

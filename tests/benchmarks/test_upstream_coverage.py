@@ -78,7 +78,7 @@ def test_a_changed_case_does_not_count(results):
 @pytest.mark.parametrize(
     ("name", "difference", "outcome"),
     [
-        ("probe/binder/recycling", "a write differs", "not modelled"),
+        ("probe/attachments/in-tree", "a write differs", "not modelled"),
         ("probe/binder/resizing", "a write differs", "failed"),
         ("probe/binder/resizing", NO_WRITE, "failed"),
         ("generated/job/1", NO_WRITE, "idle"),
@@ -124,3 +124,11 @@ def test_no_rule_accuses_the_release(name):
     record = run_probe(parse_probe(name, load_probes()[name]))
     assert [finding.message for finding in record.rule_findings] == []
     assert list_differences(record) == []
+
+
+@pytest.mark.slow
+def test_two_pods_of_one_ordinal_leave_the_rules_unchecked():
+    if not shutil.which("kube-controller-manager") or read_minor(("kube-controller-manager",)) != 34:
+        pytest.skip("needs kube-controller-manager 1.34")
+    name = "statefulset/twin-ordinals"
+    assert "same ordinal" in run_probe(parse_probe(name, load_probes()[name])).unchecked_rules["ordinals_are_complete"]

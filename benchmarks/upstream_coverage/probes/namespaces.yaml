@@ -148,3 +148,39 @@ probes:
     - {patch: Job done-3, spec: {ttlSecondsAfterFinished: 0}}
     - {delete: Job done-3}
     - {wait: 6}
+  single-deletions:
+    replaces: [namespace-controller]
+    needs: [serviceaccount-controller, root-ca-certificate-publisher-controller]
+    steps:
+    - create: CustomResourceDefinition widgets.simple.example.com
+      apiVersion: apiextensions.k8s.io/v1
+      spec:
+        group: simple.example.com
+        scope: Namespaced
+        names: {plural: widgets, kind: Widget}
+        versions: [{name: v1, served: true, storage: true, schema: {openAPIV3Schema: {type: object}}}]
+    - {create: Namespace team-$i, repeat: 2}
+    - {create: Widget part-$i, repeat: 2, apiVersion: simple.example.com/v1, metadata: {namespace: team-$i}}
+    - {delete: Namespace team-1, rest: false}
+    - {wait: 7}
+    - {wait: 1, faults: [down]}
+    - {delete: Namespace team-2, rest: false}
+    - {wait: 7}
+  unavailable-api:
+    replaces: [namespace-controller]
+    needs: [serviceaccount-controller, root-ca-certificate-publisher-controller]
+    steps:
+    - create: CustomResourceDefinition widgets.example.com
+      apiVersion: apiextensions.k8s.io/v1
+      spec:
+        group: example.com
+        scope: Namespaced
+        names: {plural: widgets, kind: Widget}
+        versions: [{name: v1, served: true, storage: true, schema: {openAPIV3Schema: {type: object}}}]
+    - create: APIService v2.example.com
+      spec: {group: example.com, version: v2, groupPriorityMinimum: 1, versionPriority: 1, service: {namespace: default, name: absent}}
+    - {create: Namespace team, faults: [down]}
+    - {delete: Namespace team, rest: false}
+    - {wait: 7}
+    - {delete: APIService v2.example.com, rest: false}
+    - {wait: 12}

@@ -15,6 +15,7 @@ from kubeproof.conformance.systems.kubernetes.explain.versions import OPAQUE
 from kubeproof.conformance.systems.kubernetes.objects.fields import at, items
 from kubeproof.conformance.systems.kubernetes.rules.ownership import TOKEN_BACKLOG_S
 from kubeproof.impl.apiserver.messages import Request, Response
+from kubeproof.impl.client.conditions import has_condition
 from kubeproof.impl.client.requests import (
     ENDPOINTS,
     LEASES,
@@ -26,11 +27,12 @@ from kubeproof.impl.client.requests import (
     Object,
     Resource,
 )
-from kubeproof.impl.client.view import Key
+from kubeproof.impl.client.view import Key, View
 from kubeproof.impl.controllers import DEFAULT
 from kubeproof.impl.controllers.bugs import AS_RELEASED
 from kubeproof.impl.controllers.kinds import STORED, custom_kinds
-from kubeproof.impl.controllers.namespace import namespace
+from kubeproof.impl.controllers.legacy_tokens import CLEANER, clean_token
+from kubeproof.impl.controllers.namespace import UNSUPPORTED, namespace
 from kubeproof.impl.controllers.pods import has_ended
 from kubeproof.impl.controllers.resource_quota import resource_quota
 from kubeproof.impl.controllers.role_aggregation import ROLE_AGGREGATION
@@ -39,8 +41,7 @@ from kubeproof.impl.controllers.service_account import SERVICE_ACCOUNT
 from kubeproof.impl.controllers.tokens import NAME, UID, Token, tokens
 
 NAMESPACE = namespace(AS_RELEASED)
-UNSUPPORTED = (404, 405)
-"""After these, the release deletes the objects of a collection one by one."""
+API_SERVICES = Resource("/apis/apiregistration.k8s.io/v1", "apiservices")
 QUOTA = resource_quota(DEFAULT)
 COUNTS = frozenset(f"count/{kind.name}" for kind in STORED if kind.resource != LEASES)
 """The counts that follow from the calls. These have no Leases, and a custom kind counts only once it has been discovered."""
@@ -69,11 +70,14 @@ def _start_deleter(attempt: Attempt) -> Steps:
             conditions = json.dumps(at(call.body, "status"))
             resources = [resource for resource in resources if resource not in OPAQUE or resource.plural in conditions]
     elif call.key.name and call.resource not in [kind.resource for kind in STORED]:
-        view.note_lack("the reference expects deletecollection of every resource")
+        view.note_lack("the logs lack the verbs of aggregated APIs")
+        failures[call.resource] = 405
 
     if call.resource == NAMESPACES:
         resources += [resource for resource in failures if resource not in resources]
     codes = {resource.path(attempt.key.name): code for resource, code in failures.items()}
+    down = _list_unavailable(view) if has_condition(call.body or {}, "NamespaceDeletionDiscoveryFailure") else []
+    resources += [Resource(path, "") for path in down]
 
     def respond(request: Request) -> object:
         if call.subresource == "finalize" and request.path.endswith("/status") and request.method == "PUT":
@@ -82,11 +86,19 @@ def _start_deleter(attempt: Attempt) -> Steps:
         if request.method != "GET":
             is_other_collection = request.method == "DELETE" and request.path != call.path
             return Response(codes.get(request.path, 200), {}) if is_other_collection else FORWARD
+        if request.path in down:
+            return Response(503, {})
         if "/namespaces/" not in request.path:
             return _discover(request.path, resources)
         return FORWARD
 
     return intercept(attempt.reconcile(NAMESPACE, attempt.now), respond)
+
+
+def _list_unavailable(view: View) -> list[str]:
+    """Return the paths of the aggregated APIs that are down."""
+    specs = [value["spec"] for value in view.all(API_SERVICES) if not has_condition(value, "Available")]
+    return [f"/apis/{spec['group']}/{spec['version']}" for spec in specs if spec.get("service")]
 
 
 def _find_failed_deletions(attempt: Attempt) -> dict[Resource, int]:
@@ -160,6 +172,11 @@ def _follows_former_account(attempt: Attempt) -> bool:
     return secret is not None and not at(secret, "metadata", "annotations", UID)
 
 
+def _start_cleaner(attempt: Attempt) -> Steps:
+    """The period is a flag. Whatever a longer one allows, the shortest allows too."""
+    return clean_token(attempt.view, attempt.key, 0, attempt.now)
+
+
 def _find_tokens(call: Call, store: Store) -> Iterable[Hashable]:
     values = [version.value for version in store.list_versions(call.resource, call.key)]
     if call.resource == SERVICE_ACCOUNTS:
@@ -182,6 +199,12 @@ OF_NAMESPACES = (
         creates_opaquely=True,
     ),
     Subject("tokens-controller", _start_tokens, _find_tokens, claims=lambda call: not call.subresource),
+    Subject(
+        CLEANER,
+        _start_cleaner,
+        digests={PODS: lambda pod: pod["spec"]},
+        doubt=lambda _call: "its pass may have read the cache long before",
+    ),
     Subject(QUOTA.name, _start_quota, digests={PODS: _digest_usage}, watcher=QUOTA),
     Subject(ROLE_AGGREGATION.name, lambda attempt: attempt.reconcile(ROLE_AGGREGATION), watcher=ROLE_AGGREGATION),
 )

@@ -12,6 +12,8 @@ import msgspec
 
 from kubeproof.conformance.systems.kubernetes.explain.calls import Call
 from kubeproof.conformance.systems.kubernetes.explain.journal import list_calls
+from kubeproof.conformance.systems.kubernetes.objects.fields import at
+from kubeproof.impl.controllers.legacy_tokens import TRACKING
 
 FOLDER = Path(__file__).with_name("probed")
 
@@ -25,6 +27,8 @@ def read_calls(name: str) -> list[Call]:
 
 
 def _is_scenery(call: Call) -> bool:
+    if call.key == TRACKING or at(call.response, "spec", "service"):
+        return False
     is_bootstrapped = any(group in call.resource.group_version for group in ("rbac.", "flowcontrol.", "apiregistration."))
     return is_bootstrapped or call.key.namespace.startswith("kube-")
 

@@ -3,8 +3,15 @@
 import pytest
 
 from kubeproof.conformance.systems.kubernetes.explain.accounts import Status
+from kubeproof.conformance.systems.kubernetes.explain.caches import Cache
 from kubeproof.conformance.systems.kubernetes.explain.calls import Settings
 from kubeproof.conformance.systems.kubernetes.explain.engine import explain_writes
+from kubeproof.conformance.systems.kubernetes.explain.store import Store
+from kubeproof.conformance.systems.kubernetes.explain.subject import Attempt
+from kubeproof.conformance.systems.kubernetes.explain.subjects import SUBJECTS
+from kubeproof.conformance.systems.kubernetes.explain.syncs import run_sync
+from kubeproof.impl.client.requests import SECRETS
+from kubeproof.impl.controllers.legacy_tokens import CLEANER
 from tests.conformance.systems.kubernetes.explain.probe_calls import read_calls
 
 pytestmark = pytest.mark.long
@@ -19,11 +26,15 @@ def list_deviations(calls):
 @pytest.mark.parametrize(
     "name",
     [
+        "attachments/migrated",
         "autoscaler/behavior",
         "autoscaler/custom-target",
         "binder/failed-reclaiming",
+        "binder/failed-recycling",
+        "binder/host-paths",
         "binder/migration",
         "binder/reclaiming",
+        "binder/recycling",
         "binder/resizing",
         "binder/restored-bindings",
         "disruption/old-versions",
@@ -32,8 +43,13 @@ def list_deviations(calls):
         "endpoints/closed-namespace",
         "endpoints/over-capacity",
         "garbage/cycle",
+        "hints/shares",
+        "hints/two-slices",
+        "legacy-tokens/unused",
         "namespaces/cancelled-expiry",
         "namespaces/failed-deletions",
+        "namespaces/single-deletions",
+        "namespaces/unavailable-api",
         "nodes/failed-taints",
         "protection/foreign-claim",
     ],
@@ -45,8 +61,7 @@ def test_all_writes_are_explained(name):
 @pytest.mark.parametrize(
     ("name", "reason"),
     [
-        ("attachments/in-tree", "no in-tree volume plugins"),
-        ("binder/recycling", "does not recycle"),
+        ("attachments/in-tree", "lacks some in-tree volume plugins"),
         ("nodes/dual-stack-ranges", "no dual-stack ranges"),
     ],
 )
@@ -85,3 +100,53 @@ def test_a_second_attachment_after_a_failed_detachment_is_a_gap():
     account = explain_writes(read_calls("attachments/moving"), Settings(2, 2, is_complete=True))
     [creation] = [deviation for deviation in account.deviations if deviation.request.startswith("POST")]
     assert "detachment" in creation.gap.reason
+
+
+def find_deviation(calls, call):
+    [deviation] = [deviation for deviation in list_deviations(calls) if deviation.place == call.place]
+    return deviation
+
+
+@pytest.mark.parametrize("zone", ["zone-1", "zone-4", None])
+def test_another_hint_is_noticed(zone):
+    calls = read_calls("hints/shares")
+    writes = [call for call in calls if call.sender and call.method == "PUT"]
+    call, hinted = next((call, each) for call in writes for each in call.body["endpoints"] if "zone-2" in str(each.get("hints")))
+    hinted["hints"] = zone and {"forZones": [{"name": zone}]}
+    assert any("hints" in difference.path for difference in find_deviation(calls, call).differences)
+
+
+def test_a_volume_that_is_listed_without_an_attachment_is_noticed():
+    calls = read_calls("attachments/migrated")
+    call = next(call for call in calls if call.sender and "volumesAttached" in call.body.get("status", ()))
+    call.body["status"]["volumesAttached"].append({"name": "kubernetes.io/csi/disk.example.com^absent", "devicePath": ""})
+    assert any("volumesAttached" in difference.path for difference in find_deviation(calls, call).differences)
+
+
+def test_a_volume_that_is_offered_after_a_failed_recycling_is_a_violation():
+    calls = read_calls("binder/failed-recycling")
+    call = next(call for call in calls if call.sender and call.is_accepted and "Failed" in str(call.body.get("status")))
+    call.body["status"]["phase"] = "Available"
+    assert find_deviation(calls, call).gap is None
+
+
+def test_a_recycler_for_another_folder_is_noticed():
+    calls = read_calls("binder/recycling")
+    call = next(call for call in calls if call.sender and call.method == "POST")
+    call.body["spec"]["volumes"][0]["hostPath"]["path"] = "/srv"
+    assert [difference.logged for difference in find_deviation(calls, call).differences] == ["/srv"]
+
+
+def test_the_cleaner_spares_the_tokens_that_the_release_spares():
+    calls = read_calls("legacy-tokens/unused")
+    own = [call for call in calls if call.sender]
+    store = Store(calls[: calls.index(own[0])], Settings(is_complete=True))
+    [subject] = [subject for subject in SUBJECTS if subject.name == CLEANER]
+    now = own[0].began
+    writes = set()
+    for key in store.list_keys(SECRETS):
+        attempt = Attempt(Cache(store, own[0].release, key.namespace, now, now, {}), key, now, None, (), ())
+        if request := run_sync(subject, attempt, frozenset()).extra:
+            writes.add((request.method, request.path))
+    assert len([*store.list_keys(SECRETS)]) > 20
+    assert writes == {(call.method, call.path) for call in own}

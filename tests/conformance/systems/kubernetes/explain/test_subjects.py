@@ -22,6 +22,7 @@ from kubeproof.impl.controllers.daemon_set import DAEMON_SET
 from kubeproof.impl.controllers.endpoint_slice import endpoint_slices
 from kubeproof.impl.controllers.endpoint_slice_mirroring import ENDPOINT_SLICE_MIRRORING, reconcile
 from kubeproof.impl.controllers.job import JOB
+from kubeproof.impl.controllers.legacy_tokens import CLEANER
 from kubeproof.impl.controllers.taint_eviction import taint_eviction
 from kubeproof.impl.release import SUPPORTED
 from tests.conformance.systems.kubernetes.explain.scripted_calls import COMPLETE, record_calls, record_script
@@ -61,7 +62,7 @@ def test_each_controller_of_the_reference_has_a_subject():
     options = Options(allocate_node_cidrs=True, cluster_cidr="10.0.0.0/16")
     controllers = (*all_controllers(options), *cloud_controllers(Cloud(), options))
     # The attacher is a part of a storage driver, not of Kubernetes.
-    senders = {SCHEDULER, *ACCOUNTS.values(), *[controller.name for controller in controllers]} - {"external-attacher"}
+    senders = {SCHEDULER, CLEANER, *ACCOUNTS.values(), *[controller.name for controller in controllers]} - {"external-attacher"}
     assert {subject.sender or subject.name for subject in SUBJECTS} == senders
     assert {controller.flag_name for controller in controllers} - {""} <= {subject.name for subject in SUBJECTS}
 
