@@ -192,7 +192,7 @@ def _add_reason(assumption: str, because: str) -> str:
 
 
 def _list_variables(variables: Iterable[Variable]) -> str:
-    return ", ".join(f"{each.name}: {name_of(each.sort)}" for each in variables)
+    return ", ".join(f"{each.name}: {name_of(each.domain)}" for each in variables)
 
 
 def compare_with_release(release: Release) -> Iterator[tuple[str, tuple[str, ...]]]:

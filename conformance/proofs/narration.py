@@ -92,7 +92,7 @@ class RunOptions(Struct, omit_defaults=True):
 
 def save_run(spec: Specification, name: str, run: Run, lasso: Lasso | None = None) -> Path:
     """Write the run of a property as a Run in a new temporary folder."""
-    options = RunOptions(name, {name_of(sort): len(elements) for sort, elements in run.initial.universes.items()})
+    options = RunOptions(name, {name_of(sort): len(run.initial.universes[sort]) for sort in spec.list_free_sorts()})
     if lasso is not None:
         options.stem = lasso.stem
         options.values = {variable.name: str(element) for variable, element in lasso.values.items()}

@@ -25,8 +25,8 @@ from kubeproof.conformance.run.run import Event, RunReader
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.models.logic.deadline import limit_time
 from kubeproof.models.logic.evaluator import after, enabled, evaluate
-from kubeproof.models.logic.formulas import Function, Real, Relation, Sort, Variable
-from kubeproof.models.logic.grounded import Grounding
+from kubeproof.models.logic.formulas import Function, Integer, Real, Relation, Sort, Variable
+from kubeproof.models.logic.grounded import list_universes
 from kubeproof.models.logic.lassos import Lasso, is_counterexample
 from kubeproof.models.logic.pictures import describe_lasso, list_values, name_value
 from kubeproof.models.logic.reachable import find_violation
@@ -69,7 +69,7 @@ class _Replay:
         self._spec = spec
         self._options = options
         self._limits = limits
-        self._universes = Grounding(spec, options.sizes).universes
+        self._universes = list_universes(spec, options.sizes)
         self._line = 1
 
     def take_steps(self, events: Sequence[tuple[int, Event]]) -> Run:
@@ -129,15 +129,15 @@ class _Replay:
             if isinstance(symbol, Relation):
                 state.true[symbol] = {at for at, name in names.items() if recorded[name] is True}
             elif isinstance(symbol, Function):
-                state.values[symbol] = {at: self._read_element(symbol.result, recorded, name) for at, name in names.items()}
+                state.values[symbol] = {at: self._read_element(symbol.domain, recorded, name) for at, name in names.items()}
         return state
 
     def _read_values(self, variables: Iterable[Variable], recorded: Mapping[str, object]) -> dict[Variable, Any]:
-        return {variable: self._read_element(variable.sort, recorded, variable.name) for variable in variables}
+        return {variable: self._read_element(variable.domain, recorded, variable.name) for variable in variables}
 
     def _read_element(self, sort: Sort, recorded: Mapping[str, object], name: str) -> object:
         text = str(recorded.get(name))
-        if sort is Real and FRACTION.fullmatch(text):
+        if (sort is Real or (sort is Integer and "/" not in text)) and FRACTION.fullmatch(text):
             return Fraction(text)
         for element in self._universes.get(sort, ()):
             if str(element) == text:

@@ -20,8 +20,9 @@ from typing import Any, NamedTuple, cast
 from kubeproof.conformance.refinement.once import ContentInterner
 from kubeproof.conformance.refinement.scope import Scope
 from kubeproof.models.logic.actions import Action
+from kubeproof.models.logic.definitions import add_definitions
 from kubeproof.models.logic.evaluator import after, enabled, evaluate
-from kubeproof.models.logic.formulas import Formula, Function, Relation, Sort, Symbol, Variable
+from kubeproof.models.logic.formulas import Formula, Function, Integer, Relation, Sort, Symbol, Variable, name_of
 from kubeproof.models.logic.rewriting import symbols_of
 from kubeproof.models.logic.specification import Specification
 from kubeproof.models.logic.structures import Indexed, Lazily, Open, Structure, Tuples
@@ -173,8 +174,9 @@ class StepChecker:
     """Checks the steps of one world. Changes of the symbols in `ignoring` are not checked, as a control for tests."""
 
     def __init__(self, specification: Specification, world: World, ignoring: AbstractSet[Symbol] = frozenset()) -> None:
-        self._world = world
+        self._world = world = _add_definitions(specification, world)
         self._ignoring = ignoring
+        self._defined = specification.definitions
         self._actions = {name: erase_ghosts(action) for name, action in specification.actions.items()}
         axioms = {name: axiom.formula for name, axiom in specification.axioms.items()}
         self._axioms = {name: formula for name, formula in axioms.items() if self._is_fixed(*symbols_of(formula))}
@@ -308,6 +310,12 @@ class StepChecker:
     def _apply_action(self, call: Call, state: Structure) -> Structure:
         action = self._actions[call.action]
         arguments = _bind(action, call)
+        for parameter, value in arguments.items():
+            if parameter.domain is Integer and value % 1:
+                raise NotAllowed(call.action, parameter.name, None, f"{call.action} is not possible: {value} is no integer")
+            if parameter.sort in self._defined and value not in state.universes[parameter.sort]:
+                what = f"{value} is no {name_of(parameter.sort)}"
+                raise NotAllowed(call.action, parameter.name, None, f"{call.action} is not possible: {what}")
         for guard, holds in enabled(action, state, arguments).items():
             # A guard that is unknown might be false, so it rejects the step, too.
             if holds is not True:
@@ -387,6 +395,12 @@ class StepChecker:
     def _is_fixed(self, *symbols: Symbol) -> bool:
         """Return whether the elements of the symbols' sorts are the same in all steps."""
         return all(sort in self._world.universes for symbol in symbols for sort in symbol.sorts)
+
+
+def _add_definitions(specification: Specification, world: World) -> World:
+    given = Structure.known(world.universes, dict(world.rigid), {})
+    whole = add_definitions(specification.definitions.values(), given)
+    return World(whole.universes, whole.true, {**world.values, **whole.values})
 
 
 def _bind(action: Action, call: Call) -> dict[Variable, Any]:

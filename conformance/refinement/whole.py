@@ -21,8 +21,9 @@ from kubeproof.conformance.run.details.exploration import RefinementCounts
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.models.logic.actions import Action
 from kubeproof.models.logic.evaluator import after, enabled, evaluate
-from kubeproof.models.logic.formulas import Real, Variable
+from kubeproof.models.logic.formulas import Integer, Real, Variable
 from kubeproof.models.logic.pictures import list_changes, write_state
+from kubeproof.models.logic.reals import is_linear, list_test_points
 from kubeproof.models.logic.specification import Specification
 from kubeproof.models.logic.structures import Structure
 
@@ -142,21 +143,26 @@ class Explainer:
         return f"no action explains that now {', '.join(list_changes(self._spec, before, later))}"
 
     def _list_calls(self, state: Structure, later: Structure) -> Iterator[tuple[Action, dict[Variable, Any]]]:
-        """Yield each action with all arguments. A number is tried if it is a value in either state, or the change of one."""
+        """Yield each action with all arguments."""
         for action in self._spec.actions.values():
             choices = [
-                _list_numbers(state, later) if parameter.sort is Real else state.universes[parameter.sort]
+                _list_numbers(parameter, action, state, later) if parameter.sort is Real else state.universes[parameter.sort]
                 for parameter in action.parameters
             ]
             for elements in product(*choices):
                 yield action, dict(zip(action.parameters, elements, strict=True))
 
 
-def _list_numbers(before: Structure, later: Structure) -> list[Any]:
-    numbers = {0}
+def _list_numbers(parameter: Variable, action: Action, before: Structure, later: Structure) -> list[Any]:
+    """Return each value in either state, the change of each, and for an integer those at which a guard changes."""
+    numbers: set[Any] = {0}
     for function, values in before.values.items():
         if function.result is Real:
             for at, old in values.items():
                 new = later.values[function].get(at, old)
                 numbers |= {old, new, new - old, old - new}
-    return sorted(numbers)
+    if parameter.domain is not Integer:
+        return sorted(numbers)
+    if is_linear(action.guard(), frozenset(action.parameters)):
+        numbers.update(list_test_points(parameter, action.guard(), before, {}))
+    return sorted(number for number in numbers if number % 1 == 0)

@@ -21,7 +21,8 @@ from kubeproof.conformance.explore.plain import GlobalState
 from kubeproof.conformance.proofs.custom_file import SpecificationFile, choose_specification, split_name
 from kubeproof.conformance.refinement.whole import StateMapping
 from kubeproof.conformance.run.verdict import InvalidInput
-from kubeproof.models.logic.formulas import Apply, Function, Real, Relation, Sort, Symbol
+from kubeproof.models.logic.definitions import Majorities, Universes, add_definitions
+from kubeproof.models.logic.formulas import Apply, Element, Function, Real, Relation, Sort, Symbol
 from kubeproof.models.logic.mistakes import Mistake, require_well_formed
 from kubeproof.models.logic.specification import Specification
 from kubeproof.models.logic.structures import Structure
@@ -63,7 +64,7 @@ class _Reader:
     def __init__(self, spec: Specification, reject: Callable[[str], InvalidInput]) -> None:
         self._spec = spec
         self._reject = reject
-        self._universes: dict[Sort, tuple[Any, ...]] = {}
+        self._universes: Universes = {}
 
     def read(self, given: object) -> Structure:
         """Return the state that the dict describes."""
@@ -73,17 +74,22 @@ class _Reader:
             )
         # `constant` returns a term, which stands for its symbol.
         values = {key.symbol if isinstance(key, Apply) else key: value for key, value in given.items()}
-        sorts = [sort for sort in self._spec.sorts if sort is not Real]
+        sorts = self._spec.list_free_sorts()
+        defined = self._spec.list_defined_symbols()
+        symbols = [symbol for symbol in self._spec.symbols if symbol not in defined]
         missing = [sort.__name__ for sort in sorts if sort not in values]
-        missing += [symbol.name for symbol in self._spec.symbols if symbol not in values]
+        missing += [symbol.name for symbol in symbols if symbol not in values]
         if missing:
             raise self._reject(f"expected also these sorts and symbols as keys: {', '.join(missing)}")
-        self._universes = {sort: self._read_elements(sort, values[sort]) for sort in sorts}
-        return Structure.known(
-            self._universes,
-            {symbol: self._read_tuples(symbol, values[symbol]) for symbol in self._spec.symbols if isinstance(symbol, Relation)},
-            {symbol: self._read_values(symbol, values[symbol]) for symbol in self._spec.symbols if isinstance(symbol, Function)},
-        )
+        universes = {sort: self._read_elements(sort, values[sort]) for sort in sorts}
+        state = add_definitions(self._spec.definitions.values(), Structure.known(universes, {}, {}))
+        self._universes = state.universes
+        for symbol in symbols:
+            if isinstance(symbol, Relation):
+                state.true[symbol] = self._read_tuples(symbol, values[symbol])
+            elif isinstance(symbol, Function):
+                state.values[symbol] = self._read_values(symbol, values[symbol])
+        return state
 
     def _read_elements(self, sort: Sort, given: object) -> tuple[Any, ...]:
         elements = tuple(given) if isinstance(given, Iterable) else ()
@@ -122,9 +128,14 @@ class _Reader:
         return tuple(self._read_element(symbol, sort, argument) for sort, argument in zip(symbol.sorts, arguments, strict=True))
 
     def _read_element(self, symbol: Symbol, sort: Sort, given: object) -> Hashable:
+        definition = self._spec.definitions.get(sort)
+        if isinstance(given, Apply) and definition is not None and given.symbol in definition.symbols:
+            return given.symbol.name
+        if isinstance(given, frozenset | set) and isinstance(definition, Majorities):
+            given = next((majority for majority in self._universes[sort] if {*majority} == given), given)
         is_whole = isinstance(symbol, Function) and symbol.whole
         if sort is Real and isinstance(given, int if is_whole else int | Fraction):
             return Fraction(given)
-        if sort is Real or given not in self._universes[sort]:
+        if sort is Real or isinstance(given, Element) or given not in self._universes[sort]:
             raise self._reject(f"{symbol.name}: expected an element of {sort.__name__}, got {shorten_value(repr(given))}")
         return given

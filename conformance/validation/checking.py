@@ -13,7 +13,7 @@ from msgspec.structs import astuple
 from kubeproof.conformance.run.collector import pause_collector, throttle_collector
 from kubeproof.conformance.run.decision import Account
 from kubeproof.conformance.run.details.check import CheckDetails, RunAssumptions
-from kubeproof.conformance.run.format import CheckedTrace, cite_finding
+from kubeproof.conformance.run.format import CheckedTrace, TraceFinding, cite_finding
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.verdict import shortened
@@ -23,7 +23,7 @@ from kubeproof.conformance.validation.evaluation.trace import Observation, Trace
 from kubeproof.conformance.validation.events import Log
 from kubeproof.conformance.validation.explanation.choices import describe_choices
 from kubeproof.conformance.validation.explanation.elements import suggest_elements
-from kubeproof.conformance.validation.explanation.rejection import FOLLOWS, Unexplained, explain_rejection
+from kubeproof.conformance.validation.explanation.rejection import FOLLOWS, Unexplained, explain_minority, explain_rejection
 from kubeproof.conformance.validation.search.deciding import Decider
 from kubeproof.conformance.validation.search.depth_first import Outcome
 from kubeproof.models.logic.deadline import limit_time
@@ -48,6 +48,8 @@ def check_logs(
         properties = [*spec.properties.values()]
     with pause_collector():
         trace = resolve_trace(spec, logs)
+    if trace.minority:
+        return _reject(trace, explain_minority(trace, *trace.minority), CheckDetails(spec=spec.name), properties)
     decider = Decider(trace, properties, limits)
     reason = "the search was given up; --time-limit lets it run longer"
     try:
@@ -59,7 +61,7 @@ def check_logs(
     if outcome.run:
         checked = _describe_run(trace, outcome.run, properties)
     elif outcome.is_exhaustive:
-        checked = _describe_rejection(trace, outcome, properties)
+        checked = _reject(trace, *explain_rejection(trace, outcome, properties), properties)
         if suggests_header:
             checked = checked._replace(remarks=[*suggest_elements(trace, outcome, properties, limits)])
     else:
@@ -85,7 +87,7 @@ def _describe_run(trace: Trace, run: Run, properties: Sequence[Property]) -> Che
     account = Account([FOLLOWS])
     account.extend(account_for_properties(trace.spec, properties, filter(None, counts)))
     remarks = describe_explanation(trace.spec.name, actions, assumed, len(trace.logs))
-    remarks += describe_choices(run)
+    remarks += describe_choices(trace, run, filter(None, counts))
     return CheckedTrace(trace.length, account, sum(astuple(assumed)), remarks, details)
 
 
@@ -129,8 +131,7 @@ def _list_assumptions(assumed: RunAssumptions, logs: int) -> str:
     return f"assumed: {', '.join(parts) or 'nothing'}"
 
 
-def _describe_rejection(trace: Trace, outcome: Outcome, properties: Sequence[Property]) -> CheckedTrace:
-    finding, details = explain_rejection(trace, outcome, properties)
+def _reject(trace: Trace, finding: TraceFinding, details: CheckDetails, properties: Sequence[Property]) -> CheckedTrace:
     others = tuple(name for name in (FOLLOWS, *[claim.name for claim in properties]) if name != finding.property)
     gaps = [Gap(GapKind.STOPPED, "the check has stopped at the rejected event", others)] if others else []
     return CheckedTrace(trace.length, Account(findings=[finding], gaps=gaps), details=details)

@@ -11,7 +11,7 @@ from kubeproof.conformance.run.names import require_known
 from kubeproof.conformance.run.simulation import require_between
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.validation.events import Header, Named
-from kubeproof.models.logic.formulas import Real, Sort, name_of
+from kubeproof.models.logic.formulas import Sort, name_of
 from kubeproof.models.logic.specification import Specification
 
 SIZE = 3
@@ -26,8 +26,9 @@ def make_header(spec: Specification, settings: Named, where: str) -> Header:
     A setting gives a sort its size or its elements, or a symbol its initial value. Other sorts have the sizes of the
     specification's last universe.
     """
-    sorts = {name_of(sort): sort for sort in spec.sorts if sort is not Real}
-    require_known(where, settings, [*sorts, *(symbol.name for symbol in spec.symbols)])
+    sorts = {name_of(sort): sort for sort in spec.list_free_sorts()}
+    defined = spec.list_defined_symbols()
+    require_known(where, settings, [*sorts, *(symbol.name for symbol in spec.symbols if symbol not in defined)])
     declared = spec.universes[-1] if spec.universes else {}
     elements = {}
     for name, sort in sorts.items():

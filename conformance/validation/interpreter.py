@@ -16,6 +16,7 @@ from kubeproof.conformance.validation.events import Header, Named, Step
 from kubeproof.conformance.validation.explanation.obstacles import describe_difference, explain_guards, explain_property
 from kubeproof.conformance.validation.explanation.rejection import explain_missing_start
 from kubeproof.models.logic.actions import Action
+from kubeproof.models.logic.definitions import Majority
 from kubeproof.models.logic.formulas import Relation, name_of
 from kubeproof.models.logic.specification import Property, Specification
 
@@ -44,6 +45,7 @@ class Interpreter:
         self._state = start.state
         self._matcher = Matcher(start, properties)
         self._symbols = {symbol.name: symbol for symbol in spec.symbols}
+        self._defined = trace.spec.list_defined_symbols()
         self._variants: dict[tuple[str, str], Transition] = {}
         self._guards: dict[str, dict[str, Callable[..., bool]]] = {}
         self._decide_open_values(choose)
@@ -51,9 +53,9 @@ class Interpreter:
         initial = {
             name: self.read(name)
             for name, symbol in self._symbols.items()
-            if symbol.rigid or symbol in open_ or name in header.initial
+            if symbol not in self._defined and (symbol.rigid or symbol in open_ or name in header.initial)
         }
-        sorts = {name_of(sort): [*elements] for sort, elements in trace.universes.items()}
+        sorts = {name_of(sort): [*trace.universes[sort]] for sort in trace.spec.list_free_sorts()}
         self._header = Header(header.file, header.line, sorts, initial)
         self.violations = {claim.name: explain_property(start, claim).reason for claim in self._matcher.monitor.check_state()}
         """The properties that the last step has made false, or that the initial state violates, each with its values."""
@@ -61,7 +63,7 @@ class Interpreter:
     def _decide_open_values(self, choose: Choose) -> None:
         """The rigid symbols come first, since the initial values of the others may be defined by them."""
         for symbol, table in self._state.tables.items():
-            if isinstance(table, MapTable):
+            if isinstance(table, MapTable) and symbol not in self._defined:
                 for place in self._state.list_places(symbol):
                     if table.peek(place) is OPEN:
                         self._state.decide(symbol, place, choose([*self._start.list_values(symbol, place)]))
@@ -147,7 +149,8 @@ def _draw_all(values: list[Any], choose: Choose) -> Iterator[Any]:
 
 def _nest(cells: Iterable[tuple[Place, Any]]) -> dict[str, Any]:
     nested: dict[Any, Any] = {}
-    for (*outer, last), value in cells:
+    for place, value in cells:
+        *outer, last = (str(key) if isinstance(key, Majority) else key for key in place)
         target = nested
         for key in outer:
             target = target.setdefault(key, {})

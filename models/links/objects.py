@@ -124,7 +124,7 @@ class ObjectsOnApi:
     def _add_write(self, name: str, versions: Versions, action: Action, lower: Action) -> None:
         """Add the step in which an action of api.py stores what an upper action writes."""
         objects = versions.objects
-        own = {parameter: Variable(_rename(parameter.name), parameter.sort) for parameter in action.parameters}
+        own = {parameter: Variable(_rename(parameter.name), parameter.domain) for parameter in action.parameters}
         step, v, read = _start_write(name, lower, tuple(own.values()), action.says)
         target = objects.find_object(tuple(own.values()))
         changes = {symbol: update._replace(body=substitute(update.body, own)) for symbol, update in action.updates.items()}

@@ -119,7 +119,8 @@ class Action:
             check_sort(f"{self.name}: new value of {symbol.name}", update.body, symbol.result)
             # Each proof assumes that the value is whole before the step, so no step may make it a fraction.
             if symbol.whole and not is_whole(update.body):
-                raise LanguageError(f"{self.name}: {symbol.name} is an integer; compute it from integers and sizes only")
+                advice = "compute it from integers and sizes only, and annotate a parameter with Integer"
+                raise LanguageError(f"{self.name}: {symbol.name} is an integer; {advice}")
         elif not isinstance(update.body, Formula):
             raise LanguageError(f"{self.name}: {symbol.name} becomes a formula, got {update.body!r}")
         self.updates[symbol] = update

@@ -312,7 +312,7 @@ def _share_patterns(formulas: Iterable[Formula]) -> list[_Atom]:
     for formula in formulas:
         free = free_variables(formula)
         arguments = tuple(dict.fromkeys(part for part in walk(formula) if isinstance(part, Variable) and part in free))
-        numbered = {each: Variable(f"#{number}", each.sort) for number, each in enumerate(arguments)}
+        numbered = {each: Variable(f"#{number}", each.domain) for number, each in enumerate(arguments)}
         key = text(substitute(formula, numbered)), *(each.sort for each in arguments)
         atoms.append(_Atom(formula, *patterns.setdefault(key, (formula, arguments)), arguments))
     return atoms

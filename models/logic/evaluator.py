@@ -38,6 +38,7 @@ from kubeproof.models.logic.formulas import (
     Real,
     Relation,
     Variable,
+    can_be,
     conjunction,
     disjunction,
 )
@@ -578,7 +579,8 @@ def _equation(literals: list[Literal], unbound: list[Variable]) -> tuple[Variabl
     for formula, positive in literals:
         if positive and isinstance(formula, Equal):
             for one, other in ((formula.left, formula.right), (formula.right, formula.left)):
-                if isinstance(one, Variable) and one in _ids(unbound) and free_variables(other).isdisjoint(unbound):
+                is_known = free_variables(other).isdisjoint(unbound)
+                if isinstance(one, Variable) and one in _ids(unbound) and is_known and can_be(one, other):
                     return one, other
     return None
 

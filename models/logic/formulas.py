@@ -108,6 +108,12 @@ class Real(Element, ordered=True):
     __slots__ = ()
 
 
+class Integer(Real):
+    """Whole numbers, as parameters of actions and as values of functions. They mix with reals, and their terms have that sort."""
+
+    __slots__ = ()
+
+
 def is_sort(value: object) -> bool:
     """Whether the value is a sort."""
     return isinstance(value, type) and issubclass(value, Element)
@@ -151,13 +157,14 @@ def _like(element: Element, other: object) -> Element:
 
 
 class Variable(Element):
-    """A variable that a quantifier, an action or a property binds."""
+    """A variable that a quantifier, an action or a property binds. It ranges over its `domain`: its sort, or Integer."""
 
-    __slots__ = ("name", "sort")
+    __slots__ = ("domain", "name", "sort")
 
-    def __init__(self, name: str, sort: Sort) -> None:
+    def __init__(self, name: str, domain: Sort) -> None:
         self.name = name
-        self.sort = sort
+        self.domain = domain
+        self.sort = Real if domain is Integer else domain
 
 
 class Number(Element):
@@ -221,6 +228,8 @@ class Count(Element):
 def is_whole(term: Element) -> bool:
     """Whether the form of a term shows that its value is always a whole number."""
     match term:
+        case Variable():
+            return term.domain is Integer
         case Number():
             return term.value.denominator == 1
         case Apply():
@@ -230,6 +239,11 @@ def is_whole(term: Element) -> bool:
         case Choice():
             return is_whole(term.yes) and is_whole(term.no)
     return isinstance(term, Count)
+
+
+def can_be(variable: Variable, term: Element) -> bool:
+    """Whether the form of a term of the variable's sort shows that the variable can take its value."""
+    return variable.domain is not Integer or is_whole(term)
 
 
 # ---- formulas
@@ -413,6 +427,11 @@ class Function(Symbol):
 
     def __call__(self, *arguments: Any) -> Any:
         return Apply(self, self._arguments(arguments))
+
+    @property
+    def domain(self) -> Sort:
+        """The domain of a variable for its values."""
+        return Integer if self.whole else self.result
 
 
 @dataclass(frozen=True, slots=True, eq=False)

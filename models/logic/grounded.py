@@ -27,6 +27,7 @@ from kubeproof.models.logic.formulas import (
     Formula,
     Function,
     Holds,
+    Integer,
     LessOrEqual,
     Not,
     Number,
@@ -37,6 +38,7 @@ from kubeproof.models.logic.formulas import (
     Sort,
     Symbol,
     Variable,
+    is_whole,
     name_of,
 )
 from kubeproof.models.logic.rewriting import Update, free_variables
@@ -63,13 +65,22 @@ def universe(sort: Sort, size: int, sorts: Sequence[Sort] = ()) -> tuple[Any, ..
     return tuple(f"{name[0] if alone else name}{number}" for number in range(1, size + 1))
 
 
+def list_universes(spec: Specification, sizes: Mapping[str, int]) -> dict[Sort, Sequence[Any]]:
+    """Return the elements of each sort but Real."""
+    free = spec.list_free_sorts()
+    universes: dict[Sort, Sequence[Any]] = {sort: universe(sort, spec.count_elements(sort, sizes), free) for sort in free}
+    for sort, definition in spec.definitions.items():
+        universes[sort] = definition.list_elements(universes)
+    return universes
+
+
 class Grounding:
     """The states 0, 1, ... of a run over finite universes, encoded as propositions, and the conditions on them."""
 
     def __init__(self, spec: Specification, sizes: Mapping[str, int], numbers: Mapping[Symbol, Fraction] | None = None) -> None:
         self.spec = spec
-        plain = [sort for sort in spec.sorts if sort is not Real]
-        self.universes = {sort: universe(sort, sizes.get(name_of(sort), 2), plain) for sort in plain}
+        self.universes = list_universes(spec, sizes)
+        self._defined = spec.list_defined_symbols()
         self._numbers = numbers or {}
         self._choices: dict[str, Cases] = {}
         self._atoms: dict[tuple[Symbol, tuple[Any, ...], int], Any] = {}
@@ -107,13 +118,13 @@ class Grounding:
 
     def described(self) -> str:
         """Return the sizes of the universes as text."""
-        return ", ".join(f"{len(elements)} {name_of(sort)}" for sort, elements in self.universes.items())
+        return ", ".join(f"{len(self.universes[sort])} {name_of(sort)}" for sort in self.spec.list_free_sorts())
 
     def choose(self, variable: Variable, name: str, fixed: int | None = None) -> Any:
         """Return a value for a variable, to be used in `values`: an unknown element, or the element with the number `fixed`."""
-        name = f"{name}: {name_of(variable.sort)}"
+        name = f"{name}: {name_of(variable.domain)}"
         if variable.sort is Real:
-            return z3.Real(name) if fixed is None else _number(Fraction(fixed))
+            return _make_unknown_number(name, variable.domain) if fixed is None else _number(Fraction(fixed))
         if fixed is not None:
             return [(self.universes[variable.sort][fixed], True)]
         return self._one_of(name, variable.sort)
@@ -186,7 +197,11 @@ class Grounding:
     def _atom(self, symbol: Symbol, place: tuple[Any, ...], state: int) -> Any:
         key = (symbol, place, self._since.get((symbol, state), 0))
         if key not in self._atoms:
-            self._atoms[key] = self._unknown(symbol, f"{symbol.name}({', '.join(map(str, place))})")
+            if symbol in self._defined:
+                value = self._defined[symbol].interpret(symbol, place)
+                self._atoms[key] = [(value, True)] if isinstance(symbol, Function) else value
+            else:
+                self._atoms[key] = self._unknown(symbol, f"{symbol.name}({', '.join(map(str, place))})")
         return self._atoms[key]
 
     def _unknown(self, symbol: Symbol, name: str) -> Any:
@@ -196,9 +211,7 @@ class Grounding:
         assert isinstance(symbol, Function)
         if symbol in self._numbers:
             return _number(self._numbers[symbol])
-        if symbol.whole:
-            return z3.ToReal(z3.Int(name))
-        return z3.Real(name) if symbol.result is Real else self._one_of(name, symbol.result)
+        return _make_unknown_number(name, symbol.domain) if symbol.result is Real else self._one_of(name, symbol.result)
 
     def _expression(self, expression: Expression, values: Values, state: int) -> Any:
         if isinstance(expression, Formula):
@@ -288,7 +301,8 @@ class Grounding:
         return either([all_of(each) for each in agree])
 
     def _written_out(self, formula: Quantified, values: Values, state: int) -> Condition:
-        reals = {each: z3.FreshReal() for each in formula.variables if each.sort is Real}
+        bound = {each: z3.FreshInt() if is_whole(each) else z3.FreshReal() for each in formula.variables if each.sort is Real}
+        reals = {each: z3.ToReal(number) if is_whole(each) else number for each, number in bound.items()}
         finite = [each for each in formula.variables if each not in reals]
         instances = (
             {**values, **reals, **{each: [(element, True)] for each, element in zip(finite, elements, strict=True)}}
@@ -299,7 +313,7 @@ class Grounding:
         if not reals or isinstance(body, bool):
             return body
         # An incremental solver is incomplete for quantifiers, but linear arithmetic can do without them.
-        return z3.Tactic("qe")(z3_terms.quantified(formula.universal, [*reals.values()], body)).as_expr()
+        return z3.Tactic("qe")(z3_terms.quantified(formula.universal, [*bound.values()], body)).as_expr()
 
 
 def _get_fixed(term: Any, values: Values) -> Any | None:
@@ -364,6 +378,10 @@ def negate(condition: Condition) -> Condition:
 def is_true_in(model: Any, condition: Condition) -> bool:
     """Return whether the condition is true in a model."""
     return condition if isinstance(condition, bool) else z3.is_true(model.eval(condition, model_completion=True))
+
+
+def _make_unknown_number(name: str, domain: Sort) -> Any:
+    return z3.ToReal(z3.Int(name)) if domain is Integer else z3.Real(name)
 
 
 def _number(value: Fraction) -> Any:

@@ -6,7 +6,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from kubeproof.models.logic.actions import Action
-from kubeproof.models.logic.formulas import TRUE, Element, Formula, LanguageError, Sort, Variable, check_sort, forall
+from kubeproof.models.logic.formulas import TRUE, Element, Formula, LanguageError, Sort, Variable, can_be, check_sort, forall
 
 PROPHECY = "prophecy"
 """The name of the guard that `predict` adds."""
@@ -75,4 +75,6 @@ class Joint(Action):
         known = {**{parameter.name: parameter for parameter in self.parameters}, **given}
         for each in action.parameters:
             check_sort(f"{self.name}: {each.name} of {action.name}", known.get(each.name), sorts.get(each.sort, each.sort))
+            if not can_be(each, known[each.name]):
+                raise LanguageError(f"{self.name}: {each.name} of {action.name} is an integer; annotate it with Integer")
         return {each: known[each.name] for each in action.parameters}

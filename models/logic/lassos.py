@@ -19,7 +19,7 @@ import z3
 from kubeproof.models.logic.actions import Action
 from kubeproof.models.logic.counterexamples import ReadersDisagree
 from kubeproof.models.logic.evaluator import evaluate
-from kubeproof.models.logic.formulas import Formula, Function, Real, Relation, Sort, Symbol, Variable, number
+from kubeproof.models.logic.formulas import Formula, Function, Integer, Real, Relation, Sort, Symbol, Variable, number
 from kubeproof.models.logic.grounded import Condition, Grounding, Values, either
 from kubeproof.models.logic.satisfiable import Run, replay
 from kubeproof.models.logic.specification import Script, Specification
@@ -97,11 +97,13 @@ def is_counterexample(spec: Specification, theorem: Theorem, lasso: Lasso, sizes
 
 def _list_shifts(lasso: Lasso) -> list[Any]:
     """Return by how much real arguments may grow in a round: not at all if they are durations, like a clock if they are times."""
-    if not any(each.sort is Real for step in lasso.run.steps[lasso.stem :] for each in step.arguments):
+    domains = {each.domain for step in lasso.run.steps[lasso.stem :] for each in step.arguments}
+    if domains.isdisjoint((Real, Integer)):
         return [0]
     first = lasso.run.states[lasso.stem].values
     last = lasso.run.states[-1].values
-    return [0, *sorted({last[clock][at] - first[clock][at] for clock in list_growing(lasso) for at in first[clock]} - {0})]
+    shifts = {last[clock][at] - first[clock][at] for clock in list_growing(lasso) for at in first[clock]} - {0}
+    return [0, *sorted(shift for shift in shifts if Integer not in domains or shift == int(shift))]
 
 
 def _list_clauses(

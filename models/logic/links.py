@@ -28,16 +28,19 @@ from types import SimpleNamespace
 from typing import Any
 
 from kubeproof.models.logic.actions import Action, annotated_variables, sentence_of
+from kubeproof.models.logic.definitions import Majorities
 from kubeproof.models.logic.formulas import (
     TRUE,
     Element,
     Formula,
     LanguageError,
+    Real,
     Sort,
     Symbol,
     Variable,
     conjunction,
     forall,
+    is_whole,
     ite,
     name_of,
 )
@@ -115,6 +118,7 @@ class Link:
         self.product.symbols.extend(dict.fromkeys((*upper.symbols, *self._renaming.symbols.values())))
         self.product.sizes.update(upper.sizes)
         self.product.pictures.update(upper.pictures)
+        self._inherit_definitions()
         self._inherited = frozenset(self.product.symbols)
         if len({symbol.name for symbol in self._inherited}) < len(self._inherited):
             raise LanguageError(f"{self.name}: a symbol of {upper.name} has the name of one of {lower.name} with its prefix")
@@ -134,6 +138,12 @@ class Link:
             raise LanguageError(f"{self.name}: only rigid symbols are shared; relate the others by an invariant")
         for action, names in (self.inputs or {}).items():
             find_parameters(self.lower.find_action(action.name), tuple(names))
+
+    def _inherit_definitions(self) -> None:
+        """Give runs of the product the defined elements. If both sides define a sort, the lower one has only its axioms."""
+        both = (*self.upper.definitions.values(), *map(self._renaming.rename_definition, self.lower.definitions.values()))
+        for definition in sorted(both, key=lambda definition: isinstance(definition, Majorities)):
+            self.product.definitions.setdefault(definition.sort, definition)
 
     def lift(self, expression: Any, *instance: Element) -> Any:
         """Return an expression of the lower specification as the product has it."""
@@ -319,7 +329,7 @@ class Link:
     def _require_exhaustive_cases(self, using: Sequence[str]) -> None:
         for step in self.steps:
             if step.lower is None and step.case is not TRUE:
-                values = {parameter: Variable(parameter.name, parameter.sort) for parameter in step.parameters}
+                values = {parameter: Variable(parameter.name, parameter.domain) for parameter in step.parameters}
                 some = substitute(for_some(step.witnesses, step.case), values)
                 name = f"{step.name}_has_a_case"
                 self._add_property(Property(name, Kind.COROLLARY, "", tuple(values.values()), some, using=tuple(using)))
@@ -419,6 +429,9 @@ class Link:
         instance = step.parameters[:1] if renaming.each else ()
         if not frozenset(step.witnesses).isdisjoint((*instance, *values.values())):
             raise LanguageError(f"{step.name}: a parameter of {lower.name} is no witness, as the lower layer chooses it")
+        for own, value in values.items():
+            if own.domain is Real and is_whole(value):
+                raise LanguageError(f"{step.name}: {own.name} of {lower.name} is any real, so Integer would exclude steps")
         source = instance if step.source is None else (step.source,)
         updates = dict(lower.updates)
         if step.source is not None:

@@ -74,7 +74,7 @@ def require_well_formed(spec: Specification) -> None:
 def _require_listed(spec: Specification, declaration: str, variables: Sequence[Variable]) -> None:
     for variable in variables:
         if variable.sort not in spec.sorts:
-            sort = getattr(variable.sort, "__name__", variable.sort)
+            sort = getattr(variable.domain, "__name__", variable.domain)
             raise Mistake(declaration, f"{spec.name} does not list {sort}, the sort of {variable.name}")
 
 
@@ -82,7 +82,9 @@ def _require_finite(spec: Specification, declaration: str, variables: Sequence[V
     _require_listed(spec, declaration, variables)
     for variable in variables:
         if variable.sort is Real:
-            problem = f"{variable.name} ranges over all of {name_of(Real)}; use a sort with ordered=True, or a constant"
+            problem = (
+                f"{variable.name} ranges over all of {name_of(variable.domain)}; use a sort with ordered=True, or a constant"
+            )
             raise Mistake(declaration, problem)
 
 
@@ -144,8 +146,9 @@ def require_substance(spec: Specification) -> None:
         if not action.updates and not spec.theorems:
             raise Mistake(f"action {action.name}", "it changes nothing: state its effect with do.add, do.remove or do.assign")
     primes = {symbol: prime(symbol) for symbol in spec.symbols if not symbol.rigid}
+    defined = {name: axiom for definition in spec.definitions.values() for name, axiom in definition.state_axioms().items()}
     for each in spec.properties.values():
-        if _follows(each.across(primes), {}):
+        if _follows(each.across(primes), {f"axiom {name}": axiom for name, axiom in defined.items()}):
             raise Mistake(f"property {each.name}", "it is true in every state, reachable or not, so it says nothing")
 
 
@@ -168,9 +171,7 @@ def require_elements(spec: Specification) -> None:
     """
     conditions = _list_start_conditions(spec)
     rigid = [name for name, formula in conditions.items() if all(symbol.rigid for symbol in symbols_of(formula))]
-    for sort in spec.sorts:
-        if sort is Real:
-            continue
+    for sort in spec.list_free_sorts():
         for most in range(1, FEW + 1):
             if not _is_limited(spec, conditions, sort, most):
                 continue

@@ -100,10 +100,14 @@ def list_changes(spec: Specification, before: Structure, after: Structure) -> li
 
 
 def write_state(spec: Specification, state: Structure) -> Iterator[str]:
-    """Yield the whole state: a line for each sort and for each symbol."""
+    """Yield the whole state: a line for each sort and for each symbol, except those that the language defines."""
     for sort, elements in state.universes.items():
-        yield f"  {name_of(sort)} = {{{', '.join(map(str, elements))}}}"
+        if sort not in spec.definitions:
+            yield f"  {name_of(sort)} = {{{', '.join(map(str, elements))}}}"
+    defined = spec.list_defined_symbols()
     for symbol in spec.symbols:
+        if symbol in defined:
+            continue
         if isinstance(symbol, Function):
             yield "  " + ", ".join(f"{symbol.name}{_tuple(at)} = {each}" for at, each in state.values[symbol].items())
         elif isinstance(symbol, Relation) and symbol.sorts:

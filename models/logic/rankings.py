@@ -186,7 +186,7 @@ class _Rule:
 
     def _stays(self, helper: Action, action: Action) -> Premise:
         # The class is any class of the helper, also if the step is one of the helper itself.
-        fresh = {each: Variable(f"{each.name}_helpful", each.sort) for each in self._assumptions.class_parameters(helper)}
+        fresh = {each: Variable(f"{each.name}_helpful", each.domain) for each in self._assumptions.class_parameters(helper)}
         helpful = substitute(self._is_helpful(helper), fresh)
         after = _after(action)
         _, falls = _compare(self._theorem, action)

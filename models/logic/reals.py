@@ -3,6 +3,8 @@
 A linear comparison changes its truth only at its root. So the roots, a point between each two and one beyond each end stand for
 all reals (Ferrante and Rackoff, 1975). With several variables, the points at which two roots of an inner one meet count, too.
 More points do no harm, so a function or a size stands for all the values that it may have.
+
+For an integer, the whole numbers around these points are tried. That is exact for the innermost variable.
 """
 
 from __future__ import annotations
@@ -10,6 +12,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from fractions import Fraction
 from itertools import combinations, pairwise, product
+from math import floor
 from typing import Any
 
 from kubeproof.models.logic.formulas import (
@@ -20,6 +23,7 @@ from kubeproof.models.logic.formulas import (
     Equal,
     Expression,
     Formula,
+    Integer,
     LessOrEqual,
     Number,
     Real,
@@ -49,7 +53,10 @@ def list_test_points(variable: Variable, formula: Formula, state: Structure, kno
     for _ in unknowns[1:]:
         differences = _eliminate_last(differences)
     roots = sorted({-constant / slope for constant, slope in differences if slope}) or [Fraction(0)]
-    return [roots[0] - 1, *roots, *((low + high) / 2 for low, high in pairwise(roots)), roots[-1] + 1]
+    points = [roots[0] - 1, *roots, *((low + high) / 2 for low, high in pairwise(roots)), roots[-1] + 1]
+    if variable.domain is Integer:
+        return sorted({Fraction(floor(point) + offset) for point in points for offset in (-1, 0, 1)})
+    return points
 
 
 def _eliminate_last(forms: set[Linear]) -> set[Linear]:

@@ -51,13 +51,13 @@ def is_on_inputs(condition: Formula, outputs: Collection[Any], hidden: set[Symbo
 
 def state_receptiveness(steps: Sequence[Conditions]) -> tuple[tuple[Variable, ...], Formula]:
     """Return variables and a formula, which says that the joint steps of one lower action do not block it."""
-    shared = tuple(Variable(parameter.name, parameter.sort) for parameter in steps[0].shared)
+    shared = tuple(Variable(parameter.name, parameter.domain) for parameter in steps[0].shared)
     chosen: dict[tuple[str, Sort], Variable] = {}
     for step in steps:
         mentioned = free_variables(conjunction(*step.given.values())) - frozenset(step.shared)
         for parameter in step.parameters:
             if parameter in mentioned:
-                chosen.setdefault((parameter.name, parameter.sort), Variable(parameter.name, parameter.sort))
+                chosen.setdefault((parameter.name, parameter.sort), Variable(parameter.name, parameter.domain))
     calls = []
     joins = []
     for step in steps:

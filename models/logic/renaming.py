@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
+from kubeproof.models.logic.definitions import Definition, Enumeration, Majorities
 from kubeproof.models.logic.formulas import Apply, Element, Function, Holds, Quantified, Relation, Sort, Symbol, Variable
 from kubeproof.models.logic.rewriting import children, with_children
 from kubeproof.models.logic.specification import Specification
@@ -32,13 +33,19 @@ class Renaming:
         result = self.sorts[symbol.result]
         return Function(name, sorts, result, rigid=symbol.rigid, ghost=symbol.ghost, says=symbol.says, whole=symbol.whole)
 
+    def rename_definition(self, definition: Definition) -> Definition:
+        """Return the definition of the mapped sort."""
+        if isinstance(definition, Majorities):
+            return Majorities(self.symbols[definition.member])
+        return Enumeration(self.sorts[definition.sort], tuple(self.symbols[constant] for constant in definition.symbols))
+
     def make_instance(self) -> tuple[Variable, ...]:
         """Return a new variable for the instance, or none if there is only one instance."""
         return () if self.each is None else (Variable("m", self.each),)
 
     def make_variables(self, variables: tuple[Variable, ...]) -> dict[Variable, Variable]:
         """Return a new variable of the mapped sort for each of these."""
-        return {variable: Variable(variable.name, self.sorts[variable.sort]) for variable in variables}
+        return {variable: Variable(variable.name, self.sorts.get(variable.domain, variable.domain)) for variable in variables}
 
     def rewrite(self, expression: Any, instance: tuple[Element, ...], values: Mapping[Variable, Element]) -> Any:
         """Return the expression for an instance. Free variables without a value, and symbols of others, stay as they are."""

@@ -100,7 +100,7 @@ def substitute(expression: Any, variables: Mapping[Variable, Element], updates: 
         case Variable():
             return variables.get(expression, expression)
         case Quantified():
-            fresh = tuple(Variable(each.name, each.sort) for each in expression.variables)
+            fresh = tuple(Variable(each.name, each.domain) for each in expression.variables)
             inner = {**variables, **dict(zip(expression.variables, fresh, strict=True))}
             return Quantified(expression.universal, fresh, substitute(expression.body, inner, updates))
         case Count():

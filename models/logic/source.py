@@ -102,8 +102,8 @@ class SourceWriter:
             while name in taken:
                 name += "_"
             taken.add(name)
-            renamed[variable] = Variable(name, variable.sort)
-        sorts = ", ".join(self._name(each.sort, each.sort.__name__) for each in formula.variables)
+            renamed[variable] = Variable(name, variable.domain)
+        sorts = ", ".join(self._name(each.domain, each.domain.__name__) for each in formula.variables)
         names = ", ".join(each.name for each in renamed.values())
         body = self._write(substitute(formula.body, renamed))
         return f"{self._use('forall' if formula.universal else 'exists')}({sorts}, lambda {names}: {body})"

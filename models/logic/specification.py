@@ -12,10 +12,12 @@ from traceback import walk_stack
 from typing import Any, TypeVar, overload
 
 from kubeproof.models.logic.actions import Action, annotated_variables, sentence_of
+from kubeproof.models.logic.definitions import MAJORITIES_MEET, Definition, Enumeration, Majorities, count_majorities
 from kubeproof.models.logic.formulas import (
     TRUE,
     Formula,
     Function,
+    Integer,
     LanguageError,
     Real,
     Relation,
@@ -37,6 +39,8 @@ from kubeproof.models.logic.theorems import Theorem
 F = TypeVar("F", bound=Callable[..., Any])
 RESERVED: frozenset[str] = frozenset()
 """The words that users' code must avoid as names. There are none, since the prover marks its own."""
+MEMBERS_MAX = 9
+"""The most elements of which a solver is given all majorities."""
 
 
 def check_name(name: object) -> None:
@@ -249,11 +253,18 @@ class Specification:
     """What all of its properties assume, because its actions are built on it."""
     assumed: list[str] = field(default_factory=list)
     """Guards ("action.guard") that no code of this layer evaluates. Each needs a link or a hypothesis."""
+    definitions: dict[Sort, Definition] = field(default_factory=dict)
+    """The enumerations and the sorts of majorities, each after those that it needs."""
+    quorum_systems: dict[Sort, Majorities] = field(default_factory=dict)
+    """The sorts of any sets that intersect, each with the definition for a trace that does not list them."""
 
     def __post_init__(self) -> None:
         self.note("")
         if not isinstance(self.sorts, tuple | list) or not all(map(is_sort, self.sorts)):
             raise LanguageError(f"expected a tuple of subclasses of Element as the sorts, such as (Node,), got {self.sorts!r}")
+        if Integer in self.sorts:
+            numbers = () if Real in self.sorts else (Real,)
+            object.__setattr__(self, "sorts", (*(sort for sort in self.sorts if sort is not Integer), *numbers))
         if len({name_of(sort) for sort in self.sorts}) < len(self.sorts):
             raise LanguageError(f"{self.name} has two sorts of the same name")
         for sizes in self.universes:
@@ -284,6 +295,8 @@ class Specification:
 
     def function(self, name: str, *sorts: Sort, to: Sort, rigid: bool = False, ghost: bool = False, says: str = "") -> Function:
         """Declare a function with values of sort `to`."""
+        if to is Integer:
+            return self.integer(name, *sorts, rigid=rigid, ghost=ghost, says=says)
         return self._declare(Function(name, sorts, to, rigid=rigid, ghost=ghost, says=says))
 
     def constant(self, name: str, sort: Sort, says: str = "") -> Any:
@@ -299,6 +312,52 @@ class Specification:
     def integer(self, name: str, *sorts: Sort, rigid: bool = False, ghost: bool = False, says: str = "") -> Function:
         """Declare a function whose values are whole numbers, such as a counter."""
         return self._declare(Function(name, sorts, Real, rigid=rigid, ghost=ghost, says=says, whole=True))
+
+    def enumeration(self, sort: Sort, *names: str) -> tuple[Any, ...]:
+        """Declare that a sort has exactly these different values; returns a constant for each."""
+        self._require_undefined("enumeration", sort)
+        if len(names) < 2:
+            example = f'enumeration({sort.__name__}, "idle", "busy")'
+            raise LanguageError(f"enumeration: expected two or more names of values, as in {example}")
+        if any(definition.among is sort for definition in self.definitions.values() if isinstance(definition, Majorities)):
+            raise LanguageError(f"enumeration: declare the values of {name_of(sort)} before its majorities")
+        definition = Enumeration(sort, tuple(self.function(name, to=sort, rigid=True) for name in names))
+        for name, formula in definition.state_axioms().items():
+            self.axiom(name, formula, "it is an enumeration")
+        self.definitions[sort] = definition
+        self.finite(sort)
+        return tuple(constant() for constant in definition.symbols)
+
+    def majorities(self, name: str, among: Sort, sort: Sort, says: str = "") -> Relation:
+        """Declare that `sort` has all sets with more than half of the finite sort `among`; returns the relation "is in"."""
+        member = self.quorums(name, among, sort, says)
+        definition = self.definitions[sort] = self.quorum_systems.pop(sort)
+        _, (label, everyone) = definition.state_axioms().items()
+        self.axiom(label, everyone, "all members together are a majority")
+        self.finite(among, sort)
+        for sizes in self.universes:
+            self._check_sizes(sizes)
+        return member
+
+    def quorums(self, name: str, among: Sort, sort: Sort, says: str = "") -> Relation:
+        """Like `majorities`, for any sets of which each two intersect. A trace may list them, and else has the majorities."""
+        self._require_undefined(name, sort)
+        is_set = among is sort or among in self.quorum_systems or isinstance(self.definitions.get(among), Majorities)
+        if is_set or among in (Real, Integer):
+            raise LanguageError(f"{name}: expected the sort of the members, then that of their sets, as in Node, Quorum")
+        definition = self.quorum_systems[sort] = Majorities(self.relation(name, among, sort, rigid=True, says=says))
+        (label, meet), _ = definition.state_axioms().items()
+        because = "two majorities of n members have one in common: their sizes add up to more than n"
+        self.axiom(label, meet, because, MAJORITIES_MEET)
+        return definition.member
+
+    def _require_undefined(self, what: str, sort: Sort) -> None:
+        if not is_sort(sort):
+            raise LanguageError(f"{what}: expected a sort, which is a subclass of Element, got {sort!r}")
+        if sort.ordered:
+            raise LanguageError(f"{what}: expected a sort without an order, got {name_of(sort)}")
+        if sort in self.definitions or sort in self.quorum_systems:
+            raise LanguageError(f"{self.name} defines the elements of {name_of(sort)} twice")
 
     def size(self, name: str, *sorts_and_body: Any, says: str = "") -> Callable[..., Any]:
         """Declare the number of values of the last variable for which the body holds, as a function of the other variables.
@@ -336,6 +395,8 @@ class Specification:
         for sort in (*symbol.sorts, *([symbol.result] if isinstance(symbol, Function) else [])):
             if not is_sort(sort):
                 raise LanguageError(f"{symbol.name}: expected a sort, which is a subclass of Element, got {sort!r}")
+            if sort is Integer:
+                raise LanguageError(f"{symbol.name}: expected no argument of sort integer; declare a sort with ordered=True")
             if not any(sort is each for each in self.sorts):
                 raise LanguageError(f"{symbol.name}: {self.name} does not list the sort {name_of(sort)}")
         check_name(symbol.name)
@@ -492,12 +553,21 @@ class Specification:
 
     def _check_script(self, script: Script) -> None:
         self._known_sorts(script.sizes)
+        self._check_sizes(script.sizes)
         for action, fixed in script.calls():
             self._known_parameters(action, fixed)
             for parameter in self.actions[action].parameters:
-                size = script.sizes.get(name_of(parameter.sort), 2)
+                if parameter.domain is Integer and fixed.get(parameter.name, 0) % 1:
+                    raise LanguageError(f"{action}: expected an integer as {parameter.name}, got {fixed[parameter.name]}")
+                size = self.count_elements(parameter.sort, script.sizes)
                 if parameter.sort is not Real and fixed.get(parameter.name, 0) not in range(-size, size):
                     raise LanguageError(f"{action}: expected 0 to {size - 1} as {parameter.name}, got {fixed[parameter.name]!r}")
+
+    def _check_sizes(self, sizes: Mapping[str, int]) -> None:
+        for definition in self.definitions.values():
+            if isinstance(definition, Majorities) and (members := self.count_elements(definition.among, sizes)) > MEMBERS_MAX:
+                among = name_of(definition.among)
+                raise LanguageError(f"expected at most {MEMBERS_MAX} {among} in a search with their majorities, got {members}")
 
     def _known_sorts(self, names: Iterable[str]) -> None:
         known = [name_of(sort) for sort in self.sorts]
@@ -595,6 +665,29 @@ class Specification:
             raise LanguageError(f"{self.name} has no guard {name}; write action.guard")
         return self.actions[action].guards[label]
 
+    def list_free_sorts(self) -> list[Sort]:
+        """Return the sorts that may have any number of elements."""
+        return [sort for sort in self.sorts if sort is not Real and sort not in self.definitions]
+
+    def list_defined_symbols(self) -> dict[Symbol, Definition]:
+        """Return the values of enumerations and the relations of majorities, each with its definition."""
+        return {symbol: definition for definition in self.definitions.values() for symbol in definition.symbols}
+
+    def list_defined_axioms(self) -> set[str]:
+        """Return the names of the axioms that are true of any given elements: those of orders and of definitions."""
+        orders = {f"{name_of(sort)}_order" for sort in self.sorts if sort.ordered}
+        return orders.union(*(definition.state_axioms() for definition in self.definitions.values()))
+
+    def count_elements(self, sort: Sort, sizes: Mapping[str, int]) -> int:
+        """Return the size of a sort in a small universe. It is two unless given, or three, where two have only one majority."""
+        definition = self.definitions.get(sort)
+        if isinstance(definition, Enumeration):
+            return len(definition.symbols)
+        if definition is not None:
+            return count_majorities(self.count_elements(definition.among, sizes))
+        votes = any(isinstance(other, Majorities) and other.among is sort for other in self.definitions.values())
+        return sizes.get(name_of(sort), 3 if votes else 2)
+
     def invariants(self) -> list[Property]:
         """Return the invariants, in the order of declaration."""
         return [each for each in self.properties.values() if each.kind is Kind.INVARIANT]
@@ -616,7 +709,8 @@ class Specification:
     def mutated(self, mutant: Mutant) -> Specification:
         """Return the incorrect protocol.
 
-        It omits lemmas that may no longer hold: those of changed actions, or all if an axiom is changed.
+        It omits lemmas that may no longer hold: those of changed actions, or all if an axiom is changed. A sort whose axiom
+        is changed is no longer defined.
         """
         actions = self.actions | {action.name: action for action in mutant.actions}
         for guard in mutant.without:
@@ -625,7 +719,9 @@ class Specification:
         axioms = self.axioms | {axiom.name: axiom for axiom in mutant.axioms}
         same = {name for name, action in self.actions.items() if actions[name] is action and not mutant.axioms}
         lemmas = {name: lemma for name, lemma in self.lemmas.items() if lemma.action in same}
-        return replace(self, actions=actions, axioms=axioms, lemmas=lemmas)
+        changed = {axiom.name for axiom in mutant.axioms}
+        definitions = {sort: each for sort, each in self.definitions.items() if changed.isdisjoint(each.state_axioms())}
+        return replace(self, actions=actions, axioms=axioms, lemmas=lemmas, definitions=definitions)
 
 
 def _formula(value: Any) -> Formula:

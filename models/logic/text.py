@@ -69,7 +69,7 @@ def _written(expression: Expression) -> tuple[str, int]:
             return _disjunction(expression)
         case Quantified():
             kind = "for all" if expression.universal else "for some"
-            bound = ", ".join(f"{each.name}: {name_of(each.sort)}" for each in expression.variables)
+            bound = ", ".join(f"{each.name}: {name_of(each.domain)}" for each in expression.variables)
             return f"{kind} {bound}: {text(expression.body)}", _QUANTIFIER
     raise AssertionError(expression)
 

@@ -102,7 +102,7 @@ class Assumptions:
         A cycle cannot take a step for each real number. So classes that differ in one count as one, which must be disabled.
         """
         reals = tuple(each for each in self.class_parameters(action) if each.sort is Real)
-        fresh = {each: Variable(each.name, each.sort) for each in self.class_parameters(action) if each.sort is not Real}
+        fresh = {each: Variable(each.name, each.domain) for each in self.class_parameters(action) if each.sort is not Real}
         disabled = ~substitute(for_some(reals, self.is_enabled(action)), fresh)
         taken = conjunction(self.is_fair(action), *(own == other for own, other in fresh.items()))
         return tuple(fresh.values()), disabled, FALSE if reals else taken

@@ -23,6 +23,7 @@ from kubeproof.models.logic.formulas import (
     Expression,
     Function,
     Holds,
+    Integer,
     LessOrEqual,
     Not,
     Number,
@@ -40,14 +41,14 @@ class Translator:
     """Translates formulas to Z3. Closed formulas are cached, because invariants occur in many obligations."""
 
     def __init__(self) -> None:
-        self._sorts: dict[Sort, Any] = {Real: z3.RealSort()}
+        self._sorts: dict[Sort, Any] = {Real: z3.RealSort(), Integer: z3.IntSort()}
         self._symbols: dict[Symbol, Any] = {}
         self._orders: dict[Sort, Any] = {}
         self._closed: dict[Expression, Any] = {}
         self._fresh = 0
 
     def sort(self, sort: Sort) -> Any:
-        """Return the uninterpreted sort, or the reals."""
+        """Return the uninterpreted sort, or one of numbers."""
         if sort not in self._sorts:
             self._sorts[sort] = z3.DeclareSort(f"{name_of(sort)}!sort")
         return self._sorts[sort]
@@ -55,7 +56,7 @@ class Translator:
     def constant(self, variable: Variable) -> Any:
         """Return a new constant with the sort and the name of the variable."""
         self._fresh += 1
-        return z3_terms.constant(f"{variable.name}!{self._fresh}", self.sort(variable.sort))
+        return z3_terms.constant(f"{variable.name}!{self._fresh}", self.sort(variable.domain))
 
     def closed(self, formula: Expression) -> Any:
         """Translate a formula without free variables."""
@@ -112,7 +113,7 @@ class Translator:
     def _result(self, symbol: Symbol) -> Any:
         if not isinstance(symbol, Function):
             return z3.BoolSort()
-        return z3.IntSort() if symbol.whole else self.sort(symbol.result)
+        return self.sort(symbol.domain)
 
     def _size(self, term: Count) -> Any:
         """Return the function that stands for a size. One suffices for the next state, as an obligation has one step."""

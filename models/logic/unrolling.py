@@ -32,9 +32,9 @@ ATOMS_MAX = 20_000
 
 def list_sizes(spec: Specification) -> list[Sizes]:
     """Return the sizes in which to search, the smallest first."""
-    sorts = [sort for sort in spec.sorts if sort is not Real]
+    sorts = spec.list_free_sorts()
     ladder = [{name_of(sort): ordered if sort.ordered else plain for sort in sorts} for plain, ordered in LADDER]
-    declared = [{name_of(sort): sizes.get(name_of(sort), 2) for sort in sorts} for sizes in spec.universes]
+    declared = [{name_of(sort): spec.count_elements(sort, sizes) for sort in sorts} for sizes in spec.universes]
     found = {tuple(sizes.values()): sizes for sizes in ladder if sizes is ladder[0] or _count_atoms(spec, sizes) <= ATOMS_MAX}
     found |= {tuple(sizes.values()): sizes for sizes in declared}
     return sorted(found.values(), key=lambda sizes: _count_atoms(spec, sizes))
@@ -42,7 +42,7 @@ def list_sizes(spec: Specification) -> list[Sizes]:
 
 def _count_atoms(spec: Specification, sizes: Sizes) -> int:
     def count_values(variables: Sequence[Variable]) -> int:
-        return prod(sizes.get(name_of(variable.sort), 1) for variable in variables)
+        return prod(spec.count_elements(variable.sort, sizes) for variable in variables if variable.sort is not Real)
 
     def count(expression: Expression) -> int:
         inner = sum(map(count, children(expression))) or 1
@@ -128,12 +128,12 @@ class Unrolling(Grounding):
     def _choose_first(self, variables: Sequence[Variable]) -> tuple[Values, Condition]:
         """Return unknown values, and the condition that the nth variable of a sort without order is among its first n elements.
 
-        Such elements can be renamed, so no run is lost, and the solver need not refute each renaming of it.
+        Such elements can be renamed, unless they are defined. So no run is lost, and the solver need not refute each renaming.
         """
         values = {each: self.choose(each, f"variable {place}") for place, each in enumerate(variables)}
         conditions = []
         for place, each in enumerate(variables):
-            if not each.sort.ordered:
+            if not each.sort.ordered and each.sort not in self.spec.definitions:
                 earlier = sum(other.sort is each.sort for other in variables[:place])
                 values[each] = values[each][: earlier + 1]
                 conditions.append(either(condition for _, condition in values[each]))

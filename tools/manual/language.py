@@ -9,8 +9,8 @@ from kubeproof import spec
 from tools.manual.markdown import code, table
 
 METHODS = {
-    "Specification": "relation function constant natural integer size axiom init action invariant corollary step lemma finite "
-    "in_use picture sometimes admits mutant never needs_not",
+    "Specification": "relation function constant natural integer enumeration majorities quorums size axiom init action "
+    "invariant corollary step lemma finite in_use picture sometimes admits mutant never needs_not",
     "Action": "require add remove assign set",
     "Liveness": "every stop calms fair assume settles leads_to the",
     "View": "all holds those value",

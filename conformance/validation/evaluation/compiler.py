@@ -59,14 +59,22 @@ class Compiler:
             self._functions[key] = self.define(inputs, self.write_value(expression))
         return self._functions[key]
 
-    def compile_query(self, formula: Formula, inputs: Sequence[Variable], outputs: Sequence[Variable]) -> Query:
+    def compile_query(
+        self,
+        formula: Formula,
+        inputs: Sequence[Variable],
+        outputs: Sequence[Variable],
+        witnesses: frozenset[Variable] = frozenset(),
+    ) -> Query:
         """Return a function that yields each tuple of the outputs for which the formula holds, once.
 
-        The state may change between two tuples, if it is restored before the next is taken.
+        The state may change between two tuples, if it is restored before the next is taken. Tuples may be omitted that
+        differ from another only in a majority among the `witnesses`.
         """
-        key = (formula, len(inputs), *inputs, *outputs)
+        key = (formula, witnesses, len(inputs), *inputs, *outputs)
         if key not in self._functions:
-            loops = self.write_loops(formula, [variable for variable in outputs if variable not in {*inputs}], is_lazy=True)
+            variables = [variable for variable in outputs if variable not in {*inputs}]
+            loops = plan_loops(self, _prepare(formula), variables, variables, is_lazy=True, witnesses=witnesses)
             self._functions[key] = self.define(inputs, f"distinct({self.write_tuple(outputs)} {loops})")
         return self._functions[key]
 
@@ -91,9 +99,9 @@ class Compiler:
         """Return the source of a tuple of terms."""
         return f"({''.join(f'{self.write(term)}, ' for term in terms)})"
 
-    def write_loops(self, formula: Formula, variables: Sequence[Variable], *, is_lazy: bool = False) -> str:
+    def write_loops(self, formula: Formula, variables: Sequence[Variable]) -> str:
         """Return the clauses of a comprehension over the values for which the formula holds. Values may repeat."""
-        return plan_loops(self, _prepare(formula), variables, variables, is_lazy=is_lazy)
+        return plan_loops(self, _prepare(formula), variables, variables)
 
     def write(self, expression: Expression) -> str:
         """Return the source of a term, or of a formula in normal form whose quantifiers have variables of their own."""

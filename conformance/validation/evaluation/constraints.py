@@ -29,14 +29,15 @@ class TraceEncoding(Unrolling):
     def __init__(self, trace: Trace, given: InitialValues, *, is_short: bool) -> None:
         super().__init__(replace(trace.spec, axioms={}, examples={}), {}, is_short=is_short)
         self.trace = trace
-        self.universes = {sort: tuple(elements) for sort, elements in trace.universes.items()}
+        self.universes = dict(trace.universes)
         self.given = given
         self.unknowns: dict[Cell, Any] = {}
 
     def _atom(self, symbol: Symbol, place: Place, state: int) -> Any:
         key = (symbol, place, self._since.get((symbol, state), 0))
         if key not in self._atoms:
-            value = self.given.get(symbol, place)
+            defined = self._defined.get(symbol)
+            value = defined.interpret(symbol, place) if defined else self.given.get(symbol, place)
             if value is OPEN:
                 value = self.unknowns[symbol, place] = self._unknown(symbol, f"open value {len(self.unknowns)}")
             elif isinstance(symbol, Function):

@@ -38,7 +38,6 @@ from kubeproof.models.logic.formulas import (
     Variable,
     disjunction,
     is_whole,
-    name_of,
 )
 from kubeproof.models.logic.rewriting import closed, for_some, free_variables, substitute, symbols_of
 from kubeproof.models.logic.specification import Specification
@@ -89,9 +88,9 @@ class _Definition(NamedTuple):
 
 
 def list_axioms(spec: Specification) -> list[Condition]:
-    """Return the axioms, except those of total orders, which are true of integers."""
-    orders = {f"{name_of(sort)}_order" for sort in spec.sorts if sort.ordered}
-    return [Condition(name, axiom.formula, is_axiom=True) for name, axiom in spec.axioms.items() if name not in orders]
+    """Return the axioms, except those that are true of the elements of any trace."""
+    defined = spec.list_defined_axioms()
+    return [Condition(name, axiom.formula, is_axiom=True) for name, axiom in spec.axioms.items() if name not in defined]
 
 
 class Start:
@@ -223,6 +222,8 @@ class Start:
         return Apply(symbol, ())
 
     def _make_table(self, symbol: Symbol) -> Table:
+        if defined := self.trace.spec.list_defined_symbols().get(symbol):
+            return MapTable(symbol, {}, partial(defined.interpret, symbol))
         definitions = self._definitions.get(symbol, [])
         place = make_variables(symbol)
         if isinstance(symbol, Function):

@@ -2,6 +2,7 @@
 
 An equation binds a variable. A relation that must hold supplies tuples from an index, and of two such relations the one with
 fewer tuples does. Bounds on an ordered variable become a binary search. Only the remaining variables range over their sort.
+A majority is chosen last, among the members that its conditions admit.
 """
 
 from __future__ import annotations
@@ -9,10 +10,11 @@ from __future__ import annotations
 from bisect import bisect_left, bisect_right
 from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
-from itertools import chain, permutations
+from itertools import chain, islice, permutations
 from operator import itemgetter
 from typing import Any, NamedTuple, Protocol
 
+from kubeproof.conformance.validation.evaluation.majorities import AllMajorities
 from kubeproof.conformance.validation.evaluation.normal_form import list_conjuncts, normalize, propagate_literals
 from kubeproof.conformance.validation.evaluation.tables import Place, SetTable, State
 from kubeproof.models.logic.formulas import (
@@ -28,6 +30,7 @@ from kubeproof.models.logic.formulas import (
     Quantified,
     Real,
     Variable,
+    can_be,
     conjunction,
 )
 from kubeproof.models.logic.rewriting import free_variables, has_quantifier, substitute
@@ -61,13 +64,20 @@ class _Bound(NamedTuple):
 
 
 def plan_loops(
-    writer: Writer, formula: Formula, variables: Iterable[Variable], outputs: Iterable[Variable], *, is_lazy: bool = False
+    writer: Writer,
+    formula: Formula,
+    variables: Iterable[Variable],
+    outputs: Iterable[Variable],
+    *,
+    is_lazy: bool = False,
+    witnesses: frozenset[Variable] = frozenset(),
 ) -> str:
     """Return the clauses of a comprehension over the variables, of which only the outputs are sure to be bound after them.
 
-    If it `is_lazy`, the tables may change between two results, so it loops over copies of their tuples.
+    If it `is_lazy`, the tables may change between two results, so it loops over copies of their tuples. For a majority among
+    the `witnesses`, one value is enough.
     """
-    return _Plan(writer, list_conjuncts(formula), dict.fromkeys(variables), {*outputs}, is_lazy).write_clauses()
+    return _Plan(writer, list_conjuncts(formula), dict.fromkeys(variables), {*outputs}, is_lazy, witnesses).write_clauses()
 
 
 @dataclass(slots=True)
@@ -79,6 +89,7 @@ class _Plan:
     unbound: Unbound
     outputs: set[Variable]
     is_lazy: bool
+    witnesses: frozenset[Variable]
     splits: int = SPLITS_MAX
 
     def write_clauses(self, first: Holds | None = None) -> str:
@@ -232,7 +243,11 @@ class _Plan:
 
     def _scan(self) -> str:
         """Return a loop over the elements of one variable's sort. A real comes last, as its values depend on the others."""
-        variable = min(self.unbound, key=lambda candidate: (candidate.sort is Real, self._is_large(candidate)))
+        universes = self.writer.state.universes
+        others = [candidate for candidate in self.unbound if not isinstance(universes.get(candidate.sort), AllMajorities)]
+        if not others:
+            return self._scan_majorities(next(iter(self.unbound)))
+        variable = min(others, key=lambda candidate: (candidate.sort is Real, self._is_large(candidate)))
         if variable.sort is Real:
             elements = self.writer.write_samples(variable, conjunction(*self.parts), self.unbound)
         else:
@@ -243,6 +258,22 @@ class _Plan:
                 elements = self._write_range(elements, low, high, None, self._write_excluded(variable))
         del self.unbound[variable]
         return f"for {self.writer.write(variable)} in {elements}"
+
+    def _scan_majorities(self, variable: Variable) -> str:
+        """Return a loop over the majorities that satisfy the parts which have no other unbound variable."""
+        universe = self.writer.state.universes[variable.sort]
+        assert isinstance(universe, AllMajorities)
+        del self.unbound[variable]
+        ready = [part for part in self.parts if self._is_ready(part)]
+        self.parts = [part for part in self.parts if not self._is_ready(part)]
+        name = self.writer.write(variable)
+        groups = universe.classify(ready, variable)
+        tests = ", ".join(f"lambda {name}: {self.writer.write(And(tuple(parts)))}" for parts in groups)
+        source = f"{self.writer.refer_to(universe)}.select({tests})"
+        is_needed = variable in self.outputs and variable not in self.witnesses
+        if not is_needed and not any(variable in free_variables(part) for part in self.parts):
+            source = f"{self.writer.refer_to(islice)}({source}, 1)"
+        return f"for {name} in {source}"
 
     def _write_excluded(self, variable: Variable) -> str:
         """Return the sorted tuples of a relation that must not hold of the variable, and its position in them."""
@@ -304,7 +335,8 @@ def _find_equation(parts: Iterable[Formula], unbound: Unbound) -> tuple[Formula,
     for part in parts:
         if isinstance(part, Equal):
             for variable, term in ((part.left, part.right), (part.right, part.left)):
-                if isinstance(variable, Variable) and variable in unbound and free_variables(term).isdisjoint(unbound):
+                is_known = free_variables(term).isdisjoint(unbound)
+                if isinstance(variable, Variable) and variable in unbound and is_known and can_be(variable, term):
                     return part, variable, term
     return None
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from fractions import Fraction
 from itertools import chain, filterfalse
 from typing import Any, NamedTuple, TypeGuard, TypeVar
@@ -13,10 +13,12 @@ from typing import Any, NamedTuple, TypeGuard, TypeVar
 from kubeproof.conformance.run.names import explain_unknown_value
 from kubeproof.conformance.run.verdict import InvalidInput, shortened
 from kubeproof.conformance.validation.evaluation.compiler import simplify_number
+from kubeproof.conformance.validation.evaluation.majorities import AllMajorities, require_majorities
 from kubeproof.conformance.validation.evaluation.tables import OPEN, Cell, Place, Rows, Universes
 from kubeproof.conformance.validation.events import Event, Header, Log, Named
 from kubeproof.models.logic.actions import Action
-from kubeproof.models.logic.formulas import Function, Quantified, Real, Relation, Sort, Symbol, name_of
+from kubeproof.models.logic.definitions import Definition, Enumeration, Majorities, Majority
+from kubeproof.models.logic.formulas import Function, Integer, Quantified, Real, Relation, Sort, Symbol, name_of
 from kubeproof.models.logic.rewriting import symbols_of, walk
 from kubeproof.models.logic.specification import Specification
 
@@ -115,11 +117,18 @@ class Trace:
     """The elements that only `sorts` names."""
     listed: frozenset[Sort] = frozenset()
     """The sorts of which a header lists elements."""
+    minority: tuple[Event, str] | None = None
+    """The first event with a set that should be a majority and is none, and the reason."""
 
     def list_candidates(self, sort: Sort) -> Iterable[Any]:
         """Return the elements for an open value. Spare ones come first, as a constant such as `absent` is mostly one of them."""
         spare = self.spare.get(sort, ())
         return chain(spare, filterfalse({*spare}.__contains__, self.universes[sort]))
+
+    def list_open_sorts(self) -> list[Sort]:
+        """Return the sorts whose elements are neither defined, nor the members of majorities."""
+        members = {each.among for each in self.spec.definitions.values() if isinstance(each, Majorities)}
+        return [sort for sort in self.spec.list_free_sorts() if sort not in members]
 
     @property
     def length(self) -> int:
@@ -146,15 +155,20 @@ def resolve_trace(spec: Specification, logs: Iterable[Log], *, takes_any_action:
     if not any(resolved) and not takes_any_action:
         raise InvalidInput(resolver.origin.file, None, "expected a line with `action` or `state`, but the trace has no event")
     resolver.complete_enumerations()
-    universes = resolver.list_universes(actions)
+    spec = resolver.choose_quorums(is_generated=takes_any_action)
+    universes = resolver.list_universes(spec, actions)
     for symbol in spec.symbols:
         if is_constant(symbol) and symbol.name in resolver.list_elements(symbol.result) and symbol not in resolver.left_to_axioms:
             resolver.initial.add(symbol, (), symbol.name)
     hidden = [*resolver.hidden] if resolver.gap != 0 else []
-    spare = {sort: sorted(declared - resolver.elements[sort]) for sort, declared in resolver.declared.items() if not sort.ordered}
+    unordered = [sort for sort in spec.list_free_sorts() if not sort.ordered]
+    spare = {sort: sorted(resolver.declared[sort] - resolver.elements[sort], key=str) for sort in unordered}
     listed = frozenset(sort for sort, declared in resolver.declared.items() if declared)
     events = [*filter(None, resolved)]
-    return Trace(spec, resolver.origin, universes, resolver.initial, events, hidden, resolver.gap, actions, spare, listed)
+    minority = resolver.find_minority(universes)
+    return Trace(
+        spec, resolver.origin, universes, resolver.initial, events, hidden, resolver.gap, actions, spare, listed, minority
+    )
 
 
 def resolve_facts(spec: Specification, state: Named, universes: Universes) -> Facts:
@@ -163,7 +177,11 @@ def resolve_facts(spec: Specification, state: Named, universes: Universes) -> Fa
     resolver = _Resolver(spec)
     resolver.read_state("state", state, facts)
     for sort, elements in resolver.elements.items():
-        if others := elements.difference(universes[sort]):
+        known = universes[sort]
+        if isinstance(known, AllMajorities):
+            if others := {element for element in elements if element not in known}:
+                raise ValueError(f"{name_of(sort)}: {known.explain_minority(min(others, key=str))}")
+        elif others := elements.difference(known):
             raise ValueError(f"{name_of(sort)}: {explain_unknown_value(str(min(others)), map(str, universes[sort]))}")
     return facts
 
@@ -189,12 +207,21 @@ class _Resolver:
         self.gap: int | None = None
         self._symbols = {symbol.name: symbol for symbol in spec.symbols}
         self._mutable = frozenset(symbol for symbol in spec.symbols if not symbol.rigid and not symbol.ghost)
+        self._record: Header | Event = self.origin
+        self._sets: dict[tuple[Sort, Majority], Header | Event] = {}
+        """Each set that stands for a quorum, with the first line that has it."""
+        self._definitions: dict[Sort, Definition] = {**spec.definitions, **spec.quorum_systems}
+        self._special = {Integer, *self._definitions}
+        for sort, definition in spec.definitions.items():
+            if isinstance(definition, Enumeration):
+                self.declared[sort].update(definition.list_elements({}))
         self._shapes: dict[tuple[Any, ...], tuple[tuple[int, ...], list[tuple[str, Sort]]]] = {}
 
     def read_log(self, log: Log) -> Iterator[Observation]:
         for record in log:
             if not self.origin.file:
                 self.origin = Header(record.file, None)
+            self._record = record
             try:
                 if isinstance(record, Event):
                     yield self._read_event(record)
@@ -213,7 +240,7 @@ class _Resolver:
         Otherwise a phase that never occurs would be taken for one that does, and a guard that waits for it would be true.
         """
         in_axioms = {symbol for axiom in self.spec.axioms.values() for symbol in symbols_of(axiom.formula)}
-        for sort in self.elements:
+        for sort in self.spec.list_free_sorts():
             constants = [symbol for symbol in self.spec.symbols if is_constant(symbol) and symbol.result is sort]
             elements = self.list_elements(sort)
             if elements and elements <= {symbol.name for symbol in constants}:
@@ -221,21 +248,56 @@ class _Resolver:
                 self.declared[sort].update(symbol.name for symbol in missing)
                 self.left_to_axioms.update(in_axioms.intersection(missing))
 
-    def list_universes(self, actions: Sequence[Action]) -> Universes:
+    def choose_quorums(self, *, is_generated: bool) -> Specification:
+        """Return the specification for this trace. A sort of quorums has all majorities, unless the trace names its own."""
+        spec = self.spec
+        for sort, definition in self._definitions.items():
+            if not isinstance(definition, Majorities):
+                continue
+            member = definition.member
+            elements = self.list_elements(sort)
+            is_given = bool(self.initial.values[member] or self.initial.closed[member])
+            if not is_given and all(isinstance(element, Majority) for element in elements):
+                spec = replace(spec, definitions={**spec.definitions, sort: definition})
+                continue
+            for quorum in (element for element in elements if isinstance(element, Majority)):
+                for node in self.list_elements(definition.among):
+                    self.initial.add(member, (node, quorum), node in quorum)
+            if sort in spec.definitions or not (is_given or is_generated):
+                spec = require_majorities(spec, definition)
+        return spec
+
+    def find_minority(self, universes: Universes) -> tuple[Event, str] | None:
+        """Return the first event with a set that is no majority. Raises InvalidInput if a header has one."""
+        for (sort, members), record in self._sets.items():
+            known = universes[sort]
+            if isinstance(known, AllMajorities) and members not in known:
+                if isinstance(record, Event):
+                    return record, known.explain_minority(members)
+                raise InvalidInput(record.file, record.line, known.explain_minority(members))
+        return None
+
+    def list_universes(self, spec: Specification, actions: Sequence[Action]) -> Universes:
         """Return the elements of each sort. A sort that neither the trace nor the actions need gets one, as logic demands."""
         needed = {parameter.sort for action in actions for parameter in action.parameters}
         for action in actions:
             quantifiers = [part for part in walk(action.guard()) if isinstance(part, Quantified)]
             needed.update(variable.sort for quantifier in quantifiers for variable in quantifier.variables)
-        universes = {}
+        majorities = [definition for definition in spec.definitions.values() if isinstance(definition, Majorities)]
+        needed.update(definition.among for definition in majorities if definition.sort in needed)
+        universes: dict[Sort, Sequence[Any]] = {}
         for sort in self.elements:
+            if isinstance(spec.definitions.get(sort), Majorities):
+                continue
             elements = self.list_elements(sort)
             if not elements and sort in needed:
                 example = json.dumps({"sorts": {name_of(sort): [0, 1] if sort.ordered else ["a", "b"]}})
                 raise InvalidInput(
                     self.origin.file, None, f"expected some {name_of(sort)}: list them in a header, as in {example}"
                 )
-            universes[sort] = sorted(elements) or [0 if sort.ordered else name_of(sort)]
+            universes[sort] = sorted(elements, key=None if sort.ordered else str) or [0 if sort.ordered else name_of(sort)]
+        for definition in majorities:
+            universes[definition.sort] = AllMajorities(definition, universes[definition.among])
         return universes
 
     def _read_header(self, header: Header) -> None:
@@ -294,7 +356,7 @@ class _Resolver:
     def _add_shape(self, action: Action, names: Iterable[str]) -> tuple[tuple[int, ...], list[tuple[str, Sort]]]:
         positions = {parameter.name: position for position, parameter in enumerate(action.parameters)}
         given = tuple(sorted(_look_up(f"args of {action.name}", name, positions) for name in names))
-        shape = (given, [(action.parameters[position].name, action.parameters[position].sort) for position in given])
+        shape = (given, [(action.parameters[position].name, action.parameters[position].domain) for position in given])
         self._shapes[action, *names] = shape
         return shape
 
@@ -328,9 +390,7 @@ class _Resolver:
     def _read_values(self, symbol: Symbol, prefix: Place, value: Any, facts: Facts) -> None:
         if len(prefix) == len(symbol.sorts):
             if isinstance(symbol, Function):
-                value = self._read_element(symbol.name, symbol.result, value)
-                if symbol.whole and not isinstance(value, int):
-                    raise ValueError(f"{symbol.name}: expected an integer, got {value}")
+                value = self._read_element(symbol.name, symbol.domain, value)
             elif not isinstance(value, bool):
                 raise ValueError(f"{symbol.name}: expected true or false, got {_show(value)}")
             if facts.values.setdefault((symbol, prefix), value) != value:
@@ -341,7 +401,7 @@ class _Resolver:
             for key, inner in value.items():
                 self._read_values(symbol, (*prefix, self._read_element(symbol.name, sorts[0], key)), inner, facts)
         elif isinstance(symbol, Relation) and isinstance(value, list | tuple):
-            rows = dict.fromkeys([prefix + self._read_row(symbol.name, sorts, row) for row in value])
+            rows = dict.fromkeys([prefix + self._read_row(symbol, sorts, row) for row in value])
             if facts.sets.setdefault((symbol, prefix), rows) != rows:
                 raise ValueError(f"{symbol.name}: expected one list of its tuples, got two")
         else:
@@ -350,13 +410,18 @@ class _Resolver:
                 f"{symbol.name}: expected an object with a key for each {name_of(sorts[0])}{or_list}, got {_show(value)}"
             )
 
-    def _read_row(self, field_: str, sorts: Sequence[Sort], row: Any) -> Place:
-        elements = row if isinstance(row, list | tuple) else [row]
+    def _read_row(self, symbol: Symbol, sorts: Sequence[Sort], row: Any) -> Place:
+        field_ = symbol.name
+        definition = self._definitions.get(sorts[0])
+        is_set = len(sorts) == 1 and isinstance(definition, Majorities) and symbol is not definition.member
+        elements = row if isinstance(row, list | tuple) and not is_set else [row]
         if len(elements) != len(sorts):
             raise ValueError(f"{field_}: expected tuples [{', '.join(map(name_of, sorts))}], got {_show(row)}")
         return tuple([self._read_element(field_, sort, element) for sort, element in zip(sorts, elements, strict=True)])
 
     def _read_element(self, field_: str, sort: Sort, value: Any, within: str = "") -> Any:
+        if sort in self._special and (special := self._read_special(f"{within}{field_}", sort, value)) is not None:
+            return special
         if sort is Real or sort.ordered:
             element = value if type(value) is int else _read_number(value)
             if sort is Real and element is not None:
@@ -372,6 +437,28 @@ class _Resolver:
             raise ValueError(f"{within}{field_}: expected a string or an integer as {name_of(sort)}, got {_show(value)}")
         self.elements[sort].add(element)
         return element
+
+    def _read_special(self, field_: str, sort: Sort, value: Any) -> Any:
+        """Return an integer, a value of an enumeration, or a set of members. The name of a quorum gives None."""
+        if sort is Integer:
+            number = value if type(value) is int else _read_number(value)
+            if not isinstance(number, int):
+                raise ValueError(f"{field_}: expected an integer, got {_show(value)}")
+            return number
+        definition = self._definitions[sort]
+        if isinstance(definition, Enumeration):
+            name = value if isinstance(value, str) else _show(value)
+            if name not in self.declared[sort]:
+                raise ValueError(f"{field_}: {explain_unknown_value(shortened(name), definition.list_elements({}))}")
+            return name
+        if isinstance(value, str) and value.startswith("{") and value.endswith("}"):  # as a key, and in ITF
+            value = value[1:-1].split(", ") if value != "{}" else []
+        if not isinstance(value, list | tuple | set | frozenset):
+            return None
+        members = Majority(sorted({self._read_element(field_, definition.among, member) for member in value}))
+        self.elements[sort].add(members)
+        self._sets.setdefault((sort, members), self._record)
+        return members
 
 
 def _read_number(value: object) -> int | Fraction | None:

@@ -17,7 +17,7 @@ from kubeproof.conformance.validation.evaluation.normal_form import (
 from kubeproof.conformance.validation.evaluation.tables import Place, SetTable, Write
 from kubeproof.models.logic.actions import Action
 from kubeproof.models.logic.formulas import FALSE, TRUE, Element, Formula, Function, Relation, Symbol, Variable, conjunction
-from kubeproof.models.logic.rewriting import substitute
+from kubeproof.models.logic.rewriting import free_variables, substitute
 
 Difference = tuple[Symbol, Place, Any]
 """A cell, and a value that it does not have yet."""
@@ -70,7 +70,10 @@ class Transition:
         return compiler.define(self.action.parameters, f"[{', '.join(sources)}]")
 
     def list_arguments(self, given: tuple[int, ...], values: Place, differences: Sequence[Difference] = ()) -> Iterator[Place]:
-        """Yield the enabled arguments that have these values at the `given` positions, and that remove the differences."""
+        """Yield the enabled arguments that have these values at the `given` positions, and that remove the differences.
+
+        Of majorities that no update records, one stands for all.
+        """
         if len(given) == len(self.action.parameters):
             return iter((values,) if self.is_enabled(*values) else ())
         inputs = [*values]
@@ -92,10 +95,13 @@ class Transition:
             inputs += place
             effects = list_effects(self.action, symbol)
             if isinstance(symbol, Function):
-                new = Variable("new", symbol.result)
+                new = Variable("new", symbol.domain)
                 inputs.append(new)
                 options = [condition & (new == value) for condition, value in effects]
             else:
                 options = [condition for condition, value in effects if value is truth]
             parts.append(substitute(join_any(options), dict(zip(self.action.updates[symbol].parameters, place, strict=True))))
-        return self._compiler.compile_query(conjunction(*parts, self.action.guard()), inputs, self.action.parameters)
+        formula = conjunction(*parts, self.action.guard())
+        recorded = [free_variables(self.action.updates[symbol].body) for symbol in self._symbols]
+        witnesses = frozenset(self.action.parameters).difference(*recorded)
+        return self._compiler.compile_query(formula, inputs, self.action.parameters, witnesses)

@@ -21,8 +21,10 @@ from kubeproof.models.logic.deadline import limit_time
 from kubeproof.models.logic.formulas import Sort, name_of
 from kubeproof.models.logic.specification import Property
 
-WORK_MAX = 2000
-"""The steps of one try. A long trace is not checked again for each sort."""
+EVENTS_MAX = 2000
+"""A longer beginning is not checked again for each sort."""
+WORK_MIN = 250
+WORK_PER_EVENT = 8
 SEVERAL = 3
 GAPS_MAX = 10
 
@@ -32,30 +34,27 @@ def suggest_elements(trace: Trace, rejection: Outcome, properties: Sequence[Prop
     explained = max(rejection.events, 0)
     if len(trace.logs) == 1 and rejection.projection is None:
         trace = replace(trace, logs=[trace.logs[0][: explained + 1]])
+    strategy = Strategy(WORK_MIN + WORK_PER_EVENT * explained, depth=2)
     is_settled = False
     with suppress(LimitReached), limit_time(limits.check_time):
         outcomes = []
-        for more in _list_additions(trace) if explained < WORK_MAX else ():
+        for more in _list_additions(trace) if explained < EVENTS_MAX else ():
             outcome = Outcome()
-            search(_add_elements(trace, more), properties, Strategy(WORK_MAX, depth=2), limits, outcome)
+            search(_add_elements(trace, more), properties, strategy, limits, outcome)
             if outcome.run or (rejection.projection is None and outcome.events > explained):
                 header = json.dumps({"sorts": {name_of(sort): elements for sort, elements in more.items()}})
                 yield f"this is possible with elements that the trace does not name: if they exist, add the header {header}"
                 return
             outcomes.append(outcome)
-        is_settled = explained < WORK_MAX and all(outcome.is_exhaustive for outcome in outcomes)
-    unlisted = [name_of(sort) for sort in _list_open_sorts(trace) if sort not in trace.listed]
+        is_settled = explained < EVENTS_MAX and all(outcome.is_exhaustive for outcome in outcomes)
+    unlisted = [name_of(sort) for sort in trace.list_open_sorts() if sort not in trace.listed]
     if unlisted and not is_settled:
         yield f"no {' or '.join(unlisted)} exists but those that the trace names; a header can list others under `sorts`"
 
 
-def _list_open_sorts(trace: Trace) -> list[Sort]:
-    return [*trace.universes]
-
-
 def _list_additions(trace: Trace) -> list[Universes]:
     """Return elements for each sort alone, and then for several sorts, since one event may need a term 0 and an index 0."""
-    options = {sort: [*_list_options(sort, trace.universes[sort])] for sort in _list_open_sorts(trace)}
+    options = {sort: [*_list_options(sort, trace.universes[sort])] for sort in trace.list_open_sorts()}
     additions: list[Universes] = [{sort: option} for sort in options for option in options[sort]]
     with_constants = {symbol.result for symbol in trace.spec.symbols if is_constant(symbol)}
     ordered = [sort for sort in options if sort.ordered]
@@ -81,6 +80,8 @@ def _list_options(sort: Sort, elements: Sequence[Any]) -> Iterator[list[Any]]:
 
 
 def _add_elements(trace: Trace, more: Universes) -> Trace:
-    universes = {sort: sorted([*trace.universes[sort], *elements]) for sort, elements in more.items()}
+    universes = {
+        sort: sorted([*trace.universes[sort], *elements], key=None if sort.ordered else str) for sort, elements in more.items()
+    }
     spare = {sort: [*elements, *trace.spare.get(sort, ())] for sort, elements in more.items() if not sort.ordered}
     return replace(trace, universes={**trace.universes, **universes}, spare={**trace.spare, **spare})

@@ -9,6 +9,7 @@ from typing import Any, NamedTuple
 
 from kubeproof.conformance.run.verdict import shortened
 from kubeproof.conformance.validation.evaluation.initial import Start
+from kubeproof.conformance.validation.evaluation.majorities import AllMajorities
 from kubeproof.conformance.validation.evaluation.matching import Matcher
 from kubeproof.conformance.validation.evaluation.normal_form import normalize
 from kubeproof.conformance.validation.evaluation.tables import OPEN, Cell, Place
@@ -177,11 +178,21 @@ def explain_guards(start: Start, action: Action, known: Values) -> Obstacle | No
             open_ = [parameter for parameter in action.parameters if parameter not in known]
             example = f"for example with {_format_values(open_, values)}, " if open_ else ""
             culprits = find_culprits(start, guards[count], values)
-            reason = f"guard {name} is false{quoted}" + (f": {example}{culprits.text}" if culprits.text else "")
+            reason = f"guard {name} is false{_name_majorities(start, open_, guards[count])}{quoted}" + (
+                f": {example}{culprits.text}" if culprits.text else ""
+            )
             call = format_call(action, known)
             return Obstacle(call, reason, action.name, name, "", count, symbols_of(guards[count]), culprits.cells)
         values = better
     return None
+
+
+def _name_majorities(start: Start, open_: Iterable[Variable], guard: Formula) -> str:
+    for parameter in open_:
+        universe = start.state.universes.get(parameter.sort)
+        if isinstance(universe, AllMajorities) and parameter in free_variables(guard):
+            return f" for each majority of {universe.describe_members()}"
+    return ""
 
 
 def _explain_step(matcher: Matcher, action: Action | None, arguments: Place, observation: Observation) -> Obstacle | None:
@@ -278,7 +289,8 @@ def _list_culprits(start: Start, formula: Formula, values: Values) -> Iterator[t
                 place = tuple(_evaluate(start, argument, values) for argument in atom.arguments)
                 cell = None if isinstance(atom, Count) else (atom.symbol, place)
                 value = format_value(_evaluate(start, atom, values))
-                if place or value != name:  # A constant may be the element of its own name.
+                is_evident = not isinstance(atom, Count) and atom.symbol in start.trace.spec.list_defined_symbols()
+                if not is_evident and (place or value != name):  # A constant may be the element of its own name.
                     yield f"{format_cell(name, place)} is {value}", cell
         if isinstance(formula, Quantified):
             names = " and ".join(f"{name_of(variable.sort)} {variable.name}" for variable in formula.variables)

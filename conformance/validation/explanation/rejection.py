@@ -78,6 +78,11 @@ def explain_rejection(trace: Trace, outcome: Outcome, properties: Sequence[Prope
     return _make_finding(trace, main.event, main.obstacle, evidence), details
 
 
+def explain_minority(trace: Trace, event: Event, reason: str) -> TraceFinding:
+    """Return the finding for an event that names a set which is no majority."""
+    return _make_finding(trace, event, Obstacle(event.action or "", reason), [])
+
+
 def explain_missing_start(trace: Trace) -> str:
     """Return why a trace has no initial state. Raises InvalidInput if the reason is an axiom."""
     start = max(islice(list_starts(trace), STARTS_MAX), key=lambda start: not all(broken.is_axiom for broken in start.broken))

@@ -18,6 +18,7 @@ from kubeproof.conformance.run.names import explain_unknown_value
 from kubeproof.conformance.run.verdict import InvalidInput, shortened
 from kubeproof.conformance.validation.evaluation.trace import is_constant
 from kubeproof.conformance.validation.events import Event, Header, Named, Step
+from kubeproof.models.logic.definitions import Majority
 from kubeproof.models.logic.formulas import Function, Relation, Sort, Symbol, name_of
 from kubeproof.models.logic.specification import Specification
 
@@ -376,4 +377,6 @@ def _encode_element(element: Any) -> Any:
     """ITF has no fractions, so they are written as text, such as "1/3"."""
     if isinstance(element, bool):
         return element
+    if isinstance(element, Majority):
+        return {"#set": [*map(_encode_element, element)]}
     return {"#bigint": str(element)} if isinstance(element, int) else str(element)

@@ -14,6 +14,7 @@ from math import inf
 
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.validation.evaluation.initial import select_open_values
+from kubeproof.conformance.validation.evaluation.majorities import AllMajorities
 from kubeproof.conformance.validation.evaluation.matching import Run
 from kubeproof.conformance.validation.evaluation.trace import Trace
 from kubeproof.conformance.validation.search.depth_first import Outcome, Strategy, search
@@ -22,7 +23,7 @@ from kubeproof.conformance.validation.search.reductions import add_sources, list
 from kubeproof.conformance.validation.search.solving import Solver
 from kubeproof.models.logic.counterexamples import ReadersDisagree
 from kubeproof.models.logic.rewriting import symbols_of
-from kubeproof.models.logic.specification import Property
+from kubeproof.models.logic.specification import MEMBERS_MAX, Property
 
 WORK_PER_EVENT = 8
 WORK_MIN = 3000
@@ -101,6 +102,10 @@ class Decider:
                     break
             if not properties and (rejection := self._reject_projection(round_)):
                 return rejection
+            if not _can_encode(trace):
+                if can_search:
+                    continue
+                break
             depth = _choose_depth(trace, round_)
             if solver is None or solver.depth != depth:
                 solver = Solver(trace, properties, depth)
@@ -150,6 +155,11 @@ class Decider:
         self._attempts.append(outcome)
         search(trace, properties, strategy, self._limits, outcome)
         return outcome
+
+
+def _can_encode(trace: Trace) -> bool:
+    """Return whether Z3 can be given all majorities."""
+    return all(len(each.members) <= MEMBERS_MAX for each in trace.universes.values() if isinstance(each, AllMajorities))
 
 
 def _get_work(trace: Trace) -> int:

@@ -52,7 +52,7 @@ class Symmetry:
         """Return the same number for elements that can be exchanged."""
         state = self._start.state
         sizes = [len(table.rows if isinstance(table, SetTable) else table) for table in state.tables.values()]
-        if sum(sizes) + sum(map(len, state.universes.values())) > CELLS_MAX:
+        if sum(sizes) + sum(len(state.universes[sort]) for sort in self._start.trace.spec.list_free_sorts()) > CELLS_MAX:
             return {}
         roles: dict[Member, set[Hashable]] = {
             member: set()
@@ -84,14 +84,14 @@ class Symmetry:
 
     @cached_property
     def _last_events(self) -> dict[Member, dict[int, int]]:
-        """For each element of a sort without order, the last event of each log that names it."""
+        """For each element of a sort without order, the last event of each log that names it. A majority tells members apart."""
         trace = self._start.trace
         lasts: dict[Member, dict[int, int]] = defaultdict(dict)
         for number, log in enumerate(trace.logs):
             for position, observation in enumerate(log):
                 for member in _list_named(observation):
                     lasts[member][number] = position
-        members = [(sort, element) for sort, elements in trace.universes.items() if not sort.ordered for element in elements]
+        members = [(sort, element) for sort in trace.list_open_sorts() if not sort.ordered for element in trace.universes[sort]]
         return {member: lasts[member] for member in members}
 
 

@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+import json
 from collections.abc import Iterable, Mapping, Sequence
 from itertools import groupby
 
 from kubeproof.models.logic.actions import Action
+from kubeproof.models.logic.definitions import Definition, Enumeration
 from kubeproof.models.logic.formulas import (
     And,
     Apply,
@@ -72,8 +74,9 @@ class Writer:
         for sort in spec.sorts:
             if sort is not Real:
                 self.names[sort] = self.reserve(sort.__name__)
+        self._defined = spec.list_defined_symbols()
         for symbol in spec.symbols:
-            self.names[symbol] = self.reserve(symbol.name)
+            self.names[symbol] = write_string(symbol.name) if symbol in self._defined else self.reserve(symbol.name)
         for name in (*spec.properties, *spec.theorems):
             self.names[name] = self.reserve(capitalize(name))
         operators: list[Action | Size | Helper] = [*spec.actions.values(), *spec.sizes.values(), *helpers]
@@ -118,6 +121,14 @@ class Writer:
         if len(symbol.sorts) > 1:
             return f"SUBSET ({domain})"
         return f"SUBSET {domain}" if domain else "BOOLEAN"
+
+    def write_elements(self, definition: Definition) -> str:
+        """Return the set that a defined sort is."""
+        if isinstance(definition, Enumeration):
+            return write_list("{", [self.names[constant] for constant in definition.symbols], "}")
+        [q] = self.bind([Variable("q", definition.sort)], {}).values()
+        members = self.names[definition.among]
+        return f"{{{q} \\in SUBSET {members} : 2 * Cardinality({q}) > Cardinality({members})}}"
 
     def write(self, expression: Expression, scope: Scope) -> str:
         """Return an expression for a place that it has to itself."""
@@ -205,6 +216,8 @@ class Writer:
 
     def _write_membership(self, atom: Holds, operator: str, scope: Scope) -> str:
         arguments = [self._write_operand(argument, scope) for argument in atom.arguments]
+        if atom.symbol in self._defined:  # A majority is the set of its members.
+            return join(arguments[0], f" {operator} ", arguments[1])
         return join(write_tuple(arguments), f" {operator} {self.names[atom.symbol]}")
 
     def _write_junction(self, junction: And | Or, scope: Scope) -> str:
@@ -233,6 +246,11 @@ class Writer:
             body = self._write_count(size.member, fold(size.body, self._helpers), scope)
             self.definitions[size] = write_definition(head, body, size.says)
         return self.names[size]
+
+
+def write_string(text: str) -> str:
+    """Return a text as a string of TLA+, which has only ASCII."""
+    return json.dumps(text if text.isascii() else ascii(text)[1:-1])
 
 
 def _is_membership(atom: Holds) -> bool:

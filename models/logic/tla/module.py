@@ -10,10 +10,11 @@ from copy import copy
 from typing import Any
 
 from kubeproof.models.logic.actions import Action, sentence_of
-from kubeproof.models.logic.formulas import TRUE, Formula, Function, Real, Relation, Symbol, Variable, name_of
+from kubeproof.models.logic.definitions import Majority
+from kubeproof.models.logic.formulas import TRUE, Formula, Function, Real, Relation, Symbol, Variable
 from kubeproof.models.logic.rewriting import Update, closed
 from kubeproof.models.logic.specification import Kind, Property, Specification
-from kubeproof.models.logic.tla.expressions import Writer
+from kubeproof.models.logic.tla.expressions import Writer, write_string
 from kubeproof.models.logic.tla.helpers import find_helpers
 from kubeproof.models.logic.tla.instance import Instance
 from kubeproof.models.logic.tla.layout import (
@@ -44,8 +45,9 @@ class Module:
         self._writer = Writer(spec, find_helpers(spec, namespace))
         self._names = self._writer.names
         self._initial = InitialStates.of(spec)
-        self._sorts = [sort for sort in spec.sorts if sort is not Real]
-        self._rigid = [symbol for symbol in spec.symbols if symbol.rigid]
+        self._sorts = spec.list_free_sorts()
+        defined = spec.list_defined_symbols()
+        self._rigid = [symbol for symbol in spec.symbols if symbol.rigid and symbol not in defined]
         self._mutable = [symbol for symbol in spec.symbols if not symbol.rigid]
         self._clocks = [symbol for symbol in self._mutable if isinstance(symbol, Function) and symbol.result is Real]
         self._needs_example = not instance.has_few_values(self._initial.free)
@@ -77,6 +79,8 @@ class Module:
         for sort in self._sorts:
             if sort.ordered:
                 yield f"ASSUME {self._names[sort]} \\subseteq Int"
+        for sort, definition in self._spec.definitions.items():
+            yield write_definition(self._names[sort], self._writer.write_elements(definition), sentence_of(sort))
         if Real in self._spec.sorts:
             yield "CONSTANT MaxNumber"
             yield write_definition("Real", "(-MaxNumber)..MaxNumber", "TLC has no real numbers, so a few integers replace them.")
@@ -98,11 +102,11 @@ class Module:
 
     def _write_initial_states(self) -> Iterator[str]:
         writer = self._writer
-        orders = {f"{name_of(sort)}_order" for sort in self._sorts if sort.ordered}
+        defined = self._spec.list_defined_axioms()
         axioms = [
             write_comment(f"{axiom.name}: {axiom.because}") + writer.write_condition(axiom.formula, {})
             for axiom in self._spec.axioms.values()
-            if axiom.name not in orders
+            if axiom.name not in defined
         ]
         items = [*map(self._write_range, self._rigid)]
         if axioms:
@@ -167,20 +171,31 @@ class Module:
         if isinstance(symbol, Relation):
             if not symbol.sorts:
                 return "TRUE" if first.true[symbol] else "FALSE"
-            return write_list("{", [_write_elements(*place) for place in sorted(first.true[symbol])], "}")
+            return write_list("{", [self._write_elements(*place) for place in sorted(first.true[symbol])], "}")
         assert isinstance(symbol, Function)
         values = first.values[symbol]
         if not symbol.sorts:
-            return _write_elements(values[()])
-        pairs = [f"{_write_elements(*place)} :> {_write_elements(values[place])}" for place in sorted(values)]
+            return self._write_elements(values[()])
+        pairs = [f"{self._write_elements(*place)} :> {self._write_elements(values[place])}" for place in sorted(values)]
         return join("(", " @@\n".join(pairs), ")")
+
+    def _write_elements(self, *elements: object) -> str:
+        return write_tuple([*map(self._write_element, elements)])
+
+    def _write_element(self, element: object) -> str:
+        if isinstance(element, Majority):
+            return write_list("{", [*map(self._write_element, element)], "}")
+        if any(element == symbol.name for symbol in self._spec.list_defined_symbols()):
+            return write_string(str(element))
+        return f'"{choose_name(element, ())}"' if isinstance(element, str) else str(element)
 
     def _write_configuration(self) -> Iterator[str]:
         yield f"\\* A small instance of {self.name}.tla."
         yield f"SPECIFICATION {'ExampleSpec' if self._needs_example else 'Spec'}"
         yield "CHECK_DEADLOCK FALSE"
         for sort in self._sorts:
-            yield f"CONSTANT {self._names[sort]} = {{{', '.join(map(_write_elements, self._instance.first.universes[sort]))}}}"
+            elements = map(self._write_element, self._instance.first.universes[sort])
+            yield f"CONSTANT {self._names[sort]} = {{{', '.join(elements)}}}"
         if Real in self._spec.sorts:
             yield f"CONSTANT MaxNumber = {self._instance.max_number}"
         if self._clocks:
@@ -199,7 +214,3 @@ def _declare(keyword: str, notes: Mapping[str, str]) -> Iterator[str]:
         lines.append(annotate(f"  {name}{comma}", note))
     if notes:
         yield "\n".join(lines)
-
-
-def _write_elements(*elements: object) -> str:
-    return write_tuple([f'"{choose_name(element, ())}"' if isinstance(element, str) else str(element) for element in elements])

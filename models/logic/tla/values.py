@@ -121,7 +121,8 @@ class InitialStates(NamedTuple):
                     conditions.append((name, closed(used, part)))
                 else:
                     defined[definition[0]] = definition[1]
-        return cls(defined, [symbol for symbol in spec.symbols if symbol not in defined], conditions)
+        known = {*defined, *spec.list_defined_symbols()}
+        return cls(defined, [symbol for symbol in spec.symbols if symbol not in known], conditions)
 
 
 def _split(formula: Formula, variables: tuple[Variable, ...]) -> Iterator[tuple[tuple[Variable, ...], Formula]]:

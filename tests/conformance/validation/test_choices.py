@@ -98,7 +98,7 @@ def test_no_header_is_suggested_for_a_wrong_trace():
 
 
 def test_a_late_rejection_names_the_sorts_without_a_header(monkeypatch):
-    monkeypatch.setattr(elements, "WORK_MAX", 2)
+    monkeypatch.setattr(elements, "EVENTS_MAX", 2)
     lines = [event("arrive", n=node) for node in "abca"]
     assert check(barrier, lines)[1].endswith(
         "no node exists but those that the trace names; a header can list others under `sorts`"
