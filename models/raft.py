@@ -24,7 +24,6 @@ from kubeproof.models.logic import (
     Formula,
     Hypothesis,
     Liveness,
-    Real,
     Release,
     Specification,
     View,
@@ -32,7 +31,6 @@ from kubeproof.models.logic import (
     forall,
     iff,
     ite,
-    number,
     those,
 )
 from kubeproof.models.logic.rewriting import for_some, substitute
@@ -112,7 +110,7 @@ After = Callable[[Any], Any]
 term_0 = raft.constant("term_0", Term, "before all terms")
 index_0 = raft.constant("index_0", Index, "the index of the entry that is in every log")
 value_0 = raft.constant("value_0", Value, "of that entry")
-member = raft.relation("member", Node, Quorum, rigid=True, says="the member belongs to the quorum")
+member = raft.quorums("member", Node, Quorum, says="the member belongs to the quorum")
 pre_vote = raft.relation("pre_vote", rigid=True, says="members campaign only after a PreVote")
 
 # ---- persistent state of members
@@ -200,15 +198,6 @@ snapshot_at = raft.function("snapshot_at", Snapshot, to=Index, rigid=True, ghost
 
 raft.axiom("term_0_is_first", forall(Term, lambda t: term_0 <= t), "it names the least term")
 raft.axiom("index_0_is_first", forall(Index, lambda i: index_0 <= i), "it names the least index")
-raft.axiom(
-    "quorums_intersect",
-    forall(Quorum, lambda q, r: exists(Node, lambda n: member(n, q) & member(n, r))),
-    "two majorities of n members have one in common: their sizes add up to more than n",
-    shown_by=forall(
-        Real,
-        lambda n, q, r, both: ((q + q > n) & (r + r > n) & (q + r - both <= n)) >> (both > number(0)),
-    ),
-)
 
 # ---- initially
 

@@ -29,7 +29,7 @@ from typing import Any
 from kubeproof.models import raft as consensus
 from kubeproof.models.logic import ANY, Action, Element, Formula, Hypothesis, Release, Specification, View, exists, forall, ite
 from kubeproof.models.logic.specification import Script
-from kubeproof.models.raft import Index, Node, Quorum, Term, raft
+from kubeproof.models.raft import Index, Node, Quorum, Term
 
 
 class Read(Element):
@@ -77,7 +77,7 @@ After = Callable[[Any], Any]
 # ---- rigid symbols
 
 index_0 = reads.constant("index_0", Index, "the index of the entry that is in every log")
-member = reads.relation("member", Node, Quorum, rigid=True, says="the member belongs to the quorum")
+member = reads.quorums("member", Node, Quorum, says="the member belongs to the quorum")
 
 # ---- persistent state of members
 
@@ -125,12 +125,6 @@ due = reads.relation("due", Read, Term, Index, ghost=True, says="the index was c
 # ---- axioms
 
 reads.axiom("index_0_is_first", forall(Index, lambda i: index_0 <= i), "it names the least index")
-reads.axiom(
-    "quorums_intersect",
-    forall(Quorum, lambda q, r: exists(Node, lambda n: member(n, q) & member(n, r))),
-    raft.axioms["quorums_intersect"].because,
-    raft.axioms["quorums_intersect"].shown_by,
-)
 
 # ---- initially
 
