@@ -47,9 +47,12 @@ ELECTION_FLAGS = {"leader-elect-lease-duration": "120s", "leader-elect-renew-dea
 
 
 class RealCluster:
-    """Starts the components, which end with the `stack`. `admin` and `kubeconfig` connect as the administrator."""
+    """Starts the components, which end with the `stack`. `admin` and `kubeconfig` connect as the administrator.
 
-    def __init__(self, stack: ExitStack, log: Path) -> None:
+    The API server has the audit `policy`, and the controller manager the further `flags`.
+    """
+
+    def __init__(self, stack: ExitStack, log: Path, policy: str = AUDIT_POLICY, flags: Mapping[str, object] = {}) -> None:
         self._stack = stack
         self._guard = stack.enter_context(closing(Guard()))
         self._identity = generate_certificate(LOOPBACK, datetime.now(UTC))
@@ -66,9 +69,9 @@ class RealCluster:
         self.machines: list[Machine] = []
         self.admin = self._connect("admin", "kubectl")
         self.kubeconfig = self._write_kubeconfig("admin")
-        self._start_server(log)
+        self._start_server(log, policy)
         self.version: str = self.admin.handle(get("/version")).body["gitVersion"]
-        self._start_controllers()
+        self._start_controllers(flags)
 
     def add_machine(self, name: str, labels: Mapping[str, str]) -> None:
         """Start a machine with one of `NODE_NAMES`. Its kubelet registers the node."""
@@ -123,14 +126,14 @@ class RealCluster:
 
         wait_for(is_served, path, Limits())
 
-    def _start_server(self, log: Path) -> None:
+    def _start_server(self, log: Path, audit_policy: str) -> None:
         (member,) = self._stack.enter_context(etcd.run_etcd_cluster(ETCD, 1, ETCD_FLAGS)).members
         flags = make_server_flags(self._port, [member.client_port], self._certificate, self._key, self._tokens["admin"])
         with Path(str(flags["token-auth-file"])).open("a") as users:
             users.writelines(f"{self._tokens[name]},system:{name},{name}\n" for name in (CONTROLLER_MANAGER, SCHEDULER))
             users.writelines(f"{self._tokens[name]},system:node:{name},{name},system:nodes\n" for name in NODE_NAMES)
         policy = self._guard.folder / "policy.yaml"
-        policy.write_text(AUDIT_POLICY)
+        policy.write_text(audit_policy)
         flags |= {
             "authorization-mode": "Node,RBAC",
             "audit-policy-file": policy,
@@ -141,12 +144,13 @@ class RealCluster:
         self._start(API_SERVER, SERVER_DEFAULTS | flags)
         self.wait_until_served("/readyz")
 
-    def _start_controllers(self) -> None:
+    def _start_controllers(self, further_flags: Mapping[str, object]) -> None:
         manager_flags: dict[str, object] = {
             "use-service-account-credentials": "true",
             "service-account-private-key-file": self._key,
             "root-ca-file": self._certificate,
             "flex-volume-plugin-dir": self._guard.folder / "plugins",  # It would create the default, in /usr.
+            **further_flags,
         }
         for name, flags in ((CONTROLLER_MANAGER, manager_flags), (SCHEDULER, {})):
             self._start(name, {"secure-port": 0, "kubeconfig": self._write_kubeconfig(name), **ELECTION_FLAGS, **flags})

@@ -5,9 +5,12 @@ components from the PATH and with the reference's kubelets. The names of one cal
 
     logged: [pods, jobs]        the resources whose events are kept, unchanged. Events of other namespaces are not
     reads: true                 keeps their gets and lists, too
+    bodies: [secrets]           logs all bodies of these core resources, also those of lists
+    flags: {cluster-cidr: ...}  further flags of the controller manager, for all names of the call
     plan: scheduler/binding     takes the keys that it lacks from this plan of `conform`
     steps:
     - request: {method: PUT, path: /api/v1/namespaces/default/pods/a, body: {...}, content_type: application/json}
+    - silence: node-1           cuts off its machine, until `revive-node`
 
 In the body of a request, `$(PATH uid)` stands for that field of an object's metadata.
 

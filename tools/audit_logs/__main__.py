@@ -10,7 +10,7 @@ from benchmarks.real_logs.cluster import RealCluster
 from kubeproof.conformance.check.coverage.claims import FOLDER
 from tools import audit_logs
 from tools.audit_logs.recorder import Recorder
-from tools.audit_logs.scenario import list_names, load_scenario
+from tools.audit_logs.scenario import list_names, load_scenario, make_policy
 
 
 @click.command(help=audit_logs.__doc__)
@@ -21,7 +21,9 @@ def main(names: tuple[str, ...], folder: Path) -> None:
     folder.mkdir(parents=True, exist_ok=True)
     with ExitStack() as stack:
         log = Path(stack.enter_context(TemporaryDirectory())) / "audit.log"
-        recorder = Recorder(RealCluster(stack, log), stack.enter_context(log.open("rb")))
+        flags = {flag: value for scenario in scenarios for flag, value in scenario.flags.items()}
+        cluster = RealCluster(stack, log, make_policy(scenarios), flags)
+        recorder = Recorder(cluster, stack.enter_context(log.open("rb")))
         for scenario in scenarios:
             recorder.record(scenario, folder / f"{scenario.name}.log.gz")
 

@@ -19,7 +19,7 @@ from kubeproof.conformance.operators.harness.steps import NotPossible, describe_
 from kubeproof.conformance.systems.kubernetes.objects.fields import name
 from kubeproof.impl.apiserver.messages import Request
 from kubeproof.impl.client.requests import PERSISTENT_VOLUMES, delete_by_name, get
-from tools.audit_logs.scenario import Scenario
+from tools.audit_logs.scenario import Scenario, Silence
 
 REST_S = 2.5
 """The Job controller collects events for a second, and a container that ends works for another."""
@@ -48,6 +48,9 @@ class Recorder:
             self._cluster.add_machine(node, {})
         lines = self._beginning + self._wait_for_rest(scenario)
         for step in scenario.steps:
+            if isinstance(step, Silence):
+                self._cluster.machines[NODE_NAMES.index(step.node)].is_cut_off = True
+                continue
             self._take(step, namespace)
             if isinstance(step, Request) or step.rests:
                 lines += self._wait_for_rest(scenario)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import NamedTuple
 from urllib.parse import parse_qsl
@@ -14,6 +14,7 @@ from kubeproof.conformance import conform
 from kubeproof.conformance.conform.real.client import JSON
 from kubeproof.conformance.operators.harness.inputs import Step
 from kubeproof.conformance.operators.plan import parse_plan
+from kubeproof.conformance.systems.kubernetes.logs.policy import AUDIT_POLICY
 from kubeproof.impl.apiserver.messages import Request
 from kubeproof.impl.client.requests import Object
 
@@ -21,14 +22,22 @@ FOLDER = Path(__file__).with_name("plans")
 PLANS_OF_CONFORM = Path(conform.__file__).with_name("plans")
 
 
+class Silence(NamedTuple):
+    """A step that cuts off the machine of a node."""
+
+    node: str
+
+
 class Scenario(NamedTuple):
     """What is done to the cluster, and which events are kept."""
 
     name: str
     nodes: int
-    steps: Sequence[Step | Request]
+    steps: Sequence[Step | Request | Silence]
     logged: Sequence[str]
     has_reads: bool
+    bodies: Sequence[str]
+    flags: Mapping[str, object]
 
 
 def list_names() -> list[str]:
@@ -43,10 +52,31 @@ def load_scenario(name: str) -> Scenario:
         given = yaml.safe_load((PLANS_OF_CONFORM / f"{given['plan']}.yaml").read_text()) | given
     entries = [*({"apply": value} for value in given.get("setup", ())), *given["steps"]]
     steps = [_read_step(name, entry) for entry in entries]
-    return Scenario(name, given.get("nodes", 0), steps, given["logged"], given.get("reads", False))
+    return Scenario(
+        name,
+        given.get("nodes", 0),
+        steps,
+        given["logged"],
+        given.get("reads", False),
+        given.get("bodies", ()),
+        given.get("flags", {}),
+    )
 
 
-def _read_step(name: str, entry: Object) -> Step | Request:
+def make_policy(scenarios: Sequence[Scenario]) -> str:
+    """Return the recommended audit policy, with the further bodies that some scenarios need."""
+    policy = yaml.safe_load(AUDIT_POLICY)
+    policy["rules"][:0] = [
+        {"level": "RequestResponse", "namespaces": [scenario.name], "resources": [{"resources": scenario.bodies}]}
+        for scenario in scenarios
+        if scenario.bodies
+    ]
+    return json.dumps(policy)
+
+
+def _read_step(name: str, entry: Object) -> Step | Request | Silence:
+    if node := entry.get("silence"):
+        return Silence(node)
     if request := entry.get("request"):
         path, _, query = request["path"].partition("?")
         body = json.dumps(request["body"]).encode() if "body" in request else b""
