@@ -48,6 +48,8 @@ def open_real_traces(
     translations = load_translations(first)
     known = joint.names if joint else translations.keys()
     names = [each for each in catalogue.NAMES if each in known and name in (each, ALL)]
+    if joint and name in joint.not_shown:
+        raise InvalidInput("--spec", None, f"no log can show {name}: {joint.not_shown[name]}")
     if not names:
         what = "a folder or an archive" if inputs[0][1] is None else f"the format {first.name}"
         raise InvalidInput(first_path, None, _explain_mismatch(name, what, known))

@@ -25,6 +25,8 @@ class JointCheck(NamedTuple):
 
     names: Collection[str]
     check: Callable[[Sequence[Specification], Sequence[Recording], Limits, LogOptions], CheckedTrace]
+    not_shown: Mapping[str, str]
+    """For further specifications of the same system, why such a trace cannot show them."""
 
 
 def sum_up(results: Mapping[str, CheckedTrace], remarks: Iterable[str] = ()) -> CheckedTrace:

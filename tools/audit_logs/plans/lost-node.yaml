@@ -1,7 +1,6 @@
-# Two nodes get their ranges. One falls silent, is tainted, and returns after its pod was evicted.
+# One of two nodes falls silent, is tainted, and returns after its pod was evicted.
 nodes: 2
 logged: [nodes, leases, pods]
-flags: {allocate-node-cidrs: "true", cluster-cidr: 10.244.0.0/16}
 steps:
 - create:
     apiVersion: v1

@@ -36,6 +36,8 @@ class Decision(NamedTuple):
     doubt: str = ""
     lag_s: float = 0.0
     about: Object | None = None
+    could_fail: bool = True
+    """Whether the input shows a guard of the actions. If not, the write does not count as checked."""
 
 
 def make_step_checker(specification: Specification) -> StepChecker:

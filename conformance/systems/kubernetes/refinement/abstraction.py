@@ -162,19 +162,24 @@ class Abstraction:
         return World(elements, rigid.true, rigid.values | {symbol: {(): value} for symbol, value in self.constants.items()})
 
     def _find_elements(self, steps: Iterable[MappedStep]) -> Elements:
-        found = defaultdict(set, {sort: {*elements} for sort, elements in self.list_fixed_elements().items()})
-        for step in steps:
-            for symbol, tuples in (*step.before, *step.after):
-                sorts = _get_column_sorts(symbol)
-                is_plain_set = isinstance(symbol, Relation) and len(sorts) == 1
-                columns = [tuples] if is_plain_set else zip(*tuples, strict=True)
-                for sort, elements in zip(sorts, columns, strict=False):
-                    found[sort].update(elements)
-            for call in step.calls:
-                arguments = dict(call.arguments)
-                for parameter in self.specification.actions[call.action].parameters:
-                    found[parameter.sort].add(arguments.get(parameter.name))
-        return {sort: tuple(sorted(found[sort] - {None})) for sort in self.specification.sorts if sort is not Real}
+        return find_elements(self.specification, steps, self.list_fixed_elements())
+
+
+def find_elements(specification: Specification, steps: Iterable[MappedStep], fixed: Elements) -> Elements:
+    """Return the `fixed` elements, and those that some steps mention."""
+    found = defaultdict(set, {sort: {*elements} for sort, elements in fixed.items()})
+    for step in steps:
+        for symbol, tuples in (*step.before, *step.after):
+            sorts = _get_column_sorts(symbol)
+            is_plain_set = isinstance(symbol, Relation) and len(sorts) == 1
+            columns = [tuples] if is_plain_set else zip(*tuples, strict=True)
+            for sort, elements in zip(sorts, columns, strict=False):
+                found[sort].update(elements)
+        for call in step.calls:
+            arguments = dict(call.arguments)
+            for parameter in specification.actions[call.action].parameters:
+                found[parameter.sort].add(arguments.get(parameter.name))
+    return {sort: tuple(sorted(found[sort] - {None})) for sort in specification.sorts if sort is not Real}
 
 
 def _get_column_sorts(symbol: Symbol | PartialRelation) -> Sequence[Sort]:

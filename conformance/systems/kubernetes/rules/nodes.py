@@ -219,7 +219,7 @@ def only_pods_of_failed_nodes_are_unready(write: Write, history: History) -> Che
     return _expect_failure(node_of(write.old), history) if has(write.old, "Ready") and not has(write.new, "Ready") else None
 
 
-def _compute_toleration_s(pod: Object, node: Object | None) -> float:
+def compute_toleration_s(pod: Object, node: Object | None) -> float:
     """Return for how long a pod tolerates the NoExecute taints of a node. The first toleration that matches a taint counts."""
     matching = [find_tolerations(pod, taint) for taint in taints(node, "NoExecute")]
     return min((candidates[0].get("tolerationSeconds", inf) if candidates else 0 for candidates in matching), default=inf)
@@ -247,7 +247,7 @@ def evicted_for_a_taint(write: Write, history: History) -> Check:
 def _check_eviction(node: str, pods: list[Object], history: History) -> Check:
     """Expect that one of the versions of a pod no longer tolerates the taints of its node."""
     tolerated_s = min(
-        _compute_toleration_s(pod, state.get("nodes", node)) for state in history.iter_fresh_states("nodes") for pod in pods
+        compute_toleration_s(pod, state.get("nodes", node)) for state in history.iter_fresh_states("nodes") for pod in pods
     )
     if tolerated_s == inf:
         return Mismatch(f"a NoExecute taint on node {node} that the pod does not tolerate permanently", "none")
@@ -275,7 +275,7 @@ def intolerant_pods_are_evicted(history: History) -> Iterator[Check]:
     """No pod stays on a node for longer than it tolerates any of its NoExecute taints. Otherwise it is never replaced."""
     for pod in history.objects.all("pods"):
         node = node_of(pod)
-        tolerated_s = _compute_toleration_s(pod, history.objects.get("nodes", node))
+        tolerated_s = compute_toleration_s(pod, history.objects.get("nodes", node))
         stayed_s = history.now - max(
             history.tainted_at.get(node, -inf), parse_epoch_seconds(pod["metadata"]["creationTimestamp"])
         )

@@ -49,6 +49,7 @@ class _Object(TypedDict, total=False):
     reclaimPolicy: Any
     volumeBindingMode: Any
     allowedTopologies: Any
+    endpoints: Any
 
 
 class Undecodable(Exception):

@@ -161,6 +161,8 @@ class Tallies:
         self._audited = audited
         self._clocks = clocks
         self._checker = Checker(settings.rules)
+        self._exhaustive = self._checker
+        """Has the rules that count an unknown write as skipped."""
         self._store = RecordedStore(audited)
         flags = Flags(scheduler_names=("default-scheduler", *settings.profiles))
         self._cluster = History(flags=flags, skew_s=CLOCKS_DIFFER_S, store=self._store)
@@ -406,7 +408,7 @@ class Tallies:
     def _skip(self, kind: str, actor: str, changes: Sequence[str]) -> None:
         if kind == "pods":
             self._ports.last_skipped = self._cluster.now
-        for id_ in {rule.id for change in changes for rule in self._checker.about(kind, actor or None, change)}:
+        for id_ in {rule.id for change in changes for rule in self._exhaustive.about(kind, actor or None, change)}:
             self._tallies[id_].skipped[describe_missing(kind)] += 1
 
     def _compute_current_lag_s(self) -> float:

@@ -31,7 +31,7 @@ class Addresses(Rule):
             return
         spec = version.object.spec
         ledger = self._ledger
-        addresses = {ip: 1 for ip in (spec.cluster_ip, *(spec.cluster_ips or ())) if _is_address(ip)}
+        addresses = {ip: 1 for ip in (spec.cluster_ip, *(spec.cluster_ips or ())) if is_address(ip)}
         claim = ledger.claims.get(version.life)
         if claim is not None and claim.amounts == addresses:
             claim.version = version
@@ -58,7 +58,7 @@ class Addresses(Rule):
         )
 
 
-def _is_address(text: str) -> bool:
+def is_address(text: str) -> bool:
     """Return whether a text is an IP address. A headless Service has "None", and a support bundle has "***HIDDEN***"."""
     try:
         ip_address(text)

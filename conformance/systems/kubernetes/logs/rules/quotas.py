@@ -46,7 +46,7 @@ COUNTED = frozenset({"configmaps", "persistentvolumeclaims", "replicationcontrol
 
 
 @dataclass(slots=True)
-class _Account:
+class Account:
     """A quota: its `limits`, the first and the `latest` version with them, and its objects."""
 
     since: Version
@@ -63,7 +63,7 @@ class Quotas(Rule):
 
     def __init__(self, shared: Shared) -> None:
         super().__init__(shared)
-        self._accounts: dict[str, dict[Life, _Account]] = defaultdict(dict)
+        self._accounts: dict[str, dict[Life, Account]] = defaultdict(dict)
         """By namespace."""
 
     def changed(self, version: Version, known: Version | None) -> None:
@@ -91,13 +91,13 @@ class Quotas(Rule):
                 # It only reports an excess, which is checked where it arises.
                 account.counted = version
             elif known is not None and isinstance(known.object, Quota):
-                self._check_status(
+                self.check_status(
                     version, parse_amounts(quota.status.used), known, parse_amounts(known.object.status.used), limits
                 )
             return
         selector = quota.spec.scope_selector
         scopes = (*map(ScopeRequirement, quota.spec.scopes or ()), *((selector and selector.match_expressions) or ()))
-        account = self._accounts[namespace][version.life] = _Account(version, version, limits, scopes)
+        account = self._accounts[namespace][version.life] = Account(version, version, limits, scopes)
         if _is_recount(version) or (known is None and version.change != facts.ADDED):
             account.counted = version
         for resource in list(self.history.latest):
@@ -105,7 +105,8 @@ class Quotas(Rule):
                 if used := _compute_usage(existing, account):
                     account.ledger.add(existing, used)
 
-    def _check_status(self, version: Version, used: Amounts, known: Version, before: Amounts, limits: Amounts) -> None:
+    def check_status(self, version: Version, used: Amounts, known: Version, before: Amounts, limits: Amounts) -> None:
+        """Check a version of a quota whose usage admission has written."""
         self.checked(ID)
         for resource, limit in limits.items():
             if resource in before and used.get(resource, 0) > max(limit, before[resource]):
@@ -118,7 +119,7 @@ class Quotas(Rule):
                     (version.place, f"{format_amount(used[resource])} are used"),
                 )
 
-    def _count(self, account: _Account, version: Version) -> None:
+    def _count(self, account: Account, version: Version) -> None:
         ledger = account.ledger
         life = version.life
         claim = ledger.claims.get(life)
@@ -130,19 +131,17 @@ class Quotas(Rule):
             ledger.remove(life)
         else:
             ledger.add(version, used)
-            if version.change == facts.ADDED or claim is not None:
+            if (version.change == facts.ADDED or claim is not None) and not _is_admitted_before(version, account.since):
                 grown = {name: amount for name, amount in used.items() if claim is None or amount > claim.amounts.get(name, 0)}
-                self._check(account, version, grown)
+                self.check_usage(account, version, grown)
 
-    def _check(self, account: _Account, version: Version, added: Amounts) -> None:
-        since = account.since
-        if version.write and since.write and since.write.is_new and version.write.began < since.write.ended:
-            return  # it was admitted before the limit was set
+    def check_usage(self, account: Account, version: Version, added: Amounts) -> None:
+        """Check a version that has added to the usage."""
         self.checked(ID)
         for resource in account.ledger.find_exceeded(added, account.limits):
             self._report(account, version, resource)
 
-    def _report(self, account: _Account, version: Version, resource: str) -> None:
+    def _report(self, account: Account, version: Version, resource: str) -> None:
         quota = account.since
         limit = account.limits[resource]
         total = account.ledger.totals[resource]
@@ -152,7 +151,7 @@ class Quotas(Rule):
             (quota.place, f"the limit is {format_amount(limit)} {resource}"),
             *account.ledger.cite_users(resource, lambda claim: f"{claim.version.what} counts"),
         ]
-        excess = Excess(total - limit, _sum_missed(account, resource))
+        excess = Excess(total - limit, sum_missed(account, resource))
         finding = match_hazards(make_finding(ID, version.life, reason, *evidence), excess, RECOUNTED)
         if not finding.excuse:
             proven = account.ledger.make_proven_sum(self.history, resource, version.at)
@@ -174,7 +173,7 @@ def _is_recount(quota: Version) -> bool:
     return quota.write is not None and quota.write.sender == CONTROLLER
 
 
-def _sum_missed(account: _Account, resource: str) -> int:
+def sum_missed(account: Account, resource: str) -> int:
     """Return how much of a resource the last count lacks, as far as the controller need not have observed its users."""
     counted = account.counted
     if counted is None or not isinstance(counted.object, Quota):
@@ -188,6 +187,11 @@ def _sum_missed(account: _Account, resource: str) -> int:
         if not _is_observed_by(claim.since, counted):
             recent += claim.amounts.get(resource, 0)
     return min(recent, total - parse_amounts(counted.object.status.used).get(resource, 0))
+
+
+def _is_admitted_before(version: Version, limit: Version) -> bool:
+    """Whether a request has started before a limit was set."""
+    return bool(version.write and limit.write and limit.write.is_new and version.write.began < limit.write.ended)
 
 
 def _is_admitted_after(version: Version, quota: Version, lag_s: float) -> bool:
@@ -210,7 +214,7 @@ def _get_namespace(life: Life) -> str:
     return life.name.partition("/")[0]
 
 
-def _compute_usage(version: Version, account: _Account) -> Amounts:
+def _compute_usage(version: Version, account: Account) -> Amounts:
     """Return the least that an object uses of a quota's limits."""
     resource = version.life.resource
     limits = account.limits

@@ -11,7 +11,8 @@ from kubeproof.conformance.systems.kubernetes.logs.bundles.check import check_in
 from kubeproof.conformance.systems.kubernetes.logs.check import replay_recordings
 from kubeproof.conformance.systems.kubernetes.logs.judge import LogChecker
 from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Rule, Shared
-from kubeproof.conformance.systems.kubernetes.logs.specifications.registry import OF_VERSIONS, OF_WRITES
+from kubeproof.conformance.systems.kubernetes.logs.specifications.oracle import VersionOracle, WriteOracle
+from kubeproof.conformance.systems.kubernetes.logs.specifications.registry import NOT_SHOWN, OF_VERSIONS, OF_WRITES
 from kubeproof.conformance.systems.kubernetes.logs.specifications.score import Score
 from kubeproof.conformance.systems.kubernetes.logs.specifications.tallies import Writers
 from kubeproof.conformance.systems.kubernetes.logs.translation.checking import translate_leases
@@ -23,7 +24,8 @@ from kubeproof.models.logic.specification import Specification
 
 ELECTION = "election"
 """It has no oracle. Each Lease is translated to a trace, for which a run is searched (translation/)."""
-_NEEDS = {oracle.name: oracle.needs for oracle in (*OF_WRITES, *OF_VERSIONS)}
+_ORACLES: tuple[WriteOracle | VersionOracle, ...] = (*OF_WRITES, *OF_VERSIONS)
+_NEEDS = {oracle.name: oracle.needs for oracle in _ORACLES}
 
 
 def _check_inputs(
@@ -47,6 +49,9 @@ def _check_recordings(
         checker.add_rule(leases)
     files, paths, remarks = replay_recordings(recordings, checker, limits, options.jobs)
 
+    for oracle in _ORACLES:
+        if oracle.choices and oracle.name in scores:
+            scores[oracle.name].notes.append(f"chosen in the writers' favour: {oracle.choices}")
     results = {name: score.build_result(files, _NEEDS[name]) for name, score in scores.items()}
     if election:
         translation = translate_leases(leases, files, limits)
@@ -57,4 +62,4 @@ def _check_recordings(
     return result._replace(remarks=[*result.remarks, *remarks], files=paths)
 
 
-JOINT_CHECK = JointCheck((*_NEEDS, ELECTION), _check_inputs)
+JOINT_CHECK = JointCheck((*_NEEDS, ELECTION), _check_inputs, NOT_SHOWN)

@@ -18,7 +18,8 @@ class WriteOracle(NamedTuple):
 
     Empty means all. `decide` gets the latest write of the history, and returns None if the specification says nothing about it.
     A cache may have any state from `history.observed` on. It may be called again for the same write, so it keeps no state.
-    `needs` completes "the logs lack", for the case that it decides about no write.
+    `needs` completes "the logs lack", for the case that it decides about no write. `choices` says what no log shows, and is
+    chosen in the writer's favour. One that `is_selective` decides about few of its writes, so unknown ones are not counted.
     """
 
     name: str
@@ -28,6 +29,8 @@ class WriteOracle(NamedTuple):
     actors: Collection[str] = ()
     changes: Collection[str] = ()
     monotone: Collection[str] = ()
+    choices: str = ""
+    is_selective: bool = False
 
 
 class VersionOracle(NamedTuple):
@@ -39,3 +42,4 @@ class VersionOracle(NamedTuple):
     name: str
     make_rule: Callable[[Score, Shared], Rule]
     needs: str
+    choices: str = ""

@@ -3,8 +3,44 @@
 from __future__ import annotations
 
 from kubeproof.conformance.systems.kubernetes.logs.specifications.caches import adapt_oracle
+from kubeproof.conformance.systems.kubernetes.logs.specifications.mappings import (
+    accounts,
+    admission,
+    api,
+    cloud,
+    coordinated_election,
+    end_to_end,
+    endpoints,
+    kubelets,
+    load_balancers,
+    nodes,
+    routes,
+    scheduling,
+    taint_eviction,
+)
 from kubeproof.conformance.systems.kubernetes.logs.specifications.oracle import VersionOracle, WriteOracle
 from kubeproof.conformance.systems.kubernetes.oracles.deciding import ORACLES
 
-OF_WRITES: tuple[WriteOracle, ...] = (*map(adapt_oracle, ORACLES),)
-OF_VERSIONS: tuple[VersionOracle, ...] = ()
+_MAPPED: tuple[WriteOracle | VersionOracle, ...] = (
+    *coordinated_election.ORACLES,
+    *api.ORACLES,
+    *admission.ORACLES,
+    *scheduling.ORACLES,
+    *endpoints.ORACLES,
+    *accounts.ORACLES,
+    *nodes.ORACLES,
+    *taint_eviction.ORACLES,
+    *kubelets.ORACLES,
+    *cloud.ORACLES,
+    *load_balancers.ORACLES,
+    *routes.ORACLES,
+    *end_to_end.ORACLES,
+)
+OF_WRITES = (*map(adapt_oracle, ORACLES), *(oracle for oracle in _MAPPED if isinstance(oracle, WriteOracle)))
+OF_VERSIONS = tuple(oracle for oracle in _MAPPED if isinstance(oracle, VersionOracle))
+NOT_SHOWN = {
+    "control_plane": (
+        "it has fencing tokens, which Kubernetes lacks; check its parts with --spec election, replica_set and scheduling"
+    ),
+}
+"""The specifications of the control plane that no log can show, each with the reason."""

@@ -30,6 +30,7 @@ from kubeproof.conformance.systems.kubernetes.objects.sentences import compose_s
 from kubeproof.conformance.systems.kubernetes.objects.states import Unrecorded
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
 from kubeproof.conformance.systems.kubernetes.oracles.deciding import Decision, make_step_checker
+from kubeproof.conformance.systems.kubernetes.rules.checker import Checker
 from kubeproof.conformance.systems.kubernetes.rules.rule import WRITE, Check, Mismatch, Rule
 
 _BUT = "\n"
@@ -58,6 +59,7 @@ class _Tallies(Tallies):
         checkers = {name: make_step_checker(score.specification) for name, score in scores.items()}
         rules = [self._make_rule(oracle, checkers[oracle.name]) for oracle in oracles]
         super().__init__(Settings(rules, lag_s), audited, clocks)
+        self._exhaustive = Checker([rule for rule, oracle in zip(rules, oracles, strict=True) if not oracle.is_selective])
         self._own = {rule.id: _Tally() for rule in rules}
         self._tallies = {**self._own}
         self._decision = Decision()
@@ -111,7 +113,9 @@ class _Tallies(Tallies):
         decision = self._decision
         if check is None:
             return
-        if rule.actors and not known_actor:
+        if not decision.could_fail and check is True:
+            tally.actions.update(decision.actions)
+        elif rule.actors and not known_actor:
             tally.skipped[NO_SENDER] += 1
         elif decision.caveat:
             tally.caveats[decision.caveat] += 1

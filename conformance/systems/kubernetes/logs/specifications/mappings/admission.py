@@ -1,0 +1,197 @@
+"""Maps the quotas, cluster IPs and terminating namespaces in logs to models/admission.py.
+
+The specification has no arithmetic. So a new object stands for the last unit of a quota that it needs, and all other objects
+for one that holds this unit, if they leave too little.
+"""
+
+from __future__ import annotations
+
+from functools import cache, partial
+
+from kubeproof.conformance.refinement.judge import NotAllowed, StepChecker
+from kubeproof.conformance.systems.kubernetes.logs.facts import facts
+from kubeproof.conformance.systems.kubernetes.logs.facts.objects import Service
+from kubeproof.conformance.systems.kubernetes.logs.history.gaps import RecordedStore
+from kubeproof.conformance.systems.kubernetes.logs.history.history import Life, Version
+from kubeproof.conformance.systems.kubernetes.logs.history.tallies import LONGEST_LAG_S
+from kubeproof.conformance.systems.kubernetes.logs.rules import quotas
+from kubeproof.conformance.systems.kubernetes.logs.rules.addresses import is_address
+from kubeproof.conformance.systems.kubernetes.logs.rules.hazards import RECOUNTED, TOLERATED
+from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Rule, Shared
+from kubeproof.conformance.systems.kubernetes.logs.specifications.mappings.judge import Judge, Suspicion, name_sender
+from kubeproof.conformance.systems.kubernetes.logs.specifications.mappings.runs import Run, decide, list_if
+from kubeproof.conformance.systems.kubernetes.logs.specifications.oracle import VersionOracle, WriteOracle
+from kubeproof.conformance.systems.kubernetes.logs.specifications.score import Score
+from kubeproof.conformance.systems.kubernetes.objects.amounts import Amounts, format_amount
+from kubeproof.conformance.systems.kubernetes.objects.fields import (
+    Object,
+    at,
+    items,
+    name,
+    namespace,
+    parse_epoch_seconds,
+)
+from kubeproof.conformance.systems.kubernetes.objects.history import History
+from kubeproof.conformance.systems.kubernetes.objects.states import IN, make_object_key
+from kubeproof.conformance.systems.kubernetes.objects.writes import CREATES, REMOVES, UPDATES, Write
+from kubeproof.conformance.systems.kubernetes.oracles.deciding import Decision
+from kubeproof.conformance.systems.kubernetes.refinement.abstraction import Proposal, Tuples
+from kubeproof.models import admission as spec
+
+NEEDS = "a new Service, an object that counts against a quota, or the end of a namespace, with their bodies"
+CHOICES = f"an API server may take {LONGEST_LAG_S:.0f} s to observe that a namespace is being deleted"
+MAY_BE_REMOVED = "the logs may lack the deletion of an object that has the same address, or counts against the same quota"
+LATE_WRITE = "an object was created while its namespace was being deleted, which the hypothesis prompt_servers excludes"
+
+_NAMES: Tuples = {spec.namespace: [("object", "namespace"), ("other", "namespace")], spec.record: [("slot", "record")]}
+_ADMIT: Proposal = "admit", {"s": "server", "o": "object"}
+_READ: Proposal = "read_record", {"s": "server", "r": "record"}
+_RESERVE: Proposal = "reserve", {"s": "server", "o": "object", "x": "slot"}
+_WRITE: Proposal = "write", {"o": "object"}
+_RELEASE: Proposal = "release", {"x": "slot"}
+_HELD: Tuples = {spec.stored: ["other"], spec.reserved: ["slot"], spec.holds: [("other", "slot")]}
+_TERMINATION: list[Proposal] = [("terminate", {"n": "namespace"}), ("observe", {"s": "server", "n": "namespace"})]
+_REMOVAL = (Run.of(spec.admission, {**_NAMES, **_HELD}, [("delete", {"o": "other"}), _RELEASE]),)
+
+
+@cache
+def _explain_creation(*, is_address: bool, is_held: bool) -> tuple[Run, ...]:
+    """The server has read the record, or has not, or the slot was released, or the server has reserved none."""
+    needs: Tuples = {spec.address: ["slot"], spec.has_address: ["object"]} if is_address else {spec.limited: ["object"]}
+    state = {**_NAMES, **needs, **(_HELD if is_held else {})}
+    ways: list[list[Proposal]] = [[_READ, _RESERVE], [_RESERVE], [_RELEASE, _READ, _RESERVE], []]
+    return tuple(Run.of(spec.admission, state, [_ADMIT, *way, _WRITE]) for way in ways)
+
+
+class _Addresses(Rule):
+    """Follows which Service has each cluster IP."""
+
+    resources = ("services",)
+
+    def __init__(self, score: Score, shared: Shared) -> None:
+        super().__init__(shared)
+        self._judge = Judge(score, self.history)
+        self._holders: dict[str, Life] = {}
+        self._latest: dict[Life, tuple[Version, set[str]]] = {}
+
+    def changed(self, version: Version, _known: Version | None) -> None:
+        if not isinstance(version.object, Service) or not version.exists:
+            return
+        service = version.object.spec
+        addresses = {*filter(is_address, (service.cluster_ip, *(service.cluster_ips or ())))}
+        had = self._release(version.life)
+        if version.change == facts.ADDED or version.life in self._latest:
+            for address in sorted(addresses - had):
+                self._check(version, address)
+        self._latest[version.life] = version, addresses
+        self._holders |= dict.fromkeys(addresses, version.life)
+
+    def retired(self, life: Life) -> None:
+        if life.resource == "services" and self._release(life):
+            self._judge.check(_REMOVAL, writes=0)
+        self._latest.pop(life, None)
+
+    def end(self) -> None:
+        self._judge.conclude()
+
+    def _release(self, life: Life) -> set[str]:
+        _, addresses = self._latest.get(life, (None, set()))
+        for address in addresses:
+            if self._holders.get(address) is life:
+                del self._holders[address]
+        return addresses
+
+    def _check(self, version: Version, address: str) -> None:
+        if error := self._judge.check(_explain_creation(is_address=True, is_held=address in self._holders)):
+            other, _ = self._latest[self._holders[address]]
+            what = f"{name_sender(version.write)} gives {version.what} the cluster IP {address}"
+            evidence = [(other.place, f"{other.what} has it")]
+            is_proven = partial(self.history.has_outlasted, other, version.at)
+            self._judge.suspect(error, Suspicion(version.place, version.life, what, evidence, is_proven, MAY_BE_REMOVED))
+
+
+class _Quotas(quotas.Quotas):
+    """Keeps the accounts of the rule about quotas, and has the specification decide in its place."""
+
+    def __init__(self, score: Score, shared: Shared) -> None:
+        super().__init__(shared)
+        self._judge = Judge(score, self.history)
+
+    def end(self) -> None:
+        self._judge.conclude()
+
+    def check_status(self, version: Version, used: Amounts, known: Version, before: Amounts, limits: Amounts) -> None:
+        for resource, limit in limits.items():
+            if resource not in before or used.get(resource, 0) <= before[resource]:
+                continue
+            if error := self._judge.check(_explain_creation(is_address=False, is_held=used[resource] > limit)):
+                amounts = f"{format_amount(used[resource])} of {format_amount(limit)} {resource}"
+                what = f"{name_sender(version.write)} raises the usage of {version.what} to {amounts}"
+                evidence = [(known.place, f"{format_amount(before[resource])} are used")]
+                self._judge.suspect(error, Suspicion(version.place, version.life, what, evidence))
+
+    def check_usage(self, account: quotas.Account, version: Version, added: Amounts) -> None:
+        exceeded = account.ledger.find_exceeded(added, account.limits)
+        if added and (error := self._judge.check(_explain_creation(is_address=False, is_held=bool(exceeded)))):
+            self._suspect(error, account, version, exceeded[0])
+
+    def _suspect(self, error: NotAllowed, account: quotas.Account, version: Version, resource: str) -> None:
+        limit = account.limits[resource]
+        total = account.ledger.totals[resource]
+        amounts = f"{format_amount(total)} of {format_amount(limit)} {resource}"
+        what = f"{name_sender(version.write)} writes {version.what}, with which {account.since.what} counts {amounts}"
+        evidence = account.ledger.cite_users(resource, lambda claim: f"{claim.version.what} counts")
+        proven = account.ledger.make_proven_sum(self.history, resource, version.at)
+        excuse = TOLERATED[RECOUNTED] if total - limit <= quotas.sum_missed(account, resource) else None
+
+        def is_proven() -> bool:
+            return proven() > limit and self.history.has_outlasted(account.latest, version.at)
+
+        suspicion = Suspicion(version.place, version.life, what, evidence, is_proven, MAY_BE_REMOVED, lambda: excuse)
+        self._judge.suspect(error, suspicion)
+
+
+def _decide_creation(checker: StepChecker, write: Write, history: History) -> Decision | None:
+    """Decide about a creation in a namespace that is being deleted."""
+    latest = history.store.latest["namespaces"].get(("", namespace(write.value)))
+    since = at(latest.write.new, "metadata", "deletionTimestamp") if latest else None
+    if not since:
+        return None
+    history.store.require_object("namespaces", ("", namespace(write.value)))
+    is_observed = write.time - history.skew_s - parse_epoch_seconds(since) > LONGEST_LAG_S
+    return decide(checker, [Run.of(spec.admission, _NAMES, [*_TERMINATION[: 1 + is_observed], _ADMIT, _WRITE])])
+
+
+def _decide_finalization(checker: StepChecker, write: Write, history: History) -> Decision | None:
+    if not items(write.old, "spec", "finalizers") or items(write.old, "spec", "finalizers") == items(
+        write.new, "spec", "finalizers"
+    ):
+        return None
+    left = _list_contents(name(write.value), history)
+    since = at(write.old, "metadata", "deletionTimestamp")
+    steps: list[Proposal] = [*_TERMINATION[not since :], ("drain", {"n": "namespace"}), ("remove", {"n": "namespace"})]
+    decision = decide(checker, [Run.of(spec.admission, {**_NAMES, spec.stored: list_if(left, "other")}, steps)])
+    are_late = left and since and all((at(value, "metadata", "creationTimestamp") or "") > since for value in left)
+    return decision._replace(caveat=LATE_WRITE) if are_late else decision
+
+
+def _list_contents(its_namespace: str, history: History) -> list[Object]:
+    """Return the objects of a namespace, except those that a request may have deleted."""
+    store = history.store
+    assert isinstance(store, RecordedStore)
+    left = []
+    for kind in history.objects.list_kinds(IN, its_namespace):
+        for key in store.index[kind, IN, its_namespace]:
+            value = store.latest[kind][key].write.new
+            if value and not store.is_unknown(kind, make_object_key(value)):
+                store.require_object(kind, key)
+                left.append(value)
+    return left
+
+
+ORACLES = (
+    VersionOracle("admission", _Addresses, NEEDS),
+    VersionOracle("admission", _Quotas, NEEDS),
+    WriteOracle("admission", _decide_creation, NEEDS, changes=(CREATES,), choices=CHOICES, is_selective=True),
+    WriteOracle("admission", _decide_finalization, NEEDS, ("namespaces",), ("namespace-controller",), (UPDATES, REMOVES)),
+)

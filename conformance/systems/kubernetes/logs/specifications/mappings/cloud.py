@@ -1,0 +1,107 @@
+"""Maps the finalizers of Services, the deletions of nodes and the ranges of their pods in logs to models/cloud.py."""
+
+from __future__ import annotations
+
+from functools import lru_cache
+from ipaddress import IPv4Network, IPv6Network, ip_network
+
+from kubeproof.conformance.refinement.judge import StepChecker
+from kubeproof.conformance.systems.kubernetes.logs.specifications.mappings.cached import Cached, add_doubt, find_creation
+from kubeproof.conformance.systems.kubernetes.logs.specifications.mappings.runs import Run, decide, follow, list_if
+from kubeproof.conformance.systems.kubernetes.logs.specifications.oracle import WriteOracle
+from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, finalizers, has, is_deleted, items, uid
+from kubeproof.conformance.systems.kubernetes.objects.history import History
+from kubeproof.conformance.systems.kubernetes.objects.states import make_object_key
+from kubeproof.conformance.systems.kubernetes.objects.writes import Write
+from kubeproof.conformance.systems.kubernetes.oracles.deciding import Decision
+from kubeproof.conformance.systems.kubernetes.refinement.abstraction import Proposal, Tuples
+from kubeproof.conformance.systems.kubernetes.rules.cloud import CLOUD_NODES, FINALIZER
+from kubeproof.models import cloud as spec
+
+NEEDS = "a range that a controller gives to a node, or a finalizer for a load balancer, with their bodies"
+CHOICES = (
+    "the cloud may have lost the instance of a node that is not ready, and has deleted the load balancer of a released Service"
+)
+SHARED_ACCOUNT = "cloud-controller-manager"
+"""Without --use-service-account-credentials, all controllers of the manager usually have this one."""
+SERVICE_CONTROLLERS = "service-controller", SHARED_ACCOUNT
+NODE_CONTROLLERS = *CLOUD_NODES, SHARED_ACCOUNT
+_ARGUMENTS = {"c": "controller", "s": "service", "n": "node", "seen": "node", "i": "instance", "r": "range"}
+
+
+def _explain(state: Tuples, *actions: str) -> Run:
+    calls: list[Proposal] = [(action, _ARGUMENTS) for action in actions]
+    return Run.of(spec.cloud, {spec.instance: [("node", "instance")], **state}, calls)
+
+
+def _decide_service(checker: StepChecker, write: Write, _history: History) -> Decision | None:
+    had_finalizer = FINALIZER in finalizers(write.old)
+    has_finalizer = FINALIZER in finalizers(write.new)
+    state: Tuples = {spec.present: ["service"], spec.deleting: list_if(is_deleted(write.old), "service")}
+    if write.creates or write.deletes:
+        is_balanced = at(write.value, "spec", "type") == "LoadBalancer"
+        return follow(checker, _explain({}, "create_service" if write.creates else "delete_service")) if is_balanced else None
+    if write.actor not in SERVICE_CONTROLLERS or had_finalizer == has_finalizer:
+        return None
+    if has_finalizer:
+        return decide(checker, [_explain(state, "start", "add_finalizer")])
+    return follow(checker, _explain(state, "start", "delete_balancer", "remove_finalizer"))
+
+
+def _decide_node(checker: StepChecker, write: Write, history: History) -> Decision | None:
+    is_controller = write.actor in NODE_CONTROLLERS
+    if write.creates:
+        return follow(checker, _explain({}, "register"))
+    if write.deletes:
+        return (
+            _decide_deletion(checker, write, history) if is_controller else follow(checker, _explain({}, "delete_node_by_hand"))
+        )
+    had = _parse_ranges(write.old)
+    if not is_controller or not _parse_ranges(write.new) - had:
+        return None
+    holders = [node for node in history.before.all("nodes") if _overlaps(node, write.value)]
+    observed = list_if(any(_is_observed(node, write, history) for node in holders), ("controller", "other", "range"))
+    state: Tuples = {
+        spec.leads: ["controller"],
+        spec.registered: ["node", "other"],
+        spec.has_range: [*list_if(holders, ("other", "range")), *list_if(had, ("node", "former range"))],
+        spec.occupied: observed,
+    }
+    # Without the guard for what it has observed, a controller could have overlooked the range, too.
+    states = [state, {**state, spec.occupied: ()}]
+    return decide(checker, (_explain(each, "assign_range", "write_range") for each in states))
+
+
+def _decide_deletion(checker: StepChecker, write: Write, history: History) -> Decision:
+    """All that logs show of the end of an instance is that its node is not ready."""
+    nodes = Cached(history, "nodes", make_object_key(write.value))
+    if any(node and not has(node, "Ready") for node in nodes):
+        return decide(checker, [_explain({}, "terminate", "look_up", "delete_node")])
+    return add_doubt(decide(checker, [_explain({}, "look_up", "delete_node"), _explain({}, "delete_node")]), nodes)
+
+
+def _is_observed(other: Object, write: Write, history: History) -> bool:
+    """Whether the sender of a write has assigned another node's range, or that is older than the written node."""
+    cached = Cached(history, "nodes", make_object_key(other), find_creation(write, history))
+    writes = [version.write for version in cached.iter_versions()]
+    is_own = any(each.actor == write.actor and _parse_ranges(each.old) != _parse_ranges(each.new) for each in writes)
+    return is_own or (not cached.find_doubt() and all(map(_parse_ranges, cached)))
+
+
+def _overlaps(other: Object, node: Object) -> bool:
+    return uid(other) != uid(node) and any(one.overlaps(own) for one in _parse_ranges(other) for own in _parse_ranges(node))
+
+
+def _parse_ranges(node: Object | None) -> frozenset[IPv4Network | IPv6Network]:
+    return _parse_cidrs(*items(node, "spec", "podCIDRs"))
+
+
+@lru_cache(1 << 14)
+def _parse_cidrs(*cidrs: str) -> frozenset[IPv4Network | IPv6Network]:
+    return frozenset(ip_network(cidr, strict=False) for cidr in cidrs)
+
+
+ORACLES = (
+    WriteOracle("cloud", _decide_service, NEEDS, ("services",), is_selective=True),
+    WriteOracle("cloud", _decide_node, NEEDS, ("nodes",), choices=CHOICES, is_selective=True),
+)

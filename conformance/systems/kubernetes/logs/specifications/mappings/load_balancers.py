@@ -1,0 +1,61 @@
+"""Maps the Service controller's writes to models/load_balancers.py.
+
+It adds its finalizer before it ensures a load balancer, writes the addresses afterwards, and removes the finalizer when it has
+deleted the load balancer.
+"""
+
+from __future__ import annotations
+
+from functools import cache
+
+from kubeproof.conformance.refinement.judge import StepChecker
+from kubeproof.conformance.systems.kubernetes.logs.specifications.mappings.cached import ANY_LAG, Cached, add_doubt
+from kubeproof.conformance.systems.kubernetes.logs.specifications.mappings.cloud import SERVICE_CONTROLLERS
+from kubeproof.conformance.systems.kubernetes.logs.specifications.mappings.runs import Run, decide
+from kubeproof.conformance.systems.kubernetes.logs.specifications.oracle import WriteOracle
+from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, finalizers, is_deleted, items
+from kubeproof.conformance.systems.kubernetes.objects.history import History
+from kubeproof.conformance.systems.kubernetes.objects.states import make_object_key
+from kubeproof.conformance.systems.kubernetes.objects.writes import REMOVES, UPDATES, Write
+from kubeproof.conformance.systems.kubernetes.oracles.deciding import Decision
+from kubeproof.conformance.systems.kubernetes.refinement.abstraction import Proposal
+from kubeproof.conformance.systems.kubernetes.rules.cloud import FINALIZER
+from kubeproof.models import load_balancers as spec
+
+NEEDS = "writes of Services by the cloud's Service controller, with their bodies"
+CHOICES = f"the cloud has done what the controller's writes say, with the right backends; {ANY_LAG}"
+INGRESS = "status", "loadBalancer", "ingress"
+
+
+@cache
+def _explain(*actions: str, is_wanted: bool) -> Run:
+    observed = ("change_service", "observe_service") if is_wanted else ()
+    calls: list[Proposal] = [(action, {"s": "service", "nodes": "nodes"}) for action in (*observed, *actions)]
+    return Run.of(spec.load_balancers, {spec.eligible: [("nodes",)]}, calls)
+
+
+def _decide(checker: StepChecker, write: Write, history: History) -> Decision | None:
+    had_finalizer = FINALIZER in finalizers(write.old)
+    has_finalizer = FINALIZER in finalizers(write.new)
+    actions: tuple[str, ...]
+    if had_finalizer != has_finalizer:
+        actions = ("start_ensure",) if has_finalizer else ("delete_balancer",)
+    elif items(write.new, *INGRESS) not in ([], items(write.old, *INGRESS)):
+        actions = "start_ensure", "complete_ensure"
+    else:
+        return None
+    services = Cached(history, "services", make_object_key(write.value))
+    # The controller removes only a finalizer that it has read.
+    read = [service for service in services if service and (FINALIZER in finalizers(service) or "start_ensure" in actions)]
+    runs = (_explain(*actions, is_wanted=_wants_balancer(service)) for service in read or [write.value])
+    return add_doubt(decide(checker, runs), services)
+
+
+def _wants_balancer(service: Object) -> bool:
+    is_ours = at(service, "spec", "type") == "LoadBalancer" and at(service, "spec", "loadBalancerClass") is None
+    return is_ours and not is_deleted(service)
+
+
+ORACLES = (
+    WriteOracle("load_balancers", _decide, NEEDS, ("services",), SERVICE_CONTROLLERS, (UPDATES, REMOVES), choices=CHOICES),
+)

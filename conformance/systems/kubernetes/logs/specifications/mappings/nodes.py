@@ -1,0 +1,133 @@
+"""Maps the Leases of nodes, and the writes that declare a node unreachable, to models/nodes.py."""
+
+from __future__ import annotations
+
+from collections import defaultdict, deque
+from collections.abc import Iterator
+from fractions import Fraction
+from functools import partial
+from math import ceil
+from typing import Any
+
+from kubeproof.conformance.run.findings import Excuse
+from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import CLOCKS_DIFFER_S
+from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Request
+from kubeproof.conformance.systems.kubernetes.logs.facts.objects import IN_NODE_LEASES, Lease, Node
+from kubeproof.conformance.systems.kubernetes.logs.history.history import Life, Version
+from kubeproof.conformance.systems.kubernetes.logs.history.tallies import LONGEST_LAG_S
+from kubeproof.conformance.systems.kubernetes.logs.rules.evictions import UNREACHABLE
+from kubeproof.conformance.systems.kubernetes.logs.rules.hazards import TOLERATED, UNFENCED
+from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Rule, Shared
+from kubeproof.conformance.systems.kubernetes.logs.specifications.mappings.judge import Judge, Suspicion
+from kubeproof.conformance.systems.kubernetes.logs.specifications.mappings.runs import Run
+from kubeproof.conformance.systems.kubernetes.logs.specifications.oracle import VersionOracle
+from kubeproof.conformance.systems.kubernetes.logs.specifications.score import Score
+from kubeproof.conformance.systems.kubernetes.refinement.abstraction import Proposal, Tuples
+from kubeproof.conformance.systems.kubernetes.rules.nodes import NODE_CONTROLLER
+from kubeproof.models import nodes as spec
+
+SHORT_GRACE_S = 25
+"""This is half the default of --node-monitor-grace-period, which no log has. A kubelet renews twice within it."""
+CHOICES = (
+    f"the grace period may be as short as {SHORT_GRACE_S} s, or a Lease's duration if that is less, and the controller may have "
+    "missed a node's last renewal"
+)
+NEEDS = "a node that is declared unreachable, after two renewals of its Lease with their bodies"
+
+
+def _explain(grace_s: int, first_age_s: int, last_age_s: int) -> Iterator[Run]:
+    """Yield the runs in which the controller has observed the first of the last two renewals, and neither."""
+    lengths = [Fraction(seconds) for seconds in (grace_s, first_age_s - last_age_s, last_age_s)]
+    state: Tuples = {
+        spec.grace.symbol: [(Fraction(grace_s),)],
+        spec.delay.symbol: [(Fraction(last_age_s),)],
+        spec.node: [("first", "node"), ("last", "node")],
+        spec.length: [*enumerate(lengths)],
+    }
+    first: list[Proposal] = [("start", {}), ("time_passes", {"p": 0}), ("renew", {"r": "first"})]
+    rest: list[Proposal] = [("time_passes", {"p": 1}), ("renew", {"r": "last"}), ("time_passes", {"p": 2})]
+    yield Run.of(spec.nodes, state, [*first, ("observe", {"r": "first"}), *rest, ("evict", {"n": "node"})])
+    yield Run.of(spec.nodes, state, [*first, *rest, ("evict", {"n": "node"})])
+
+
+def _is_unreachable(version: Version | None) -> bool:
+    """Whether a node has the condition or the taint for that."""
+    node = version.object if version else None
+    if not isinstance(node, Node):
+        return False
+    is_unknown = any((each.type, each.status) == ("Ready", "Unknown") for each in node.status.conditions or ())
+    return is_unknown or any((each.key, each.effect) == (UNREACHABLE, "NoExecute") for each in node.spec.taints or ())
+
+
+class _Heartbeats(Rule):
+    """A renewal that the logs lack can only make a node seem more silent."""
+
+    resources = ("leases", "nodes")
+
+    def __init__(self, score: Score, shared: Shared) -> None:
+        super().__init__(shared)
+        self._judge = Judge(score, self.history)
+        self._renewals: defaultdict[str, deque[tuple[Request, int]]] = defaultdict(partial(deque, maxlen=2))
+        """By node, the last two renewals, each with its duration."""
+        self._unreachable: dict[Life, float] = {}
+        """When each node was last seen as unreachable. Its taint may follow from a cache that still has that."""
+
+    def changed(self, version: Version, known: Version | None) -> None:
+        life = version.life
+        write = version.write
+        if type(version.object) is Lease:
+            if write is not None and life.name.startswith(IN_NODE_LEASES) and _is_later(version.object, known):
+                self._renewals[life.name].append((write, version.object.spec.lease_duration_seconds or 0))
+            return
+        if _is_unreachable(known):
+            self._unreachable[life] = self.clocks.now
+        elif known and write and write.sender == NODE_CONTROLLER and _is_unreachable(version):
+            is_cached = write.began - self._unreachable.get(life, 0) < LONGEST_LAG_S
+            if write.subresource == "status" or (version.is_direct and not is_cached):
+                self._check(version, write)
+
+    def retired(self, life: Life) -> None:
+        self._unreachable.pop(life, None)
+        if life.resource == "leases":
+            self._renewals.pop(life.name, None)
+
+    def end(self) -> None:
+        self._judge.conclude()
+
+    def _check(self, version: Version, write: Request) -> None:
+        renewals = self._renewals.get(IN_NODE_LEASES + version.life.name[1:], ())
+        if len(renewals) < 2:
+            return
+        (first, duration_s), (last, _) = renewals
+        grace_s = min(duration_s, SHORT_GRACE_S)
+        if grace_s <= 0:
+            return
+        first_age_s = max(ceil(write.ended - first.began + self.clocks.compute_margin(first.clock, write.clock)), 1)
+        last_age_s = min(max(ceil(write.ended - last.began), 0), first_age_s - 1)
+        if error := self._judge.check(_explain(grace_s, first_age_s, last_age_s)):
+            what = f"{write.sender} declares {version.what} unreachable {write.ended - last.began:.0f} s after a renewal"
+            evidence = [(first.place, "it renews its Lease"), (last.place, "it renews its Lease again")]
+
+            def is_proven() -> bool:
+                return write.ended - first.began + self.clocks.compute_margin(first.clock, write.clock) < grace_s
+
+            excuse = partial(self._find_former_leader, write)
+            self._judge.suspect(error, Suspicion(write.place, version.life, what, evidence, is_proven, find_excuse=excuse))
+
+    def _find_former_leader(self, write: Request) -> Excuse[Any] | None:
+        """Excuse the write of a leader that was paused until it had lost its Lease, and has taken that time for silence."""
+        process = self.processes.actors[write.actor].process
+        for leader in self.unfenced.values():
+            is_then = min(leader.writes).time - CLOCKS_DIFFER_S <= write.ended <= leader.latest + CLOCKS_DIFFER_S
+            if leader.process == process and is_then:
+                return TOLERATED[UNFENCED]
+        return None
+
+
+def _is_later(lease: Lease, known: Version | None) -> bool:
+    """Whether a version of a Lease is a renewal. The controller ignores one whose time has not advanced."""
+    earlier = known.object.spec.renew_time if known and isinstance(known.object, Lease) else None
+    return (lease.spec.renew_time or "") > (earlier or "")
+
+
+ORACLES = (VersionOracle("nodes", _Heartbeats, NEEDS, CHOICES),)

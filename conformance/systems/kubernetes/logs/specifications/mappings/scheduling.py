@@ -1,0 +1,137 @@
+"""Maps the bindings in logs to models/scheduling.py.
+
+The specification has no arithmetic. So a node has two units of its scarcest resource: what the other pods take, and the rest. A
+pod that needs more than the rest has a share with both.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from functools import cache, partial, reduce
+
+from kubeproof.conformance.refinement.judge import StepChecker
+from kubeproof.conformance.systems.kubernetes.logs.specifications.mappings.cached import Cached, add_doubt, find_creation
+from kubeproof.conformance.systems.kubernetes.logs.specifications.mappings.changes import Change, PodChanges
+from kubeproof.conformance.systems.kubernetes.logs.specifications.mappings.runs import Run, decide, follow, list_if
+from kubeproof.conformance.systems.kubernetes.logs.specifications.oracle import VersionOracle, WriteOracle
+from kubeproof.conformance.systems.kubernetes.objects.amounts import Amounts, add_amounts, parse_amounts
+from kubeproof.conformance.systems.kubernetes.objects.fields import HOSTNAME, Object, at, has_ended, labels, node_of, uid
+from kubeproof.conformance.systems.kubernetes.objects.history import History
+from kubeproof.conformance.systems.kubernetes.objects.states import make_object_key
+from kubeproof.conformance.systems.kubernetes.objects.writes import BINDS, CREATES, DELETES, REMOVES, SCHEDULER, Write
+from kubeproof.conformance.systems.kubernetes.oracles.deciding import Decision
+from kubeproof.conformance.systems.kubernetes.refinement.abstraction import Proposal, Tuples
+from kubeproof.conformance.systems.kubernetes.rules.placement import find_anti_affinity_keys, sum_pod_requests
+from kubeproof.models import scheduling as spec
+
+NEEDS = "bindings by kube-scheduler, with the bodies of their nodes and of all pods there"
+CHOICES = (
+    "the scheduler may have any earlier version of a node, and counts only the pods that it has bound, or that were there when "
+    "the new pod was created"
+)
+
+
+@cache
+def _explain(*, exists: bool, fits: bool = True, is_repelled: bool = False) -> Run:
+    state: Tuples = {
+        spec.node: [("share", "node"), ("others' share", "node")],
+        spec.share: [("division", "pod", "share"), ("division", "others", "others' share")],
+        spec.has: [("others' share", "taken"), ("share", "rest"), *list_if(not fits, ("share", "taken"))],
+        spec.repels: list_if(is_repelled, ("pod", "others"), ("others", "pod")),
+        spec.bound: [("others", "node")],
+        spec.available: list_if(exists, "node"),
+    }
+    placement = {"p": "pod", "n": "node"}
+    calls: list[Proposal] = [
+        ("start", {"s": "scheduler"}),
+        *([("observe_node", {"s": "scheduler", "n": "node"})] if exists else []),
+        ("assume", {"s": "scheduler", "d": "division", **placement}),
+        ("send_binding", {"s": "scheduler", **placement}),
+        ("bind", placement),
+    ]
+    return Run.of(spec.scheduling, state, calls)
+
+
+def _decide_binding(checker: StepChecker, write: Write, history: History) -> Decision:
+    nodes = Cached(history, "nodes", ("", node_of(write.new)))
+    return add_doubt(decide(checker, _iter_runs(write, history, nodes)), nodes)
+
+
+def _iter_runs(write: Write, history: History, nodes: Cached) -> Iterator[Run]:
+    """Yield the run in the stored state, and then those for the least that the scheduler can have counted."""
+    if not any(nodes):
+        yield _explain(exists=False)
+        return
+    pods = history.before.list_on_node("pods", node_of(write.new))
+    others = [pod for pod in pods if not has_ended(pod) and uid(pod) != uid(write.value)]
+    yield _place([write.value], [[pod] for pod in others], next(filter(None, nodes)), history)
+    since = find_creation(write, history)
+    counted = [versions for pod in others if (versions := _list_counted(pod, write.value, history, since))]
+    own = [pod for pod in Cached(history, "pods", make_object_key(write.value)) if pod and uid(pod) == uid(write.value)]
+    for node in filter(None, nodes):
+        yield _place([write.value, *own], counted, node, history)
+
+
+def _list_counted(other: Object, pod: Object, history: History, since: int) -> list[Object]:
+    """Return the versions in which the scheduler of a pod may have counted another one. There are none if it need not have."""
+    cached = Cached(history, "pods", make_object_key(other), since)
+    versions = [version for version in cached if version and uid(version) == uid(other)]
+    writes = [version.write for version in cached.iter_versions() if uid(version.write.value) == uid(other)]
+    is_own = at(other, "spec", "schedulerName") == at(pod, "spec", "schedulerName") and any(
+        (write.change, write.actor, write.is_acknowledged) == (BINDS, SCHEDULER, True) for write in writes
+    )
+    was_there = not cached.find_doubt() and all(version and uid(version) == uid(other) and node_of(version) for version in cached)
+    return versions if is_own or was_there else []
+
+
+def _place(own: Sequence[Object], others: Sequence[Sequence[Object]], node: Object, history: History) -> Run:
+    """Return the run of a binding, with the most favourable of the versions of each pod."""
+    requests = _take_least(own)
+    total = reduce(add_amounts, map(_take_least, others), requests)
+    # A resource that a node does not list may be that of an extender, or of a device.
+    limits = parse_amounts(at(node, "status", "allocatable"))
+    fits = all(total[resource] <= limit for resource, limit in limits.items() if requests.get(resource))
+    is_repelled = HOSTNAME in labels(node) and any(
+        all(_repels(pod, other, history) for pod in own for other in versions) for versions in others
+    )
+    return _explain(exists=True, fits=fits, is_repelled=is_repelled)
+
+
+def _take_least(versions: Sequence[Object]) -> Amounts:
+    first, *rest = map(sum_pod_requests, versions)
+    return (
+        {resource: min(amount, *(each.get(resource, 0) for each in rest)) for resource, amount in first.items()}
+        if rest
+        else first
+    )
+
+
+def _repels(pod: Object, other: Object, history: History) -> bool:
+    if "affinity" not in pod["spec"] and "affinity" not in other["spec"]:
+        return False
+    return HOSTNAME in find_anti_affinity_keys(pod, other, history.objects) | find_anti_affinity_keys(other, pod, history.objects)
+
+
+def _follow_others(checker: StepChecker, write: Write, _history: History) -> Decision | None:
+    if write.kind == "nodes" and (write.creates or write.new is None):
+        return follow(checker, Run.of(spec.scheduling, {}, [("add_node" if write.creates else "delete_node", {"n": "node"})]))
+    return None if write.new else follow(checker, Run.of(spec.scheduling, {}, [("delete", {"p": "pod"})]))
+
+
+def _explain_change(change: Change) -> list[Run]:
+    """Map what the API server checks of a binding, whoever has sent it."""
+    if change.old is None or not change.binds:
+        return []
+    state: Tuples = {
+        spec.in_flight: [("pod", "node")],
+        spec.bound: list_if(change.old.node, ("pod", "other node")),
+        spec.deleted: list_if(change.was_removed, "pod"),
+    }
+    return [Run.of(spec.scheduling, state, [("bind", {"p": "pod", "n": "node"})])]
+
+
+ORACLES = (
+    VersionOracle("scheduling", partial(PodChanges, _explain_change), NEEDS),
+    WriteOracle("scheduling", _decide_binding, NEEDS, ("pods",), (SCHEDULER,), (BINDS,), choices=CHOICES),
+    WriteOracle("scheduling", _follow_others, NEEDS, ("pods", "nodes"), changes=(CREATES, DELETES, REMOVES), is_selective=True),
+)

@@ -1,0 +1,21 @@
+# No recording of a cloud-controller-manager ships, so the finalizers of Services and its deletions of nodes are open.
+recordings:
+  - files: &log audit/ranges.log.gz
+    actions: [create_service, delete_service, register, delete_node_by_hand, assign_range, write_range]
+guards:
+  assign_range.range_is_free:
+    says: Two nodes get the same range.
+    file: *log
+    changes: [{lines: [12, 13], replace: {10.244.1.0: 10.244.0.0}}]
+  write_range.has_no_range:
+    says: A node that has a range gets another.
+    file: *log
+    changes: [{line: 13, replace: {10.244.1.0: 10.244.7.0}}]
+unseen:
+  - names: [request_balancer, create_balancer, lose_request, "delete_balancer.*", remove_finalizer.balancer_is_deleted,
+            register.instance_exists]
+    because: No log of Kubernetes shows the calls to the cloud, or its state.
+  - names: [stop, start.no_late_request, remove_finalizer.leads, assign_range.leads]
+    because: No log shows when a controller stops. The specification election has its Lease.
+  - names: [observe_deletion, write_range.requested, delete_node.uid_precondition]
+    because: No log shows what the controller has cached, or its requests that have reached no server.

@@ -1,0 +1,40 @@
+recordings:
+  - files: &log audit/placement.log.gz
+    actions: [start, observe_node, assume, send_binding, bind, delete, add_node]
+  - files: &slices audit/slices.log.gz
+    actions: [bind]
+guards:
+  assume.sees_node:
+    says: A pod is bound to a node that has never existed.
+    file: *slices
+    changes: [{lines: [12, 19], where: {objectRef.name: a}, replace: {node-1: node-9}}]
+  assume.fits:
+    says: Two pods are bound to a node that has room for one.
+    file: *slices
+    changes: [{where: {responseObject.kind: Node}, set: {responseObject.status.allocatable.pods: "1"}}]
+  assume.not_repelled:
+    says: A pod is bound beside one that it avoids.
+    file: *log
+    changes: [{line: 13, replace: {rival-of-b: first}}, {lines: [15, 17], drop: true}, {line: 18, end: true}]
+  bind.not_bound:
+    says: A pod is bound twice.
+    file: *slices
+    changes: [{line: 12, copy_after: 14, replace: {"T12:21:36": "T12:21:38"}, end: true}]
+  bind.exists:
+    says: A pod is bound after its removal.
+    file: *slices
+    changes:
+      - line: 16
+        copy_after: 27
+        replace: {"T12:21:39": "T12:22:09", '"b"': '"c"', /b/: /c/}
+        unset: [requestObject.metadata.uid, objectRef.uid]
+unseen:
+  - names: [stop, assume.active, send_binding.active]
+    because: No log shows when a scheduler stops. The specification election has its Lease.
+  - names: [observe_node_deletion, park, enqueue, forget, observe_deletion, observe_unbound, assume.not_assumed,
+     send_binding.assumed]
+    because: No log shows the cache or the queue of a scheduler.
+  - names: [reject_pod.fits_nowhere]
+    because: The scheduler has further filters, and may have assumed pods that no log shows on any node.
+  - names: [lose_binding, bind.requested, reject_binding.requested]
+    because: A log has only the requests that have reached a server.
