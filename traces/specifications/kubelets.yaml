@@ -18,8 +18,8 @@ guards:
     changes:
       - line: 16
         copy_after: 27
-        replace: {"T12:21:39": "T12:22:09", '"b"': '"c"', /b/: /c/}
-        unset: [requestObject.metadata.uid, objectRef.uid]
+        replace: {"T12:21:39": "T12:22:09", '"b"': '"c"', /b/: /c/,
+                  d4879851-6b07-45db-8eeb-b035ea8fdb4c: 75bdc5b9-bb0e-4c98-abeb-8064740fe7e7}
   bind.not_bound:
     says: A pod is bound twice.
     file: *log

@@ -26,8 +26,8 @@ guards:
     changes:
       - line: 16
         copy_after: 27
-        replace: {"T12:21:39": "T12:22:09", '"b"': '"c"', /b/: /c/}
-        unset: [requestObject.metadata.uid, objectRef.uid]
+        replace: {"T12:21:39": "T12:22:09", '"b"': '"c"', /b/: /c/,
+                  d4879851-6b07-45db-8eeb-b035ea8fdb4c: 75bdc5b9-bb0e-4c98-abeb-8064740fe7e7}
 unseen:
   - names: [stop, assume.active, send_binding.active]
     because: No log shows when a scheduler stops. The specification election has its Lease.

@@ -16,6 +16,7 @@ from kubeproof.models import accounts as spec
 
 NEEDS = "a new default ServiceAccount, or writes of the token controller with the bodies of Secrets"
 CHOICES = "the token controller may have looked up an account at any time since the creation of its Secret"
+EDITED = "a Secret has named another account before, which the hypothesis unedited_secrets excludes"
 ACCOUNTS = "serviceaccounts"
 TOKEN_CONTROLLER = "tokens-controller"
 _DEFAULT: Tuples = {spec.DEFAULT.symbol: [("default",)]}
@@ -60,6 +61,9 @@ def _decide_token(checker: StepChecker, write: Write, history: History) -> Decis
         spec.token: list_if(at(write.old, "data", "token"), ("secret", "predecessor")),
     }
     decision = decide(checker, [Run.of(spec.accounts, state, [("fill", {"s": "secret", "a": "account"})])])
+    secrets = Cached(history, write.kind, make_object_key(write.value))
+    if decision.rejection and len({_get_annotation(each, "name") for each in secrets if each}) > 1:
+        return decision._replace(caveat=EDITED)
     return add_doubt(decision, accounts)
 
 

@@ -6,6 +6,7 @@ from collections.abc import Iterator
 
 from kubeproof.conformance.systems.kubernetes.logs.facts.objects import describe_named_object
 from kubeproof.conformance.systems.kubernetes.logs.history.gaps import RecordedStore
+from kubeproof.conformance.systems.kubernetes.logs.history.tallies import LAG_S
 from kubeproof.conformance.systems.kubernetes.logs.specifications.caches import SET_LAG
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, uid
 from kubeproof.conformance.systems.kubernetes.objects.history import History
@@ -27,6 +28,7 @@ class Cached:
         if latest is None:
             store.require_absence(kind, key)
         self._store = store
+        self._now = history.now
         self._kind = kind
         self._key = key
         self._since = max(history.observed, since)
@@ -48,6 +50,10 @@ class Cached:
             yield None
         elif first.number > self._since and (first.write.old or self._store.is_creation(first)):
             yield first.write.old
+
+    def is_settled(self) -> bool:
+        """Whether the logs have all versions, and the latest is so old that each handler of an informer has got it."""
+        return not self.find_doubt() and self.latest is not None and self.latest.write.time < self._now - LAG_S
 
     def find_doubt(self) -> str:
         """Say that the logs lack a version which the cache may have had, or return ""."""

@@ -157,6 +157,8 @@ class Changes(Rule):
             other = self._bindings.setdefault(first.life, outcome)
             is_second = (other.request.began, other.ended) != (request.began, outcome.ended)  # A line may be in a log twice.
             is_bound = is_second or (precedes and bool(get_logged_node(first)))
+            # Without a UID, the binding may be for a successor that the logs lack.
+            precedes = precedes and bool(outcome.uid)
             is_terminating = precedes and bool(first.object and first.object.metadata.deletion_timestamp)
             old = Content(node=OTHER if is_bound else "", is_terminating=is_terminating)
             change = Change(BIND, old, Content(node=SAME), was_removed=precedes and first.change == facts.DELETED)

@@ -56,8 +56,8 @@ def _decide_node(checker: StepChecker, write: Write, history: History) -> Decisi
         return (
             _decide_deletion(checker, write, history) if is_controller else follow(checker, _explain({}, "delete_node_by_hand"))
         )
-    had = _parse_ranges(write.old)
-    if not is_controller or not _parse_ranges(write.new) - had:
+    had = items(write.old, "spec", "podCIDRs")
+    if not is_controller or items(write.new, "spec", "podCIDRs") in ([], had):
         return None
     holders = [node for node in history.before.all("nodes") if _overlaps(node, write.value)]
     observed = list_if(any(_is_observed(node, write, history) for node in holders), ("controller", "other", "range"))
@@ -85,7 +85,7 @@ def _is_observed(other: Object, write: Write, history: History) -> bool:
     cached = Cached(history, "nodes", make_object_key(other), find_creation(write, history))
     writes = [version.write for version in cached.iter_versions()]
     is_own = any(each.actor == write.actor and _parse_ranges(each.old) != _parse_ranges(each.new) for each in writes)
-    return is_own or (not cached.find_doubt() and all(map(_parse_ranges, cached)))
+    return is_own or (cached.is_settled() and all(map(_parse_ranges, cached)))
 
 
 def _overlaps(other: Object, node: Object) -> bool:

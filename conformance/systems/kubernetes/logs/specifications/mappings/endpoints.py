@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from contextlib import suppress
 from functools import cache
+from ipaddress import IPv6Address
 from itertools import dropwhile
 from typing import NamedTuple
 
@@ -151,7 +153,9 @@ def _read(endpoint: _Endpoint, service: Object | None, pod: Object | None) -> _R
     families = items(service, "spec", "ipFamilies")
     has_family = not families or ("IPv6" if ":" in endpoint.address else "IPv4") in families
     addresses = [at(pod, "status", "podIP"), *(at(entry, "ip") for entry in items(pod, "status", "podIPs"))]
-    is_own = pod is not None and uid(pod) == endpoint.uid and endpoint.address in addresses
+    is_own = (
+        pod is not None and uid(pod) == endpoint.uid and endpoint.address in (_normalize(str(address)) for address in addresses)
+    )
     return _Reading(
         is_managed=bool(selector) and at(service, "spec", "type") != "ExternalName",
         publishes_all=bool(at(service, "spec", "publishNotReadyAddresses")),
@@ -176,12 +180,19 @@ def _is_listed_elsewhere(endpoint: _Endpoint, write: Write, history: History) ->
 def _read_endpoints(value: Object | None) -> dict[_Endpoint, bool]:
     """Return whether each endpoint of a slice is ready. An absent condition means that it is."""
     return {
-        _Endpoint(str(at(each, "targetRef", "name")), str(at(each, "targetRef", "uid")), str(address)): (
+        _Endpoint(str(at(each, "targetRef", "name")), str(at(each, "targetRef", "uid")), _normalize(str(address))): (
             at(each, "conditions", "ready") is not False
         )
         for each in items(value, "endpoints")
         for address in items(each, "addresses")
     }
+
+
+def _normalize(address: str) -> str:
+    """Since 1.33, the controller writes an IPv6 address in its canonical form, whichever the pod has."""
+    with suppress(ValueError):
+        return str(IPv6Address(address)) if ":" in address else address
+    return address
 
 
 ORACLES = (WriteOracle("endpoints", _decide, NEEDS, ("endpointslices",), ("endpointslice-controller",), choices=ANY_LAG),)

@@ -19,6 +19,7 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import HOSTNAME, Ob
 from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.objects.states import make_object_key
 from kubeproof.conformance.systems.kubernetes.objects.writes import BINDS, CREATES, DELETES, REMOVES, SCHEDULER, Write
+from kubeproof.conformance.systems.kubernetes.oracles.cluster import is_for_default_scheduler
 from kubeproof.conformance.systems.kubernetes.oracles.deciding import Decision
 from kubeproof.conformance.systems.kubernetes.refinement.abstraction import Proposal, Tuples
 from kubeproof.conformance.systems.kubernetes.rules.placement import find_anti_affinity_keys, sum_pod_requests
@@ -29,6 +30,7 @@ CHOICES = (
     "the scheduler may have any earlier version of a node, and counts only the pods that it has bound, or that were there when "
     "the new pod was created"
 )
+OTHER_PROFILE = "another profile of the scheduler may have other filters, which the hypothesis default_filters excludes"
 
 
 @cache
@@ -54,7 +56,10 @@ def _explain(*, exists: bool, fits: bool = True, is_repelled: bool = False) -> R
 
 def _decide_binding(checker: StepChecker, write: Write, history: History) -> Decision:
     nodes = Cached(history, "nodes", ("", node_of(write.new)))
-    return add_doubt(decide(checker, _iter_runs(write, history, nodes)), nodes)
+    decision = decide(checker, _iter_runs(write, history, nodes))
+    if decision.rejection and not is_for_default_scheduler(write.value):
+        return decision._replace(caveat=OTHER_PROFILE)
+    return add_doubt(decision, nodes)
 
 
 def _iter_runs(write: Write, history: History, nodes: Cached) -> Iterator[Run]:
@@ -80,8 +85,8 @@ def _list_counted(other: Object, pod: Object, history: History, since: int) -> l
     is_own = at(other, "spec", "schedulerName") == at(pod, "spec", "schedulerName") and any(
         (write.change, write.actor, write.is_acknowledged) == (BINDS, SCHEDULER, True) for write in writes
     )
-    was_there = not cached.find_doubt() and all(version and uid(version) == uid(other) and node_of(version) for version in cached)
-    return versions if is_own or was_there else []
+    was_there = cached.is_settled() and all(version and uid(version) == uid(other) and node_of(version) for version in cached)
+    return versions if (is_own or was_there) and not any(map(has_ended, versions)) else []
 
 
 def _place(own: Sequence[Object], others: Sequence[Sequence[Object]], node: Object, history: History) -> Run:

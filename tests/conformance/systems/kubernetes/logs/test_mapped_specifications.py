@@ -1,0 +1,191 @@
+"""`check LOG --spec NAME` for the specifications of logs/specifications/mappings/.
+
+The edits in traces/specifications/ show that each guard rejects. These tests are about what must not be rejected, and about the
+logs of others.
+"""
+
+import gzip
+import json
+
+import msgspec
+import pytest
+
+from kubeproof.conformance.check.coverage.claims import FOLDER
+from kubeproof.conformance.check.coverage.edits import Change, apply_changes
+from kubeproof.conformance.check.specification import check_against
+from kubeproof.conformance.run.details.check import CheckDetails
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.systems.kubernetes.logs.specifications.registry import NOT_SHOWN, OF_VERSIONS, OF_WRITES
+from kubeproof.models import catalogue
+from tests.recorded import TESTDATA, needs_recordings
+
+OF_ETCD = {"raft", "membership", "reads", "lease_reads", "mvcc", "watch", "lease", "backup"}
+FINALIZER = "service.kubernetes.io/load-balancer-cleanup"
+
+
+def read(recording):
+    return gzip.decompress((FOLDER / "audit" / f"{recording}.log.gz").read_bytes()).decode()
+
+
+@pytest.fixture
+def check(tmp_path):
+    def check_edited(specification, recording, *changes, cache_lag_s=None):
+        path = tmp_path / "audit.log"
+        path.write_text(apply_changes(read(recording), msgspec.convert(changes, list[Change])))
+        return check_against(specification, [str(path)], None, Limits(), cache_lag_s=cache_lag_s)
+
+    return check_edited
+
+
+def count(result, specification):
+    return result.get_details(CheckDetails).specifications[specification]
+
+
+def send_as(account, **fields):
+    return {"user.username": f"system:serviceaccount:kube-system:{account}", "userAgent": "cloud-controller-manager", **fields}
+
+
+def test_each_specification_of_kubernetes_has_an_oracle_or_a_reason():
+    decided = {oracle.name for oracle in (*OF_WRITES, *OF_VERSIONS)}
+    assert {*catalogue.NAMES} - OF_ETCD - {"election"} - decided == {*NOT_SHOWN}
+
+
+def test_a_specification_that_no_log_shows_says_why(check):
+    result = check("control_plane", "objects")
+    assert result.verdict is Verdict.INVALID
+    assert "no log can show control_plane: it has fencing tokens" in result.message
+
+
+def test_the_choices_are_named(check):
+    assert "chosen in the writers' favour: the grace period may be as short as 25 s" in check("nodes", "lost-node").message
+
+
+def test_steps_without_a_visible_guard_earn_no_verdict(check):
+    result = check("taint_eviction", "lost-node", {"line": 33, "end": True})
+    assert result.verdict is Verdict.UNKNOWN
+    assert "the logs lack a pod that is evicted for a taint" in result.message
+
+
+def test_a_node_may_fall_silent_for_half_the_default_grace_period(check):
+    result = check("nodes", "lost-node", {"line": 25, "replace": {"node-2": "node-1"}}, {"line": 29, "end": True})
+    assert (result.verdict, count(result, "nodes").accepted) == (Verdict.HOLDS, 1)
+
+
+def test_a_forced_deletion_is_outside_the_claim(check):
+    result = check(
+        "kubelets", "slices", {"line": 23, "drop": True}, {"line": 25, "set": {"user.username": "admin", "userAgent": ""}}
+    )
+    assert (result.verdict, count(result, "kubelets").outside) == (Verdict.HOLDS, 1)
+    assert "no_forced_deletion" in result.message
+
+
+def test_a_deletion_may_overlook_a_new_finalizer(check):
+    finalized = {"line": 8, "set": {"responseObject.metadata.finalizers": ["example.com/keep"]}}
+    changes = {"lines": [9, 13], "drop": True}, finalized
+    assert check("api", "objects", *changes).get_details(CheckDetails).actions["remove_overtaken"] == 1
+    assert check("end_to_end", "objects", *changes).get_details(CheckDetails).actions["send_overtaken_removal"] == 1
+
+
+@pytest.mark.parametrize(("policy", "verdict"), [("Background", Verdict.HOLDS), ("Orphan", Verdict.VIOLATED)])
+def test_only_a_deletion_in_the_background_drops_the_finalizer_orphan(check, policy, verdict):
+    finalized = {"line": 15, "set": {"responseObject.metadata.finalizers": ["orphan"]}}
+    deleted = {"line": 16, "set": {"requestObject": {"propagationPolicy": policy}}}
+    assert check("end_to_end", "objects", finalized, deleted).verdict is verdict
+
+
+def test_a_finalizer_may_be_removed_while_a_deletion_is_in_flight(check):
+    finalized = {"line": 15, "set": {"responseObject.metadata.finalizers": ["example.com/keep"]}}
+    fields = {"verb": "patch", "responseStatus.code": 200, "responseObject.metadata.resourceVersion": "296"}
+    times = {"requestReceivedTimestamp": "2026-12-30T12:19:35.100000Z", "stageTimestamp": "2026-12-30T12:19:35.110000Z"}
+    released = {"line": 15, "copy_after": 15, "set": fields | times}
+    slow = {"line": 16, "set": {"requestReceivedTimestamp": "2026-12-30T12:19:34.000000Z"}}
+    assert check("api", "objects", released, finalized, slow).verdict is Verdict.HOLDS
+
+
+def test_an_endpoint_may_come_from_an_old_cache(check):
+    """Pod a is published again long after it has lost its label."""
+    endpoints = json.loads(read("slices").splitlines()[17])["responseObject"]["endpoints"]
+    again = {"line": 24, "set": {"responseObject.endpoints": endpoints}}
+    later = {"line": 27, "copy_after": 27, "set": {"responseStatus.code": 404, "responseObject": {}}}
+    assert check("endpoints", "slices", again).verdict is Verdict.HOLDS
+    assert check("endpoints", "slices", again, later, cache_lag_s=0.5).verdict is Verdict.VIOLATED
+
+
+def test_a_pod_that_names_its_node_may_be_unknown_to_the_scheduler(check):
+    small = {"where": {"responseObject.kind": "Node"}, "set": {"responseObject.status.allocatable.pods": "1"}}
+    placed = {"line": 11, "set": {"responseObject.spec.nodeName": "node-1"}}, {"line": 12, "drop": True}
+    assert check("scheduling", "slices", small, *placed).verdict is Verdict.HOLDS
+
+
+@pytest.mark.parametrize(("service_type", "verdict"), [("LoadBalancer", Verdict.HOLDS), ("ClusterIP", Verdict.VIOLATED)])
+def test_only_a_service_that_wants_a_load_balancer_gets_one(check, service_type, verdict):
+    patched = {"verb": "patch", "objectRef.subresource": "status", "responseStatus.code": 200}
+    stored = {"responseObject.metadata.resourceVersion": "276", "responseObject.metadata.finalizers": [FINALIZER]}
+    protected = {"line": 14, "copy_after": 14, "set": send_as("service-controller", **patched, **stored)}
+    typed = {"where": {"responseObject.kind": "Service"}, "set": {"responseObject.spec.type": service_type}}
+    assert check("load_balancers", "ranges", protected, typed).verdict is verdict
+
+
+@pytest.mark.parametrize(("line", "verdict"), [(13, Verdict.HOLDS), (11, Verdict.VIOLATED)])
+def test_only_a_node_with_a_range_gets_its_network(check, line, verdict):
+    conditions = {"responseObject.status.conditions": [{"type": "NetworkUnavailable", "status": "False"}]}
+    assert check("routes", "ranges", {"line": line, "set": send_as("route-controller", **conditions)}).verdict is verdict
+
+
+@pytest.mark.parametrize(("status", "verdict"), [("False", Verdict.HOLDS), ("True", Verdict.VIOLATED)])
+def test_the_cloud_loses_only_the_instance_of_a_node_that_is_not_ready(check, status, verdict):
+    ready = {"responseObject.status.conditions": [{"type": "Ready", "status": status}]}
+    reported = {"where": {"responseObject.kind": "Node"}, "set": ready}
+    later = {"line": 17, "replace": {"T12:32:07": "T12:32:17"}}
+    assert check("cloud", "ranges", reported, {"line": 16, "set": send_as("node-controller")}, later).verdict is verdict
+
+
+# ---- the logs of others
+
+
+def check_recorded(path, specification):
+    return check_against(specification, [str(TESTDATA / path)], None, Limits())
+
+
+@needs_recordings
+@pytest.mark.long
+@pytest.mark.parametrize(
+    ("path", "specification", "reason"),
+    [
+        ("kubernetes/edited_cas_stale_accepted", "api", "update.resource_version"),
+        ("kubernetes/edited_watch_event_missing", "api", "watch_event.in_order"),
+        ("kubernetes/edited_bind_moved", "end_to_end", "send_update.keeps_node"),
+        ("kubernetes/edited_bind_nowhere", "scheduling", "assume.sees_node"),
+        ("kubernetes/edited_quota_exceeded", "admission", "reserve.is_free"),
+        ("kubernetes/edited_evict_fresh_node", "nodes", "evict.grace_period"),
+        ("trials/lived-in-logs/wrong-writes/eviction-from-healthy-node.log.xz", "taint_eviction", "evict.is_scheduled"),
+        ("trials/audit/no-rule/pending-pod-ready-endpoint.log.gz", "endpoints", "the other readiness"),
+    ],
+)
+def test_an_edited_log_is_rejected(path, specification, reason):
+    result = check_recorded(path, specification)
+    assert result.verdict is Verdict.VIOLATED
+    assert reason in result.message
+
+
+@needs_recordings
+@pytest.mark.long
+@pytest.mark.parametrize(
+    ("path", "specifications"),
+    [
+        ("kubernetes/node_dead", "api admission nodes scheduling kubelets taint_eviction endpoints accounts end_to_end"),
+        ("trials/cloud-and-nodes/audit/one-account.log.gz", "cloud load_balancers routes"),
+        ("trials/cloud-and-nodes/audit/own-accounts.log.gz", "cloud load_balancers routes"),
+    ],
+)
+def test_an_unedited_log_holds(path, specifications):
+    result = check_recorded(path, "all")
+    assert result.verdict is Verdict.HOLDS
+    assert [name for name in specifications.split() if not count(result, name).accepted] == []
+
+
+@needs_recordings
+@pytest.mark.slow
+def test_a_paused_former_leader_excuses_a_healthy_node_that_is_declared_unreachable():
+    assert count(check_recorded("kubernetes/kcm_zombie", "nodes"), "nodes").outside == 2
