@@ -6,7 +6,7 @@ history/tallies.py examines a rejected write, and rules/controllers.py decides a
 
 from __future__ import annotations
 
-from collections import Counter
+from collections import Counter, defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field
@@ -14,17 +14,27 @@ from functools import partial
 
 from kubeproof.conformance.refinement.judge import StepChecker
 from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import Clocks
+from kubeproof.conformance.systems.kubernetes.logs.facts.facts import DELETED
 from kubeproof.conformance.systems.kubernetes.logs.facts.findings import ObjectName
 from kubeproof.conformance.systems.kubernetes.logs.facts.properties import MAX_SUSPECTED
 from kubeproof.conformance.systems.kubernetes.logs.facts.reading import Audited
 from kubeproof.conformance.systems.kubernetes.logs.history.gaps import Reading
 from kubeproof.conformance.systems.kubernetes.logs.history.history import REMEMBERED
-from kubeproof.conformance.systems.kubernetes.logs.history.tallies import NO_SENDER, Settings, Tallies, Tally, describe_missing
+from kubeproof.conformance.systems.kubernetes.logs.history.notices import Changed, Notice
+from kubeproof.conformance.systems.kubernetes.logs.history.tallies import (
+    NO_SENDER,
+    Settings,
+    Suspect,
+    Tallies,
+    Tally,
+    describe_missing,
+)
 from kubeproof.conformance.systems.kubernetes.logs.rules.controllers import LOST_WRITES, Controllers
 from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Shared
 from kubeproof.conformance.systems.kubernetes.logs.specifications.caches import SET_LAG
 from kubeproof.conformance.systems.kubernetes.logs.specifications.oracle import WriteOracle
 from kubeproof.conformance.systems.kubernetes.logs.specifications.score import Rejection, Score, describe_refusal
+from kubeproof.conformance.systems.kubernetes.objects.fields import uid
 from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.objects.sentences import compose_sentence, describe_object_change
 from kubeproof.conformance.systems.kubernetes.objects.states import Unrecorded
@@ -33,6 +43,7 @@ from kubeproof.conformance.systems.kubernetes.oracles.deciding import Decision, 
 from kubeproof.conformance.systems.kubernetes.rules.checker import Checker
 from kubeproof.conformance.systems.kubernetes.rules.rule import WRITE, Check, Mismatch, Rule
 
+OVERTAKEN = "another request has changed the object during its deletion"
 _BUT = "\n"
 """In the sentence of a suspect, it separates the write from what forbids it."""
 
@@ -64,6 +75,27 @@ class _Tallies(Tallies):
         self._tallies = {**self._own}
         self._decision = Decision()
         """The latest decision of an oracle."""
+        self._removals: defaultdict[str, list[tuple[_Tally, Suspect]]] = defaultdict(list)
+        """By UID, the suspects that are removals without a version. Each has counted from the start of its request."""
+
+    def take(self, notice: Notice) -> None:
+        if self._removals and type(notice) is Changed and notice.change != DELETED:
+            for tally, suspect in self._removals.pop(notice.uid, ()):
+                self._withdraw(tally, suspect)
+        super().take(notice)
+
+    def _withdraw(self, tally: _Tally, suspect: Suspect) -> None:
+        for suspects in (tally.suspects, tally.doubtful, tally.mutated):
+            if suspect in suspects:
+                suspects.remove(suspect)
+                tally.skipped[OVERTAKEN] += 1
+
+    def _add_suspect(self, rule: Rule, violation: Mismatch, write: Write, place: int, doubt: str) -> None:
+        super()._add_suspect(rule, violation, write, place, doubt)
+        if write.new is None and not write.revision:
+            tally = self._own[rule.id]
+            latest = [*tally.suspects[-1:], *tally.doubtful[-1:], *tally.mutated[-1:]]
+            self._removals[uid(write.value)] += [(tally, suspect) for suspect in latest if suspect.place == place]
 
     def _make_rule(self, oracle: WriteOracle, checker: StepChecker) -> Rule:
         holds = partial(self._decide, oracle, checker)

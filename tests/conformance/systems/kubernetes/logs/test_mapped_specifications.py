@@ -68,7 +68,9 @@ def test_steps_without_a_visible_guard_earn_no_verdict(check):
 
 
 def test_a_node_may_fall_silent_for_half_the_default_grace_period(check):
-    result = check("nodes", "lost-node", {"line": 25, "replace": {"node-2": "node-1"}}, {"line": 29, "end": True})
+    first = {"line": 22, "copy_after": 25, "replace": {"T12:22:35": "T12:23:02", '"643"': '"670"'}}
+    last = {"line": 22, "copy_after": 26, "replace": {"T12:22:35": "T12:23:12", '"643"': '"685"'}}
+    result = check("nodes", "lost-node", first, last, {"line": 29, "end": True})
     assert (result.verdict, count(result, "nodes").accepted) == (Verdict.HOLDS, 1)
 
 
