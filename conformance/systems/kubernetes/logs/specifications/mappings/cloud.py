@@ -11,7 +11,7 @@ from kubeproof.conformance.systems.kubernetes.logs.specifications.mappings.runs 
 from kubeproof.conformance.systems.kubernetes.logs.specifications.oracle import WriteOracle
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, finalizers, has, is_deleted, items, uid
 from kubeproof.conformance.systems.kubernetes.objects.history import History
-from kubeproof.conformance.systems.kubernetes.objects.states import make_object_key
+from kubeproof.conformance.systems.kubernetes.objects.states import iter_version_chain, make_object_key
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
 from kubeproof.conformance.systems.kubernetes.oracles.deciding import Decision
 from kubeproof.conformance.systems.kubernetes.refinement.abstraction import Proposal, Tuples
@@ -83,7 +83,7 @@ def _decide_deletion(checker: StepChecker, write: Write, history: History) -> De
 def _is_observed(other: Object, write: Write, history: History) -> bool:
     """Whether the sender of a write has assigned another node's range, or that is older than the written node."""
     cached = Cached(history, "nodes", make_object_key(other), find_creation(write, history))
-    writes = [version.write for version in cached.iter_versions()]
+    writes = [version.write for version in iter_version_chain(cached.latest) if uid(version.write.value) == uid(other)]
     is_own = any(each.actor == write.actor and _parse_ranges(each.old) != _parse_ranges(each.new) for each in writes)
     return is_own or (cached.is_settled() and all(map(_parse_ranges, cached)))
 

@@ -17,7 +17,7 @@ from kubeproof.conformance.systems.kubernetes.logs.specifications.oracle import 
 from kubeproof.conformance.systems.kubernetes.objects.amounts import Amounts, add_amounts, parse_amounts
 from kubeproof.conformance.systems.kubernetes.objects.fields import HOSTNAME, Object, at, has_ended, labels, node_of, uid
 from kubeproof.conformance.systems.kubernetes.objects.history import History
-from kubeproof.conformance.systems.kubernetes.objects.states import make_object_key
+from kubeproof.conformance.systems.kubernetes.objects.states import iter_version_chain, make_object_key
 from kubeproof.conformance.systems.kubernetes.objects.writes import BINDS, CREATES, DELETES, REMOVES, SCHEDULER, Write
 from kubeproof.conformance.systems.kubernetes.oracles.cluster import is_for_default_scheduler
 from kubeproof.conformance.systems.kubernetes.oracles.deciding import Decision
@@ -28,7 +28,7 @@ from kubeproof.models import scheduling as spec
 NEEDS = "bindings by kube-scheduler, with the bodies of their nodes and of all pods there"
 CHOICES = (
     "the scheduler may have any earlier version of a node, and counts only the pods that it has bound, or that were there when "
-    "the new pod was created"
+    "the new pod was created, and have not changed for a while"
 )
 OTHER_PROFILE = "another profile of the scheduler may have other filters, which the hypothesis default_filters excludes"
 
@@ -81,7 +81,7 @@ def _list_counted(other: Object, pod: Object, history: History, since: int) -> l
     """Return the versions in which the scheduler of a pod may have counted another one. There are none if it need not have."""
     cached = Cached(history, "pods", make_object_key(other), since)
     versions = [version for version in cached if version and uid(version) == uid(other)]
-    writes = [version.write for version in cached.iter_versions() if uid(version.write.value) == uid(other)]
+    writes = [version.write for version in iter_version_chain(cached.latest) if uid(version.write.value) == uid(other)]
     is_own = at(other, "spec", "schedulerName") == at(pod, "spec", "schedulerName") and any(
         (write.change, write.actor, write.is_acknowledged) == (BINDS, SCHEDULER, True) for write in writes
     )
