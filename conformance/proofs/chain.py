@@ -117,6 +117,11 @@ def list_hypotheses(spec: Specification, target: Property | Theorem | None = Non
     return [each for each in dict.fromkeys(found) if isinstance(each, Hypothesis)]
 
 
+def list_unmet(spec: Specification, target: Property | Theorem) -> list[str]:
+    """Return the names of the hypotheses of a property that a release can break by itself."""
+    return [hypothesis.name for hypothesis in list_hypotheses(spec, target) if hypothesis.unmet]
+
+
 def draw_graph(spec: Specification) -> list[str]:
     """Return a tree of all that a specification rests on, or no lines if that is nothing."""
     branches = _list_branches(spec, list_direct_links(spec), [*spec.list_own_hypotheses(), *_list_unlinked(spec)])

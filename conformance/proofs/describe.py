@@ -8,18 +8,21 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 
-from kubeproof.conformance.proofs.chain import draw_graph, find_link
+from kubeproof.conformance.proofs.chain import draw_graph, find_link, is_shipped, list_unmet
+from kubeproof.conformance.run.details.proof import warn_of_unmet
+from kubeproof.models.logic import Hypothesis
 from kubeproof.models.logic.actions import Action
 from kubeproof.models.logic.formulas import TRUE, Expression, Function, Size, Sort, Symbol, Variable, name_of
 from kubeproof.models.logic.rewriting import prime, substitute, symbols_of
 from kubeproof.models.logic.specification import Kind, Property, Release, Specification
 from kubeproof.models.logic.text import text
 from kubeproof.models.logic.theorems import Shape, Theorem, Tuples
+from kubeproof.models.scope.fields import list_entries
 
 
 def describe_specification(spec: Specification) -> Iterator[str]:
     """Yield the lines of the text."""
-    yield f"{spec.name}: {spec.sentence}"
+    yield f"{spec.name}: {state_specification(spec)}"
     if link := find_link(spec):
         yield from ("", f"Proven guards of {link.upper.name}")
         yield from (f"  {name}: {text(lemma.formula)}" for name, lemma in spec.lemmas.items())
@@ -35,6 +38,8 @@ def describe_specification(spec: Specification) -> Iterator[str]:
         for lead, sentences in compare_with_release(spec.release):
             yield f"  {lead}"
             yield from (f"    {sentence}" for sentence in sentences)
+    if restricted := [*_format_restricted_fields(spec)]:
+        yield from ("", "Fields of the API that a hypothesis restricts", *restricted)
     yield from ("", "Sorts")
     for sort in spec.sorts:
         ordered = ", totally ordered" if sort.ordered else ""
@@ -76,6 +81,33 @@ def describe_specification(spec: Specification) -> Iterator[str]:
             yield from _describe_theorem(spec, theorem)
 
 
+def warn_of_claim(spec: Specification, claim: Property | Theorem) -> str:
+    """Return why a promised property is no guarantee of a release, or nothing."""
+    return warn_of_unmet(list_unmet(spec, claim)) if claim.source else ""
+
+
+def state_claim(spec: Specification, claim: Property | Theorem) -> str:
+    """Return the sentence of a property, and a second one if it is no guarantee of a release."""
+    warning = warn_of_claim(spec, claim)
+    return f"{claim.sentence} That is {warning}." if warning else claim.sentence
+
+
+def state_specification(spec: Specification) -> str:
+    """Return the sentence of a specification, and a second one if a promised property is no guarantee of a release."""
+    promised = [claim for claim in (*spec.properties.values(), *spec.theorems.values()) if claim.source]
+    count = sum(bool(list_unmet(spec, claim)) for claim in promised)
+    if count == 0:
+        return spec.sentence
+    share = "each property" if count == len(promised) else f"{count} of its {len(promised)} properties"
+    return f"{spec.sentence} That is no guarantee as released: a release can break a hypothesis of {share}."
+
+
+def _format_restricted_fields(spec: Specification) -> Iterator[str]:
+    for entry in list_entries(spec.name) if is_shipped(spec) else ():
+        if isinstance(entry.row, Hypothesis):
+            yield f"  {entry.row.name}: {entry.type.rpartition('.')[2]} {', '.join(entry.paths)}"
+
+
 def outline_specification(spec: Specification) -> dict[str, object]:
     """Return the JSON object of `kubeproof spec --json`. Formulas are written as in the text."""
     return {
@@ -104,18 +136,26 @@ def outline_specification(spec: Specification) -> dict[str, object]:
             for name, action in spec.actions.items()
         },
         "properties": {
-            name: _outline_claim(claim, text(build_statement(spec, claim)), claim.assumes)
+            name: _outline_claim(spec, claim, text(build_statement(spec, claim)), claim.assumes)
             for name, claim in spec.properties.items()
         },
         "theorems": {
-            name: _outline_claim(claim, state_theorem(claim), list_assumptions(spec, claim))
+            name: _outline_claim(spec, claim, state_theorem(claim), list_assumptions(spec, claim))
             for name, claim in spec.theorems.items()
         },
     }
 
 
-def _outline_claim(claim: Property | Theorem, formula: str, assumptions: Iterable[object]) -> dict[str, object]:
-    return {"description": claim.sentence, "source": claim.source, "assumes": [*map(str, assumptions)], "formula": formula}
+def _outline_claim(
+    spec: Specification, claim: Property | Theorem, formula: str, assumptions: Iterable[object]
+) -> dict[str, object]:
+    return {
+        "description": claim.sentence,
+        "source": claim.source,
+        "assumes": [*map(str, assumptions)],
+        "unmet": list_unmet(spec, claim),
+        "formula": formula,
+    }
 
 
 def _format_updates(action: Action) -> Iterator[str]:
@@ -132,6 +172,8 @@ def define_size(size: Size) -> str:
 
 def _describe_theorem(spec: Specification, theorem: Theorem) -> Iterator[str]:
     yield f"  {theorem.name}: {theorem.sentence}"
+    if warning := warn_of_claim(spec, theorem):
+        yield f"    {warning}"
     if theorem.source:
         yield f"    source: {theorem.source}"
     yield f"    {state_theorem(theorem)}"
@@ -214,6 +256,8 @@ def describe_sort(sort: Sort) -> str:
 
 def _describe_property(spec: Specification, property_: Property) -> Iterator[str]:
     yield f"  {property_.name} ({property_.kind}){': ' if property_.sentence else ''}{property_.sentence}"
+    if warning := warn_of_claim(spec, property_):
+        yield f"    {warning}"
     if property_.source:
         yield f"    source: {property_.source}; strength: {property_.strength}"
     yield from (f"    assumes: {assumption}" for assumption in property_.assumes)

@@ -9,6 +9,7 @@ from typing import NamedTuple
 from kubeproof.conformance.catalogue import SUBJECTS
 from kubeproof.conformance.operators.harness.rules import REFERENCE_CHECKER as IN_OPERATOR_TESTS
 from kubeproof.conformance.operators.harness.rules import RELEASE_CHECKER
+from kubeproof.conformance.proofs.describe import warn_of_claim
 from kubeproof.conformance.systems.kubernetes.logs.advice import get_advice
 from kubeproof.conformance.systems.kubernetes.logs.facts.properties import EXPLAINED, OF_TESTS, PROPERTIES
 from kubeproof.conformance.systems.kubernetes.logs.rules.controllers import select_rules_for_logs
@@ -37,6 +38,8 @@ class Check(NamedTuple):
     sentence: str = ""
     source: str = ""
     advice: str = ""
+    caveat: str = ""
+    """Why a proof is no guarantee of a release."""
 
 
 def find_checks() -> Iterator[Check]:
@@ -55,9 +58,12 @@ def find_checks() -> Iterator[Check]:
         yield Check(each.id, "check", each.sentence, source, get_advice(each.id))
     refined = {name for subject in SUBJECTS if subject.name in EXPLORED for name in subject.maps}
     for name in sorted(refined):
-        for proven in catalogue.load(name).properties.values():
+        spec = catalogue.load(name)
+        for proven in spec.properties.values():
             if proven.source:
-                yield Check(proven.name, "prove", proven.sentence, proven.source)
+                warning = warn_of_claim(spec, proven)
+                caveat = f"The proof in `{name}` is {warning}." if warning else ""
+                yield Check(proven.name, "prove", proven.sentence, proven.source, caveat=caveat)
     for system, model in list_models():
         if system in EXPLORED:
             for explored in (each for kind in CHECKED for each in getattr(model, kind)):
@@ -79,7 +85,10 @@ def guarantees() -> str:
 
 def _make_row(ids: tuple[str, ...], checks: list[Check]) -> tuple[str, ...]:
     sentence = next(check.sentence for check in checks if check.sentence)
-    advice = " ".join(dict.fromkeys(check.advice for check in checks if check.advice))
+    caveats = [check.caveat for check in checks if check.command == "prove"]
+    # One proof without a caveat makes it a guarantee.
+    remarks = [*(check.advice for check in checks), *(caveats if all(caveats) else ())]
+    advice = " ".join(dict.fromkeys(filter(None, remarks)))
     source = next((check.source for check in checks if check.source), "")
     commands = dict.fromkeys(check.command for check in checks if check.command)
     return code(ids[0]), code(*ids[1:]), sentence, advice, source, code(*commands)

@@ -15,6 +15,7 @@ from kubeproof.conformance.conform.excuses.hazards.scripts import HAZARDS_BY_SCR
 from kubeproof.conformance.conform.excuses.hazards.shipped import HAZARDS_BY_PLAN
 from kubeproof.conformance.conform.store import needs, progress
 from kubeproof.conformance.explore.system import DEADLOCK
+from kubeproof.conformance.proofs.describe import state_claim
 from kubeproof.conformance.proofs.work import CONTROLS
 from kubeproof.conformance.run.findings import Excuse
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.same_answers import SAME_ANSWERS
@@ -89,9 +90,9 @@ def tabulate_witnesses() -> str:
 def tabulate_theorems() -> str:
     """Return the theorems about liveness."""
     rows = [
-        (code(theorem.name), theorem.sentence, theorem.source, f"[{name}](../specifications/{name}.md)")
-        for name in catalogue.NAMES
-        for theorem in catalogue.load(name).theorems.values()
+        (code(theorem.name), state_claim(spec, theorem), theorem.source, f"[{spec.name}](../specifications/{spec.name}.md)")
+        for spec in map(catalogue.load, catalogue.NAMES)
+        for theorem in spec.theorems.values()
         if theorem.source
     ]
     return table(("theorem", "what it says", "source", "specification"), rows)

@@ -5,7 +5,10 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import NamedTuple
 
+from kubeproof.conformance.proofs.chain import list_unmet
 from kubeproof.models import catalogue
+from kubeproof.models.logic.specification import Property, Specification
+from kubeproof.models.logic.theorems import Theorem
 from tools.manual.markdown import code, table
 
 
@@ -242,8 +245,8 @@ def render() -> str:
 
 def _list_cells(part: Part) -> list[str | Missing]:
     specs = [*map(catalogue.load, part.specifications.split())]
-    safe = _link(spec.name for spec in specs if any(each.source for each in spec.properties.values()))
-    live = _link(spec.name for spec in specs if any(each.source for each in spec.theorems.values()))
+    safe = ", ".join(filter(None, (_link(spec, spec.properties.values()) for spec in specs)))
+    live = ", ".join(filter(None, (_link(spec, spec.theorems.values()) for spec in specs)))
     return [
         f"[{part.name}](../impl/{part.source})",
         safe or NO_SPECIFICATION,
@@ -254,8 +257,13 @@ def _list_cells(part: Part) -> list[str | Missing]:
     ]
 
 
-def _link(specifications: Iterable[str]) -> str:
-    return ", ".join(f"[{name}](specifications/{name}.md)" for name in specifications)
+def _link(spec: Specification, claims: Iterable[Property | Theorem]) -> str:
+    """Return the link to a specification if it promises any of these, with a mark if one is no guarantee of a release."""
+    promised = [claim for claim in claims if claim.source]
+    if not promised:
+        return ""
+    mark = "†" if any(list_unmet(spec, claim) for claim in promised) else ""
+    return f"[{spec.name}](specifications/{spec.name}.md){mark}"
 
 
 def _link_comparison(pattern: str) -> str:

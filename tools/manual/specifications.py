@@ -14,9 +14,12 @@ from kubeproof.conformance.proofs.describe import (
     format_action_heading,
     format_signature,
     list_assumptions,
+    state_claim,
+    state_specification,
     state_theorem,
 )
 from kubeproof.models import catalogue
+from kubeproof.models.logic import Hypothesis
 from kubeproof.models.logic.actions import Action
 from kubeproof.models.logic.alternation import cycle
 from kubeproof.models.logic.formulas import Symbol, name_of
@@ -24,6 +27,9 @@ from kubeproof.models.logic.obligations import all_names, axiom_names, obligatio
 from kubeproof.models.logic.specification import Axiom, Kind, Lemma, Mutant, Property, Script, Specification
 from kubeproof.models.logic.text import text
 from kubeproof.models.logic.theorems import Theorem
+from kubeproof.models.scope.fields import Entry, list_entries
+from kubeproof.models.scope.reads import explain_read, list_reads
+from kubeproof.models.scope.rows import Irrelevant
 from tools.manual import evidence, links
 from tools.manual.markdown import code, table
 
@@ -54,7 +60,10 @@ def index(specs: list[Specification]) -> Iterator[str]:
         " [The chain of proofs](../proofs.md) explains both."
     )
     yield "`kubeproof prove NAME` proves what a specification says, for any number of elements; `kubeproof spec NAME` prints it."
-    rows = [(f"[{spec.name}]({spec.name}.md)", spec.sentence, _as_released(spec), f"{len(all_names(spec)):,}") for spec in specs]
+    rows = [
+        (f"[{spec.name}]({spec.name}.md)", state_specification(spec), _as_released(spec), f"{len(all_names(spec)):,}")
+        for spec in specs
+    ]
     yield _table(("specification", "what it says", "as released", "obligations"), rows)
     yield "## Evidence"
     yield (
@@ -82,7 +91,7 @@ def index(specs: list[Specification]) -> Iterator[str]:
 
 def page(spec: Specification) -> Iterator[str]:
     """The blocks of a specification's page."""
-    yield from (MADE, f"# {spec.name}", spec.sentence)
+    yield from (MADE, f"# {spec.name}", state_specification(spec))
     yield f"Source: [models/{spec.name}.py](../../models/{spec.name}.py). With all formulas: `kubeproof spec {spec.name}`."
     if spec.release is not None:
         yield "## As released"
@@ -100,6 +109,13 @@ def page(spec: Specification) -> Iterator[str]:
         for theorem in spec.theorems.values():
             if theorem.source:
                 yield from _theorem(spec, theorem)
+    if fields := [*map(_describe_entry, list_entries(spec.name))]:
+        yield "## Fields of the API"
+        yield _table(("type", "fields", "how it is covered"), fields)
+    if reads := [*list_reads(spec)]:
+        yield "## Guards that read the store"
+        yield "No API server checks these with the write, and a controller's cache may lag."
+        yield _table(("guard that reads", "why it may"), (_describe_read(spec, guard) for guard in reads))
     yield "## Sorts"
     sorts = [(f"`{name_of(sort)}`", describe_sort(sort), "total" if sort.ordered else "") for sort in spec.sorts]
     yield _table(("sort", "elements", "order"), sorts)
@@ -152,12 +168,38 @@ def _promised(spec: Specification) -> list[Property]:
 
 def _promise(spec: Specification, each: Property) -> tuple[str, ...]:
     names = [hypothesis.name for hypothesis in list_hypotheses(spec, each)]
-    return f"`{each.name}`", each.sentence, each.kind.value, each.source, each.strength.value, code(*names)
+    return f"`{each.name}`", state_claim(spec, each), each.kind.value, each.source, each.strength.value, code(*names)
+
+
+def _describe_entry(entry: Entry) -> tuple[str, ...]:
+    match entry.row:
+        case Hypothesis(name=name):
+            coverage = f"hypothesis `{name}`"
+        case Irrelevant(reason=reason):
+            coverage = f"irrelevant. {reason}"
+        case _:
+            coverage = "modelled"
+    return entry.type.rpartition(".")[2], _abridge_paths(entry.paths), coverage
+
+
+def _abridge_paths(paths: Iterable[str]) -> str:
+    """Write the fields of one struct together, as in `spec.{suspend, managedBy}`."""
+    structs: dict[str, list[str]] = {}
+    for path in paths:
+        struct, dot, name = path.rpartition(".")
+        structs.setdefault(struct + dot, []).append(name)
+    return code(*(struct + (f"{{{', '.join(names)}}}" if len(names) > 1 else names[0]) for struct, names in structs.items()))
+
+
+def _describe_read(spec: Specification, guard: str) -> tuple[str, ...]:
+    row = explain_read(spec, guard)
+    assert row is not None
+    return f"`{guard}`", f"hypothesis `{row.name}`" if isinstance(row, Hypothesis) else row.value
 
 
 def _theorem(spec: Specification, theorem: Theorem) -> Iterator[str]:
     yield f"### {theorem.name}"
-    yield f"{theorem.sentence} Source: {theorem.source}."
+    yield f"{state_claim(spec, theorem)} Source: {theorem.source}."
     yield f"`{state_theorem(theorem)}`"
     yield _table(("assumes",), ((assumption,) for assumption in list_assumptions(spec, theorem)))
     if theorem.lemmas:

@@ -111,6 +111,7 @@ def spec(name: str, folder: Path | None, as_json: bool) -> int:
 
 def _list_properties(names: Iterable[str]) -> Iterator[dict[str, str]]:
     """Yield the properties and theorems that have a sentence. The others only serve their proofs."""
+    from kubeproof.conformance.proofs.describe import state_claim
     from kubeproof.conformance.proofs.work import load_specification
 
     for name in names:
@@ -118,11 +119,12 @@ def _list_properties(names: Iterable[str]) -> Iterator[dict[str, str]]:
         for claims in (specification.properties, specification.theorems):
             for id_, claim in claims.items():
                 if claim.sentence:
-                    yield {"spec": name, "property": id_, "description": claim.sentence}
+                    yield {"spec": name, "property": id_, "description": state_claim(specification, claim)}
 
 
 def _list_specifications() -> Iterator[dict[str, str]]:
+    from kubeproof.conformance.proofs.describe import state_specification
     from kubeproof.models import catalogue
 
-    for name in catalogue.NAMES:
-        yield {"spec": name, "description": catalogue.load(name).sentence}
+    for spec in map(catalogue.load, catalogue.NAMES):
+        yield {"spec": spec.name, "description": state_specification(spec)}

@@ -13,13 +13,14 @@ from kubeproof.conformance.commands.prove.text import (
     format_proof,
     format_strengthenings,
     is_exception,
+    list_unmet,
     summarize_proofs,
 )
 from kubeproof.conformance.commands.requirements import decide_expectation
 from kubeproof.conformance.report.lines import list_brief
 from kubeproof.conformance.report.presenter import AnyPresenter, Presenter
 from kubeproof.conformance.run.details.evidence import Evidence
-from kubeproof.conformance.run.details.proof import MutantDetails, ProofDetails, SolverDetails
+from kubeproof.conformance.run.details.proof import MutantDetails, ProofDetails, SolverDetails, warn_of_unmet
 from kubeproof.conformance.run.verdict import Details, Result, Verdict, format_step_count
 
 if TYPE_CHECKING:
@@ -85,9 +86,16 @@ class ProofPresenter(Presenter[Details]):
     def has_section(self) -> bool:
         return isinstance(self.details, SolverDetails) and self.details.evidence is not UNSET
 
+    @property
+    def warning(self) -> str:
+        """Why a proven property is no guarantee of a release, if it is none."""
+        return warn_of_unmet(list_unmet(self.result))
+
     def label_verdict(self) -> tuple[str, str]:
         if is_exception(self.result):
             return "exception", "unknown"
+        if self.warning:
+            return "conditional", "unknown"
         if self.result.verdict is self._expected:
             return f"{self.result.verdict.value} as expected", "holds"
         return super().label_verdict()
@@ -127,5 +135,5 @@ class ProofPresenter(Presenter[Details]):
         for kind in ("proof", "mutant"):
             results = [presenter.result for presenter in presenters if presenter.result.kind == kind]
             summary += list_brief(summarize_proofs(results, explain=False))
-        has_passed = all(presenter.has_passed for presenter in presenters)
-        return Proofs(specs, exceptions, graphs, summary, "holds" if has_passed else "unknown")
+        is_guaranteed = all(presenter.has_passed and not presenter.warning for presenter in presenters)
+        return Proofs(specs, exceptions, graphs, summary, "holds" if is_guaranteed else "unknown")

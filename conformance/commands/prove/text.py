@@ -12,7 +12,7 @@ from msgspec import UNSET
 
 from kubeproof.conformance.report.lines import abridge, detail, indent, keep_whole, make_printable
 from kubeproof.conformance.report.results import format_verdict
-from kubeproof.conformance.run.details.proof import MutantDetails, NamedHypothesis, ProofDetails, SolverDetails
+from kubeproof.conformance.run.details.proof import MutantDetails, NamedHypothesis, ProofDetails, SolverDetails, warn_of_unmet
 from kubeproof.conformance.run.properties import format_property_counts
 from kubeproof.conformance.run.verdict import Result, Verdict, format_step_count
 
@@ -28,6 +28,21 @@ def is_exception(result: Result) -> bool:
     from kubeproof.models.end_to_end import EXCEPTIONS
 
     return any(name in EXCEPTIONS for name in result.details.properties or ())
+
+
+def list_unmet(result: Result) -> list[str]:
+    """Return the hypotheses that keep a proven property from being a guarantee of a release."""
+    if result.verdict is not Verdict.HOLDS or not isinstance(result.details, ProofDetails):
+        return []
+    return [hypothesis.name for hypothesis in result.details.hypotheses or () if hypothesis.unmet]
+
+
+def count_conditional(results: Sequence[Result]) -> str:
+    """Return how many of the results need a hypothesis that a release can break, or nothing if none does."""
+    count = sum(bool(list_unmet(result)) for result in results)
+    if count == 0:
+        return ""
+    return f"no guarantee as released: {count} of these {'needs' if count == 1 else 'need'} hypotheses that a release can break"
 
 
 def state_theorem(results: Sequence[Result]) -> str:
@@ -55,10 +70,9 @@ def format_proof(result: Result, explain: bool) -> list[str]:
     full_row = ", ".join(filter(None, (row, format_property_counts(result), f"{result.seconds:.1f} s")))
     explanation = [*_explain_proof(details)]
     if not explain:
-        unmet = ", ".join(hypothesis.name for hypothesis in details.hypotheses or () if hypothesis.unmet)
-        warning = [f"only with {unmet}, which a release can break by default"] if unmet else []
-        explanation = abridge(explanation, warning, "explanation")
-    return [*abridge([full_row], [row]), *indent([*_format_failure(result), *explanation])]
+        explanation = detail(explanation, "explanation", 1)
+    warning = filter(None, [warn_of_unmet(list_unmet(result))])
+    return [*abridge([full_row], [row]), *indent([*_format_failure(result), *warning, *explanation])]
 
 
 def _count_obligations(details: ProofDetails) -> str:
@@ -131,6 +145,7 @@ def summarize_proofs(results: Sequence[Result], explain: bool) -> list[str]:
         lines += [f"Theorem. {theorem}", *(graph if explain else detail(graph))]
     elif results and all(results):
         lines.append("Proven of the specification, for systems of any size.")
+    lines += filter(None, [count_conditional(results)])
     lines += map(make_printable, _summarize_assumptions(results, explain))
     if any(result.verdict is Verdict.VIOLATED for result in results):
         lines.append("next: strengthen the guard of one of these steps, or correct the property, and prove it again")

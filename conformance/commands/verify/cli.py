@@ -28,6 +28,7 @@ from kubeproof.conformance.cli.options import (
 from kubeproof.conformance.cli.output import Report
 from kubeproof.conformance.commands.job import Job
 from kubeproof.conformance.commands.manifests.text import format_closing_notes, format_patches
+from kubeproof.conformance.commands.prove.text import count_conditional
 from kubeproof.conformance.commands.table import present
 from kubeproof.conformance.commands.verify.options import VerifyOptions
 from kubeproof.conformance.commands.verify.summary import (
@@ -151,6 +152,6 @@ def _print_group(
         presenters.append(presenter)
         show_position(f"{name}, part {len(presenters) + 1}")
     results = [presenter.result for presenter in presenters]
-    remarks = list_caveats(results) if has_caveats else ()
+    remarks = [*filter(None, [count_conditional(results)]), *(list_caveats(results) if has_caveats else ())]
     report.print_lines([format_group(name, results, time.perf_counter() - started, remarks)])
     return presenters

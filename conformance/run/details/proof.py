@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+
 from msgspec import UNSET, Struct, UnsetType
 
 from kubeproof.conformance.run.details.evidence import EvidenceDetails
@@ -28,6 +30,11 @@ class NamedHypothesis(Struct):
     """Whether a release can break it by itself, with its default settings."""
     unproven_link: bool = False
     """Whether it is a claim about a layer below that no link proves. Other hypotheses are about the world."""
+
+
+def warn_of_unmet(names: Sequence[str]) -> str:
+    """Return what stands beside a property that needs these unmet hypotheses, wherever it is shown. Without any it is empty."""
+    return f"no guarantee as released: only with {', '.join(names)}, which a release can break by default" if names else ""
 
 
 class SolverDetails(EvidenceDetails, kw_only=True):

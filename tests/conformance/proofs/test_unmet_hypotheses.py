@@ -1,0 +1,86 @@
+"""A property that needs a hypothesis which a release can break is marked as no guarantee, wherever it is shown."""
+
+from __future__ import annotations
+
+import json
+import re
+
+import pytest
+
+from kubeproof.conformance.cli.manual import read_page
+from kubeproof.conformance.proofs.chain import list_hypotheses, list_unmet
+from kubeproof.conformance.proofs.prove import select_targets
+from kubeproof.models import catalogue
+from kubeproof.models.scope.reads import READS
+from tests.commands import run
+
+WARNING = "no guarantee as released"
+PROPOSAL = f"{WARNING}: only with versioned_bindings, which a release can break by default"
+
+
+@pytest.mark.parametrize("name", READS)
+def test_what_a_release_lacks_has_an_unmet_hypothesis(name: str) -> None:
+    spec = catalogue.load(name)
+    unmet = [
+        hypothesis for target in select_targets(spec, None) for hypothesis in list_hypotheses(spec, target) if hypothesis.unmet
+    ]
+    assert bool(unmet) == bool(spec.release.differs or spec.release.unmet)
+
+
+@pytest.mark.parametrize("name", catalogue.NAMES)
+def test_the_manual_marks_exactly_these_properties(name: str) -> None:
+    spec = catalogue.load(name)
+    page = read_page(f"specifications/{name}.md")
+    for target in select_targets(spec, None):
+        shown = re.search(rf"^\| `{target.name}` .*|^### {target.name}\n\n.*", page, re.MULTILINE)
+        assert (WARNING in shown[0]) == bool(list_unmet(spec, target)), target.name
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("flags", [[], ["--explain"], ["-v"]], ids=["default", "explain", "verbose"])
+def test_prove_warns_in_the_terminal_and_in_its_files(tmp_path, flags: list[str]) -> None:
+    page = tmp_path / "proof.html"
+    junit = tmp_path / "proof.xml"
+    done = run(["prove", "conditional_binding", "--jobs", "1", "--report", str(page), "--junit", str(junit), *flags])
+    assert done.returncode == 0
+    assert done.stdout.count(PROPOSAL) == 1
+    assert f"{WARNING}: 1 of these needs hypotheses" in done.stdout
+    assert PROPOSAL in junit.read_text()
+    summary = re.search(r"<summary>((?!</summary>).)*<b>capacity_is_kept</b>.*?</summary>", page.read_text(), re.DOTALL)[0]
+    assert PROPOSAL in summary
+    assert '<span class="verdict unknown">conditional</span>' in summary
+    assert '"opening is-holds"' not in page.read_text()
+
+
+@pytest.mark.long
+def test_verify_warns(tmp_path, monkeypatch: pytest.MonkeyPatch) -> None:
+    (tmp_path / "kubeproof.toml").write_text('[[prove]]\nspecs = ["conditional_binding"]\n')
+    monkeypatch.chdir(tmp_path)
+    done = run(["verify", "--jobs", "1"])
+    assert done.returncode == 0, done.stderr
+    assert f"{WARNING}: 1 of these needs hypotheses" in done.stdout
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(
+    ("command", "is_marked"),
+    [
+        ("spec conditional_binding", True),
+        ("prove --list conditional_binding", True),
+        ("help conditional_binding", True),
+        ("help orphans_survive", True),
+        ("help garbage_is_collected", True),
+        ("help pod_is_bound_at_most_once", False),
+        ("spec end_to_end", False),
+    ],
+)
+def test_other_commands_warn(command: str, is_marked: bool) -> None:
+    done = run(command.split())
+    assert done.returncode == 0
+    assert (WARNING in " ".join(done.stdout.split())) == is_marked
+
+
+@pytest.mark.long
+def test_the_outline_names_the_unmet_hypotheses() -> None:
+    outline = json.loads(run(["spec", "conditional_binding", "--json"]).stdout)
+    assert outline["properties"]["capacity_is_kept"]["unmet"] == ["versioned_bindings"]
