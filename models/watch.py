@@ -76,6 +76,10 @@ watch = Specification(
                 "A compaction keeps a deletion at its own revision. Releases without the fix of etcd#18089, such as 3.4.16, "
                 "remove it, and a watch misses it."
             ),
+            (
+                "A progress notification keeps its place among the events of its stream. Releases without the fix of "
+                "etcd#15220, such as 3.4.23 and 3.5.2, can send it before earlier events, or after later ones."
+            ),
         ),
     ),
 )
