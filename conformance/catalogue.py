@@ -45,6 +45,12 @@ class Subject(NamedTuple):
     joint_check: str | None = None
 
 
+_OF_ETCD = {
+    "mvcc": "conformance.systems.etcd.translation.checking:check_store",
+    "watch": "conformance.systems.etcd.translation.checking:check_watches",
+    "lease": "conformance.systems.etcd.translation.checking:check_leases",
+}
+
 SUBJECTS = (
     Subject(
         "raft",
@@ -78,6 +84,7 @@ SUBJECTS = (
         maps={"mvcc": "conformance.systems.store.refinement:MVCC"},
         bugs=("impl.store.bugs",),
         formats="conformance.systems.store.formats:FORMATS",
+        translations=_OF_ETCD,
     ),
     Subject(
         "watch",
@@ -101,6 +108,7 @@ SUBJECTS = (
         bugs=("impl.etcd.bugs",),
         formats="conformance.systems.etcd.formats:FORMATS",
         simulation="conformance.systems.etcd.simulation",
+        translations=_OF_ETCD,
     ),
     Subject("monitored", model="conformance.systems.monitored.model:model"),
     Subject(

@@ -38,6 +38,8 @@ from kubeproof.models.logic.specification import Mutant, Specification
 FORMAT = "specification"
 BYTES_TO_RECOGNISE = 256
 _FIRST_FIELD = re.compile(rb'\s*\{\s*"(%s)"' % "|".join([*EVENT_FIELDS, *HEADER_FIELDS, "meta"]).encode())
+_RECORDED_ANSWERS = re.compile(rb'\s*\{\s*"meta"\s*:\s*\{[^{}\n]*"server"[^{}\n]*\}\s*\}\s*(\Z|\{\s*"i")')
+"""Recorded answers of etcd begin with `meta`, too. No step has the field `i`."""
 
 
 @contextmanager
@@ -114,7 +116,7 @@ class _Text(NamedTuple):
 
     def has_steps(self, limits: Limits) -> bool:
         """Return whether it is written in the names of a specification. So is a file of no format, which then gets that error."""
-        if self.chunks is None:
+        if self.chunks is None or _RECORDED_ANSWERS.match(self.start):
             return False
         if self.is_itf or _FIRST_FIELD.match(self.start):
             return True

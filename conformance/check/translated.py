@@ -5,11 +5,13 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from functools import partial
 from itertools import tee
+from pathlib import Path
 from typing import NamedTuple
 
-from kubeproof.conformance.catalogue import load_joint_check, load_translations
+from kubeproof.conformance.catalogue import load_formats, load_joint_check, load_translations
 from kubeproof.conformance.check.check import recognise_merged
-from kubeproof.conformance.run.format import CheckedTrace, LogOptions, Recording
+from kubeproof.conformance.run.folders import find_root
+from kubeproof.conformance.run.format import AnyFormat, CheckedTrace, FolderFormat, LogOptions, Recording
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.names import suggest_similar
 from kubeproof.conformance.run.verdict import InvalidInput
@@ -39,9 +41,9 @@ def open_real_traces(
 
     An input is a path, with its text if that is already being read. Raises InvalidInput.
     """
-    found = [(path, *recognise_merged(path, format_, limits, chunks)) for path, chunks in inputs]
-    first_path, first, _, _ = found[0]
-    for path, row, _, _ in found:
+    found = [(path, *_recognise(path, format_, limits, chunks)) for path, chunks in inputs]
+    first_path, first, _ = found[0]
+    for path, row, _ in found:
         if row is not first:
             raise InvalidInput(path, None, f"expected a trace of the format {first.name} with --merge, got {row.name}")
     joint = load_joint_check(first)
@@ -53,13 +55,25 @@ def open_real_traces(
     if not names:
         what = "a folder or an archive" if inputs[0][1] is None else f"the format {first.name}"
         raise InvalidInput(first_path, None, _explain_mismatch(name, what, known))
-    recordings = [Recording(path, blocks) for path, _, _, blocks in found]
+    recordings = [Recording(path, blocks) for path, _, blocks in found]
     if joint:
         return RealTraces(first.name, names, lambda specs: joint.check(specs, recordings, limits, options))
     if options.cache_lag_s is not None:
         raise InvalidInput(first_path, None, f"expected logs of Kubernetes with --cache-lag, got {first.name}")
     check_each = partial(_check_each, translations, first.name, recordings, limits)
     return RealTraces(first.name, names, lambda specs: sum_up(check_each(specs)) if name == ALL else check_each(specs)[name])
+
+
+def _recognise(
+    path: str, format_: str | None, limits: Limits, chunks: Iterator[bytes] | None
+) -> tuple[AnyFormat, Iterator[bytes]]:
+    """Return the format of an input, and its text. A folder is one of logs, unless a format with translations has it."""
+    folders = [row for row in load_formats() if isinstance(row, FolderFormat) and format_ in (None, row.name)]
+    for folder in folders if chunks is None else ():
+        if load_translations(folder) and folder.recognises(find_root(Path(path)), limits):
+            return folder, iter(())
+    row, _, blocks = recognise_merged(path, format_, limits, chunks)
+    return row, blocks
 
 
 def _explain_mismatch(name: str, what: str, known: Collection[str]) -> str:

@@ -82,7 +82,7 @@ def convert_request(exchange: Exchange) -> Request:
                 return Request("txn", txn=Txn())  # It can have had no effect.
             return Request("txn", txn=_convert_txn(txn))
         case recorded.RangeRequest() as read:
-            return Request("range", range=_convert_range(read))
+            return Request("range", range=convert_range(read))
         case recorded.CompactionRequest() as compaction:
             return Request("compact", compact=Compact(compaction.revision))
         case recorded.LeaseGrantRequest() as grant:
@@ -106,7 +106,7 @@ def _convert_step(request: TxnOperation) -> Step:
         case recorded.DeleteRangeRequest():
             return Step(DELETE, delete=Delete(request.key, request.range_end))
         case recorded.RangeRequest():
-            return Step(RANGE, range=_convert_range(request))
+            return Step(RANGE, range=convert_range(request))
         case recorded.TxnRequest():
             return Step("txn", txn=_convert_txn(request))
 
@@ -154,7 +154,8 @@ def _convert_compare(compare: recorded.Compare) -> Condition:
     return Compare(compare.key, target=str(target), relation=compare.result, given=getattr(compare, names[str(target)]))
 
 
-def _convert_range(request: recorded.RangeRequest) -> Range:
+def convert_range(request: recorded.RangeRequest) -> Range:
+    """Convert a read, with its filters and its order."""
     lowest = (request.min_mod_revision, request.min_create_revision)
     highest = (request.max_mod_revision or NEVER, request.max_create_revision or NEVER)
     sort_key = _FIELDS.get(str(request.sort_target or "KEY"), _FIELDS["KEY"])

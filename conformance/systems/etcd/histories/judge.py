@@ -46,7 +46,7 @@ MOST_OF_PREFIX = 1_000
 
 def judge(recording: Recording, limits: Limits) -> CheckedTrace:
     """Check a history. Raises InvalidInput if it does not cover the store from its start."""
-    _require_new_store(recording)
+    require_new_store(recording)
     evidence = collect_watch_evidence(recording.watches)
     linearizability = linearizable.check_linearizability(recording.operations, evidence, recording.begin, limits)
     explanation = None
@@ -109,7 +109,7 @@ def check_guarantees(
     return CheckedTrace(0, account, remarks=[recording.remark], details=details)
 
 
-def _require_new_store(recording: Recording) -> None:
+def require_new_store(recording: Recording) -> None:
     """Raise InvalidInput if the first revision is too high for the recorded requests to have reached it."""
     answered = [op for op in recording.operations if op.end != NEVER and op.answer.revision > 0]
     unknown = len(recording.operations) - len(answered)

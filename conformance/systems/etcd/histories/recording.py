@@ -13,9 +13,20 @@ from typing import NamedTuple
 from kubeproof.conformance.systems.etcd.histories.deadlines import Deadline
 from kubeproof.conformance.systems.etcd.histories.operations import NEVER, Operation
 from kubeproof.conformance.systems.etcd.histories.order import InitialStore
+from kubeproof.conformance.systems.etcd.histories.refusals import Cancellation
 from kubeproof.conformance.systems.etcd.histories.timeline import Timeline
 from kubeproof.conformance.systems.etcd.histories.watches import Broken
 from kubeproof.conformance.systems.etcd.histories.watching import Response, Watch
+from kubeproof.conformance.systems.store.answers.recorded import Exchange
+
+
+class TimedExchange(NamedTuple):
+    """A request of etcd's API with its outcome, its times by the clock of the operations, and the place of its response."""
+
+    exchange: Exchange
+    call: int
+    end: int
+    place: tuple[str, int | None]
 
 
 class Recording(NamedTuple):
@@ -57,3 +68,12 @@ class Recording(NamedTuple):
     """For an excerpt, the guarantees that hold in the whole history, but that the excerpt alone would seem to violate."""
     lacking: Mapping[str, str] = {}
     """The guarantees that cannot be checked in this format, each with what the format lacks."""
+    refused: Sequence[Operation] = ()
+    """Requests that were rejected for their revision, in a format whose `operations` lack them."""
+    exchanges: Sequence[TimedExchange] = ()
+    """All requests, in a format that has the messages of etcd's API."""
+    cancellations: Sequence[Cancellation] = ()
+    """The ends of watches that name their compaction."""
+    has_one_member: bool = False
+    is_sequential: bool = False
+    """Whether one client has sent all requests, also those of watches, one after the other."""

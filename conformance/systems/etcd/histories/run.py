@@ -30,7 +30,7 @@ from kubeproof.conformance.systems.etcd.histories.exchanges import (
 from kubeproof.conformance.systems.etcd.histories.leases import Leases, Terms
 from kubeproof.conformance.systems.etcd.histories.operations import COMPACTED, FUTURE, NEVER, Answer, Operation, Request
 from kubeproof.conformance.systems.etcd.histories.order import WRITES, InitialStore, rank
-from kubeproof.conformance.systems.etcd.histories.recording import Recording
+from kubeproof.conformance.systems.etcd.histories.recording import Recording, TimedExchange
 from kubeproof.conformance.systems.etcd.histories.refusals import find_highest_compaction, find_unjustified_errors
 from kubeproof.conformance.systems.etcd.histories.run_watches import Watchers
 from kubeproof.conformance.systems.etcd.histories.watches import Broken
@@ -239,6 +239,13 @@ class _Reader:
             received=lambda response: self._lines[id(response)],
             headers=[*self._headers, *watchers.confirmations],
             compacted=NEVER if is_shared else find_highest_compaction(self._operations),
+            refused=self._rejected,
+            exchanges=[
+                TimedExchange(exchange, call, end if exchange.resp or exchange.err else NEVER, (self._path, end))
+                for (exchange, _), (call, end) in zip(self._exchanges, self._places, strict=True)
+            ],
+            cancellations=watchers.compactions,
+            has_one_member=self._deadlines.has_one_member,
         )
 
     def _note(self, item: Operation | Response | Watch, line: int) -> None:

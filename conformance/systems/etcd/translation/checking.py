@@ -1,0 +1,114 @@
+"""Reads recordings of etcd for `kubeproof check --spec mvcc`, `watch` and `lease`, and checks their translation."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from functools import partial
+from pathlib import Path
+
+from kubeproof.conformance.run import format as formats
+from kubeproof.conformance.run.collector import pause_collector
+from kubeproof.conformance.run.folders import find_root, is_folder
+from kubeproof.conformance.run.gaps import Gap, GapKind
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.systems.etcd.histories.judge import require_new_store
+from kubeproof.conformance.systems.etcd.histories.recording import Recording
+from kubeproof.conformance.systems.etcd.histories.report import read_report
+from kubeproof.conformance.systems.etcd.histories.run import read_run
+from kubeproof.conformance.systems.etcd.translation.answers import read_answers
+from kubeproof.conformance.systems.etcd.translation.lease import Leases
+from kubeproof.conformance.systems.etcd.translation.mvcc import Transactions
+from kubeproof.conformance.systems.etcd.translation.watch import Watches
+from kubeproof.conformance.validation.events import Event, Header
+from kubeproof.conformance.validation.translation import CheckLog, Translation, check_translation
+
+Translate = Callable[[Recording, Limits], Translation]
+
+
+def _check(
+    translate: Translate, lacking: str, format_: str, inputs: Sequence[formats.Recording], limits: Limits, check_log: CheckLog
+) -> formats.CheckedTrace:
+    total = Translation(0)
+    with pause_collector():
+        for recording in _read(format_, inputs, limits):
+            require_new_store(recording)
+            translation = translate(recording, limits)
+            total.events += len(recording.exchanges) or len(recording.operations) + len(recording.stale_reads)
+            total.events += sum(len(watch.responses or ()) for watch in recording.watches)
+            total.logs += [_name_files(log, inputs[0].path) for log in translation.logs if log]
+            total.gaps += translation.gaps
+            total.assumptions += translation.assumptions
+            total.remarks += [remark for remark in (recording.remark, *translation.remarks) if remark not in ("", *total.remarks)]
+    if not total.logs:
+        total.gaps.append(Gap(GapKind.UNCHECKED, f"the recording has no {lacking}"))
+    return check_translation(total, check_log)
+
+
+def _read(format_: str, inputs: Sequence[formats.Recording], limits: Limits) -> list[Recording]:
+    path, blocks = inputs[0]
+    if len(inputs) > 1:
+        raise InvalidInput(inputs[1].path, None, "expected one recording of etcd, got several with --merge")
+    if format_ == "etcd-answers":
+        return read_answers(path, blocks, limits)
+    if format_ == "run":
+        return [read_run(path, blocks)]
+    if format_ == "etcd-report" and is_folder(Path(path)):
+        return [read_report(find_root(Path(path)), limits)]
+    raise InvalidInput(
+        path, None, "expected recorded answers, a Run or the folder of a report with --spec: they have the requests"
+    )
+
+
+def _name_files(log: list[Header | Event], path: str) -> list[Header | Event]:
+    """Add the file to the labels of events that are not in the input itself, such as those of one client of a report."""
+    names = {file: str(Path(*Path(file).parts[-2:])) for file in {record.file for record in log} - {path}}
+    return [
+        record._replace(label=", ".join(filter(None, (names[record.file], record.label)))) if record.file in names else record
+        for record in log
+    ]
+
+
+def _translate_store(recording: Recording, limits: Limits) -> Translation:
+    store = Transactions(recording, limits)
+    gaps = [*store.gaps.values()]
+    if store.stop and store.stop.kind is GapKind.UNREAD:  # Otherwise the last step is rejected.
+        gaps.append(store.stop)
+    return Translation(0, [store.make_log()], gaps, _describe_inferred(store), store.inferred)
+
+
+def _translate_watches(recording: Recording, limits: Limits) -> Translation:
+    store = Transactions(recording, limits)
+    watches = Watches(recording, store)
+    log = watches.make_log()
+    remarks = _describe_inferred(store)
+    if watches.resumptions:
+        remarks.append(f"watchers that fall behind, taken as streams that end and resume: {watches.resumptions:,}")
+    if log and not recording.is_sequential:
+        remarks.append("the members are taken as one, which compacts after its last response")
+    gaps = [*watches.gaps, *filter(None, [store.stop])]
+    return Translation(0, [log], gaps, remarks, store.inferred + watches.resumptions)
+
+
+def _translate_leases(recording: Recording, limits: Limits) -> Translation:
+    leases = Leases(recording, limits)
+    counts = {
+        "grants and revocations without a response that later responses show": leases.inferred,
+        "responses that are not checked, as their lease is granted or revoked meanwhile": leases.unordered,
+        "identifiers that are granted again, taken as new leases": leases.regranted,
+    }
+    remarks = [f"{what}: {count:,}" for what, count in counts.items() if count]
+    if not recording.has_one_member:
+        remarks.append("no recording has the terms, so one member is taken to lead throughout")
+    return Translation(0, [leases.make_log()], leases.gaps, remarks, leases.inferred)
+
+
+def _describe_inferred(store: Transactions) -> list[str]:
+    if not store.inferred:
+        return []
+    return [f"revisions without a response, whose changes are taken from the log or from watches: {store.inferred:,}"]
+
+
+check_store = partial(_check, _translate_store, "request with a response")
+check_watches = partial(_check, _translate_watches, "watch that delivers an event, progress or a compaction")
+check_leases = partial(_check, _translate_leases, "request about a lease")

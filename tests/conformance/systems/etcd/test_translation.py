@@ -1,0 +1,187 @@
+"""`check --spec mvcc`, `watch` and `lease` on recordings of etcd. The edits for single guards are in traces/specifications."""
+
+import json
+from pathlib import Path
+
+import pytest
+
+from benchmarks.etcd_edits import judge_edits
+from kubeproof.conformance.check.specification import check_against
+from kubeproof.conformance.run.details.check import CheckDetails
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.verdict import Verdict
+from tests.commands import run
+from tests.recorded import TESTDATA, list_recorded, needs_recordings
+
+SHIPPED = Path(__file__).parents[4] / "traces" / "real" / "etcd"
+RUNS = TESTDATA / "etcd" / "runs"
+COMPACTED = {"err": {"code": 11, "msg": "etcdserver: mvcc: required revision has been compacted"}}
+TIMEOUT = {"unknown": "deadline exceeded"}
+
+
+def check(name, path):
+    return check_against(name, [str(path)], None, Limits())
+
+
+def call(client, op, **req):
+    return {"action": "invoke", "actor": f"client-{client}", "args": {"member": "m1", "op": op, "req": req}}
+
+
+def end(client, outcome):
+    return {"action": "return", "actor": f"client-{client}", "args": outcome}
+
+
+def at(revision, **fields):
+    return {"resp": {"header": {"revision": revision}, **fields}}
+
+
+def pair(revision):
+    """The key that each revision from 2 on has written."""
+    return {"key": "a", "value": str(revision), "create_revision": 2, "mod_revision": revision, "version": revision - 1}
+
+
+def put(revision):
+    return [call(0, "Put", key="a", value=str(revision)), end(0, at(revision))]
+
+
+def found(header, revision):
+    return at(header, kvs=[pair(revision)], count=1)
+
+
+def deliver(*revisions):
+    resp = {"header": {"revision": revisions[-1]}, "events": [{"kv": pair(revision)} for revision in revisions]}
+    return {"action": "watch_response", "actor": "watcher-0", "args": {"resp": resp}}
+
+
+WATCH = {"action": "watch_request", "actor": "watcher-0", "args": {"req": {"create_request": {"key": "a", "start_revision": 1}}}}
+GRANT = [call(0, "LeaseGrant", ID=7, TTL=2), end(0, at(1, ID=7, TTL=2))]
+LOST_PUT = [call(0, "Put", key="a", value="2"), end(0, TIMEOUT)]
+READ_PAST = call(1, "Range", key="a", revision=2)
+COMPACT = [call(0, "Compact", revision=3), end(0, at(3))]
+KEEP = call(1, "LeaseKeepAlive", ID=7)
+REVOKE = call(0, "LeaseRevoke", ID=7)
+
+HISTORIES = {
+    "read concurrent with a put": ("mvcc", "holds", [*put(2), call(1, "Range", key="a"), *put(3), end(1, found(2, 2))]),
+    "read after a put": ("mvcc", "violated", [*put(2), *put(3), call(1, "Range", key="a"), end(1, found(2, 2))]),
+    "serializable read": ("mvcc", "holds", [*put(2), *put(3), call(1, "Range", key="a", serializable=True), end(1, found(2, 2))]),
+    "read concurrent with a compaction": ("mvcc", "holds", [*put(2), *put(3), READ_PAST, *COMPACT, end(1, found(3, 2))]),
+    "read after a compaction": ("mvcc", "violated", [*put(2), *put(3), *COMPACT, READ_PAST, end(1, found(3, 2))]),
+    "error during a compaction": ("mvcc", "holds", [*put(2), *put(3), COMPACT[0], READ_PAST, end(1, COMPACTED), COMPACT[1]]),
+    "error before a compaction": ("mvcc", "violated", [*put(2), *put(3), READ_PAST, end(1, COMPACTED), *COMPACT]),
+    "timeout that a watch shows": ("mvcc", "holds", [WATCH, *LOST_PUT, deliver(2), *put(3)]),
+    "timeout that nothing shows": ("mvcc", "unknown", [*LOST_PUT, *put(3)]),
+    "revision without a request": ("mvcc", "violated", [WATCH, *put(2), deliver(2), deliver(3), *put(4)]),
+    "watcher that falls behind": ("watch", "holds", [WATCH, *put(2), deliver(2), *put(3), *put(4), deliver(3, 4)]),
+    "event that is skipped": ("watch", "violated", [WATCH, *put(2), deliver(2), *put(3), *put(4), *put(5), deliver(4, 5)]),
+    "events in the wrong order": ("watch", "violated", [WATCH, *put(2), *put(3), *put(4), deliver(3, 2, 4)]),
+    "keepalive during a revocation": ("lease", "holds", [*GRANT, KEEP, REVOKE, end(0, at(1)), end(1, at(1, ID=7, TTL=2))]),
+    "keepalive after a revocation": ("lease", "violated", [*GRANT, REVOKE, end(0, at(1)), KEEP, end(1, at(1, ID=7, TTL=2))]),
+    "revocation that times out": ("lease", "holds", [*GRANT, REVOKE, end(0, TIMEOUT), KEEP, end(1, at(1, ID=7))]),
+    "grant that times out": ("lease", "holds", [GRANT[0], end(0, TIMEOUT), KEEP, end(1, at(1, ID=7, TTL=2))]),
+    "lease that expires in time": ("lease", "holds", [*GRANT, KEEP, end(1, at(1, ID=7)) | {"time_ms": 2100}]),
+    "lease that expires early": ("lease", "violated", [*GRANT, KEEP, end(1, at(1, ID=7)) | {"time_ms": 1900}]),
+    "other time to live": ("lease", "violated", [*GRANT, KEEP, end(1, at(1, ID=7, TTL=3))]),
+    "no lease": ("lease", "unknown", put(2)),
+}
+
+
+@pytest.mark.parametrize("history", HISTORIES)
+def test_a_run_is_decided_by_its_revisions_and_times(tmp_path, history):
+    name, verdict, events = HISTORIES[history]
+    header = {"kubeproof": "run", "version": 1, "system": "etcd", "source": "test"}
+    path = tmp_path / "run.ndjson"
+    path.write_text("".join(json.dumps(line) + "\n" for line in (header, *events)))
+    result = check(name, path)
+    assert result.verdict == verdict, result.message
+
+
+def write_answers(path, *exchanges):
+    lines = [{"meta": {"server": "3.6.14", "operations": len(exchanges)}}]
+    lines += [{"i": number, "op": op, "req": req, **outcome} for number, (op, req, outcome) in enumerate(exchanges)]
+    path.write_text("".join(json.dumps(line) + "\n" for line in lines))
+    return path
+
+
+def test_a_wrong_answer_is_rejected_with_its_line_and_guard(tmp_path):
+    puts = [("Put", {"key": "a", "value": str(revision)}, at(revision)) for revision in (2, 3)]
+    path = write_answers(tmp_path / "answers", *puts, ("Range", {"key": "a"}, found(3, 2)))
+    done = run(["check", str(path), "--spec", "mvcc"])
+    assert done.returncode == 1
+    assert "line 4, range: read(r=3, k='a', p=2): guard newest is false" in done.stdout
+
+
+@pytest.mark.parametrize(("version", "verdict"), [(1, Verdict.UNKNOWN), (2, Verdict.VIOLATED)])
+def test_two_changes_of_a_key_are_named_and_hide_no_fault(tmp_path, version, verdict):
+    txn = {"success": [{"request_delete_range": {"key": "a", "range_end": "\0"}}, {"request_put": {"key": "a", "value": "3"}}]}
+    results = [{"response_delete_range": {"deleted": 1}}, {"response_put": {}}]
+    path = write_answers(
+        tmp_path / "answers",
+        ("Put", {"key": "a", "value": "2"}, at(2)),
+        ("Txn", txn, at(3, succeeded=True, responses=results)),
+        ("Range", {"key": "a", "revision": 2}, found(3, 2)),
+        ("Range", {"key": "a"}, at(3, kvs=[pair(3) | {"create_revision": 3, "version": version}], count=1)),
+    )
+    result = check("mvcc", path)
+    assert result.verdict is verdict
+    assert [gap.place for gap in result.gaps if "twice" in gap.reason] == [(str(path), 3)]
+
+
+def test_answers_of_a_store_that_was_in_use_are_invalid(tmp_path):
+    assert check("mvcc", write_answers(tmp_path / "answers", ("Put", {"key": "a"}, at(50)))).verdict is Verdict.INVALID
+
+
+def test_steps_may_still_begin_with_meta(tmp_path):
+    path = tmp_path / "steps.ndjson"
+    steps = [{"meta": {"server": "3.6.14"}}, {"sorts": {"revision": [0]}}, {"action": "txn_begin", "args": {"r": 1}}]
+    path.write_text("".join(json.dumps(line) + "\n" for line in steps))
+    assert check("mvcc", path).verdict is Verdict.HOLDS
+
+
+QUICK = ("a01-mixed.ndjson.gz", "w01-random.v36.ndjson.gz")
+
+
+@pytest.mark.parametrize(
+    "name",
+    [
+        pytest.param(path.name, marks=pytest.mark.long if path.name in QUICK else pytest.mark.slow)
+        for path in sorted(SHIPPED.iterdir())
+    ],
+)
+def test_real_answers_hold_unless_a_key_is_changed_twice(name):
+    result = check("all", SHIPPED / name)
+    assert result.verdict is Verdict.HOLDS or (result.verdict is Verdict.UNKNOWN and name not in QUICK), result.message
+    assert all("twice" in gap.reason for gap in result.gaps)
+
+
+@pytest.mark.parametrize("count", [pytest.param(8, marks=pytest.mark.long), pytest.param(200, marks=pytest.mark.slow)])
+@pytest.mark.parametrize("name", QUICK)
+def test_only_edits_that_the_reference_rejects_are_violated(tmp_path, name, count):
+    rejected = [edit for edit in judge_edits(SHIPPED / name, tmp_path, count, 40) if edit.specifications is Verdict.VIOLATED]
+    assert len(rejected) >= count // 2
+    assert all(edit.rules is not Verdict.HOLDS for edit in rejected)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("report", list_recorded(sorted(path.name for path in RUNS.glob("[gsx]*"))))
+def test_right_reports_hold(report):
+    result = check("all", RUNS / report)
+    assert result.verdict is Verdict.HOLDS, result.message
+
+
+@needs_recordings
+@pytest.mark.parametrize(
+    ("report", "name", "guard"),
+    [
+        pytest.param("e09-deleted-count-wrong", "mvcc", "absent", marks=pytest.mark.long),
+        pytest.param("e12-ambiguous-write-that-happened-removed", "mvcc", "next_revision", marks=pytest.mark.slow),
+        pytest.param("e32-past-revision-read-wrong", "mvcc", "newest", marks=pytest.mark.slow),
+        pytest.param("b09-tombstone-34", "watch", "has_no_events", marks=pytest.mark.long),
+        pytest.param("e45-progress-ahead-of-events", "watch", "in_order", marks=pytest.mark.slow),
+    ],
+)
+def test_wrong_reports_are_rejected_in_the_file_of_a_client(report, name, guard):
+    result = check(name, RUNS / report)
+    assert result.verdict is Verdict.VIOLATED
+    assert result.get_details(CheckDetails).guard.guard == guard
+    assert ", client-" in result.message
