@@ -27,6 +27,8 @@ class Attempt:
     """The message if it holds."""
     failed: str | None = None
     """The property whose obligation has failed, which may be one that the proof assumes."""
+    failed_in: str | None = None
+    """The specification or link of that obligation."""
 
     @property
     def holds(self) -> bool:

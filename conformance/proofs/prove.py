@@ -24,6 +24,7 @@ from kubeproof.conformance.proofs.chain import (
     list_open_guards,
 )
 from kubeproof.conformance.proofs.describe import list_assumptions, list_ghost_guards
+from kubeproof.conformance.proofs.refutation import refute_unproven
 from kubeproof.conformance.proofs.work import (
     CONTROLS,
     SOLVER,
@@ -79,7 +80,12 @@ def prove_loaded(specs: Mapping[str, Specification], wanted: str | None, how: Pr
             details=make_proof_details(None, 0, 0),
         )
         return
-    for name, attempt in attempt_proofs(specs, wanted, how, limits, with_controls=True):
+    attempts = [*attempt_proofs(specs, wanted, how, limits, with_controls=True)]
+    for spec in specs.values():
+        failed = {attempt.name: attempt for name, attempt in attempts if name == spec.name and attempt.failed_in == name}
+        if unproven := {name: attempt for name, attempt in failed.items() if name in spec.properties}:
+            refute_unproven(spec, unproven, limits)
+    for name, attempt in attempts:
         yield attempt.conclude(name)
 
 
@@ -208,8 +214,7 @@ def _assess_proof(spec: Specification, target: Property | Theorem, outcomes: Seq
 
 
 def _add_failure(attempt: Attempt, spec: Specification, target: Property | Theorem, outcome: Outcome) -> None:
-    """Record an obligation that one of the solvers has not proven."""
-    # A failed premise refutes the proof. Only a lasso refutes the theorem.
+    """Record an obligation that one of the solvers has not proven. That refutes the proof, but only a run the property."""
     is_refuted = Status.REFUTED in (outcome.status, outcome.second) and not isinstance(target, Theorem)
     message = f"not proven: {outcome.task.obligation}"
     if not outcome.picture:
@@ -221,11 +226,9 @@ def _add_failure(attempt: Attempt, spec: Specification, target: Property | Theor
     elif failed in spec.theorems and spec.theorems[failed].shape is not Shape.CHOOSES:
         message += f"; {explain_premise(premise)}"
     attempt.failed = failed
+    attempt.failed_in = outcome.task.spec
     attempt.details.picture = list(outcome.picture)
-    if is_refuted:
-        attempt.add_finding(message)
-    else:
-        attempt.add_gap(GapKind.UNSETTLED, message)
+    attempt.add_gap(GapKind.UNSETTLED, message)
 
 
 def _describe_target(details: ProofDetails, spec: Specification, target: Property | Theorem) -> None:

@@ -431,7 +431,7 @@ def test_a_property_does_not_hold_above_a_broken_layer(monkeypatch: pytest.Monke
     actions = catalogue.load("mvcc").actions
     monkeypatch.setitem(actions, "compact_index", actions["compact_index"].without_guard("newest"))
     (result,) = prove(["watch"], "reliable", ProofOptions(), Limits())
-    assert result.verdict is Verdict.VIOLATED
+    assert result.verdict is Verdict.UNKNOWN
     assert result.message == "not proven: compact_index: kept_is_recorded, in mvcc"
 
 

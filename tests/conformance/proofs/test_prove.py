@@ -77,8 +77,27 @@ def test_a_wrong_specification_is_violated_with_a_picture(lock: Specification) -
     first, *_ = prove(["lock"], None, ProofOptions(), Limits())
     assert (first.verdict, first.property) == (Verdict.VIOLATED, "one_holder")
     lines = format_proof(first, explain=False)
-    assert lines[1].strip() == "not proven: take: one_holder"
-    assert lines[2].strip() == "before:"
+    assert lines[1].strip().startswith("At most one member holds the lock. Violated for m=")
+    assert " after 2 steps: take(" in lines[1]
+    assert lines[2].strip() == "initially:"
+
+
+def test_a_true_property_whose_proof_fails_is_unknown(lock: Specification) -> None:
+    del lock.properties["free_if_not_held"]
+    first, *_ = prove(["lock"], None, ProofOptions(), Limits())
+    assert (first.verdict, first.property) == (Verdict.UNKNOWN, "one_holder")
+    assert first.message.startswith("not proven: take: one_holder")
+    assert "may be unreachable" in first.message
+    assert format_proof(first, explain=False)[2].strip() == "before:"
+
+
+@pytest.mark.long
+def test_a_wrong_guard_violates_only_the_properties_that_a_run_breaks(monkeypatch: pytest.MonkeyPatch) -> None:
+    spec = catalogue.load("job")
+    monkeypatch.setattr("kubeproof.conformance.proofs.prove.list_links", lambda _: [])
+    monkeypatch.setitem(spec.actions, "count", spec.actions["count"].without_guard("is_untracked"))
+    verdicts = {each.subject: each.verdict for each in prove(["job"], None, ProofOptions(hints=load_hints(["job"])), Limits())}
+    assert (verdicts["job successes_count_once"], verdicts["job one_task"]) == (Verdict.VIOLATED, Verdict.UNKNOWN)
 
 
 def test_an_empty_specification_is_violated(lock: Specification) -> None:
@@ -176,9 +195,10 @@ def always(answer: bool | None) -> Opinion:
 
 @pytest.mark.usefixtures("lock")
 def test_a_second_solver_that_disagrees_is_heard() -> None:
-    for answer, verdict in ((True, Verdict.VIOLATED), (None, Verdict.UNKNOWN)):
-        results = prove(["lock"], "one_holder", ProofOptions(opinion=always(answer)), Limits())
-        assert [each.verdict for each in results] == [verdict]
+    for answer, said in ((True, "violated"), (None, "unknown")):
+        [result] = prove(["lock"], "one_holder", ProofOptions(opinion=always(answer)), Limits())
+        assert result.verdict is Verdict.UNKNOWN
+        assert result.message.endswith(f"(the second solver says {said})")
 
 
 def test_without_cvc5_one_line_says_how_to_get_it(monkeypatch: pytest.MonkeyPatch) -> None:

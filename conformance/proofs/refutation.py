@@ -1,0 +1,48 @@
+"""Tells a false property of a shipped specification from one that is only unproven.
+
+A failed obligation starts in any state in which the invariants hold, which need not be reachable, and fails each property whose
+proof uses it. So a property is violated only by a run from an initial state. custom.py searches longer, for a user's file.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from contextlib import suppress
+
+from kubeproof.conformance.proofs import narration
+from kubeproof.conformance.proofs.attempt import Attempt
+from kubeproof.conformance.proofs.work import WITNESS_S
+from kubeproof.conformance.run.gaps import GapKind
+from kubeproof.conformance.run.limits import LimitReached, Limits
+from kubeproof.models.logic.deadline import limit_time
+from kubeproof.models.logic.reachable import Search, ViolatingRun, find_violation
+from kubeproof.models.logic.satisfiable import violation
+from kubeproof.models.logic.specification import Property, Specification
+
+SEARCH_S = 1.5
+"""The processor time of the search for a run that no script has."""
+
+
+def refute_unproven(spec: Specification, attempts: Mapping[str, Attempt], limits: Limits) -> None:
+    """Add a finding to each attempt at a property that a run violates. The others are told that no run was found."""
+    unsettled = {name: spec.properties[name] for name in attempts}
+    with suppress(LimitReached, TimeoutError), limit_time(limits.check_time):
+        for found in _find_runs(spec, unsettled, limits):
+            attempt = attempts[unsettled.pop(found.target.name).name]
+            attempt.account.gaps.clear()  # The run settles what the prover has left open.
+            attempt.failed = None
+            attempt.add_finding(narration.summarize(found))
+            attempt.details.picture = narration.narrate_run(spec, found.run)
+    for attempt in (attempts[name] for name in unsettled):
+        if attempt.details.picture:
+            attempt.add_gap(GapKind.UNSETTLED, "found no run that violates it, and the state below may be unreachable")
+
+
+def _find_runs(spec: Specification, unsettled: Mapping[str, Property], limits: Limits) -> Iterator[ViolatingRun]:
+    """Yield a run for each property that the caller has not settled yet: first those of `never`, which may be long."""
+    for mutant in spec.mutants.values():
+        if mutant.forbidden and mutant.script is not None and (claim := unsettled.get(mutant.breaks)):
+            run = violation(spec, mutant.script, claim, WITNESS_S)
+            if run is not None and (found := find_violation(spec, run, claim)):
+                yield found
+    yield from Search(spec, limits.check).find(lambda: [*unsettled.values()], SEARCH_S)
