@@ -332,6 +332,7 @@ one = {"object": 2, "namespace": 1, "server": 2, "slot": 1, "record": 1}
 pods = forall(Object, lambda o: limited(o) & ~has_address(o)) & forall(Slot, unit)
 services = forall(Object, lambda o: has_address(o) & ~limited(o)) & forall(Slot, address)
 free = forall(Object, lambda o: ~limited(o) & ~has_address(o))
+limited_services = forall(Object, lambda o: limited(o) & has_address(o))
 
 
 def reserves(s: int, o: int) -> Steps:
@@ -360,6 +361,11 @@ admission.sometimes(
 
 # ---- mutants
 
+
+def holds_only(kind: Any) -> Formula:
+    return forall(Object, Slot, lambda o, x: holds(o, x) >> kind(x))
+
+
 both_admitted = (("admit", {"o": 0}), ("admit", {"o": 1}))
 both_read = (("read_record", {"s": 0}), ("read_record", {"s": 1}))
 both_reserve = (("reserve", {"s": 0, "o": 0}), ("reserve", {"s": 1, "o": 1}))
@@ -386,6 +392,35 @@ admission.never(
     breaks="addresses_are_unique",
     without=["release.nobody_holds"],
     script=Script((*both_admitted, *reserves(0, 0), "release", *reserves(1, 1), "write", "write"), one, services),
+)
+admission.never(
+    "quota_is_not_charged",
+    "An object that counts against a quota is written without a unit of it, at most with an address.",
+    breaks="quota_is_kept",
+    without=["write.quota_is_charged"],
+    script=Script(
+        (*both_admitted, *reserves(0, 0), "write"), {**one, "slot": 2}, forall(Object, limited), ends=holds_only(address)
+    ),
+)
+admission.never(
+    "address_is_not_reserved",
+    "A Service is written without an address, at most with a unit of a quota.",
+    breaks="addresses_are_unique",
+    without=["write.address_is_reserved"],
+    script=Script(
+        (*both_admitted, *reserves(0, 0), "write"), {**one, "slot": 2}, forall(Object, has_address), ends=holds_only(unit)
+    ),
+)
+admission.never(
+    "service_survives_namespace",
+    "The controller removes a namespace that still has a Service, which counts against a quota.",
+    breaks="removed_namespace_is_empty",
+    without=["remove.is_empty"],
+    script=Script(
+        (("admit", {"o": 0}), *reserves(0, 0), *reserves(0, 0), "write", "terminate", *["observe"] * 2, "drain", "remove"),
+        {**one, "slot": 2},
+        limited_services,
+    ),
 )
 admission.never(
     "kubernetes_131421",

@@ -18,7 +18,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
-from kubeproof.models.logic import Action, Element, Formula, Release, Specification, View, exists, forall
+from kubeproof.models.logic import Action, Element, Formula, Hypothesis, Release, Specification, View, exists, forall
 from kubeproof.models.logic.specification import Script, Steps, Strength
 
 
@@ -42,6 +42,11 @@ class Client(Element):
     """A client that lists and watches one collection, such as an informer: one type, with one namespace and selector."""
 
 
+NO_UNSAFE_DELETION = Hypothesis(
+    "no_unsafe_deletion",
+    "no DELETE has ignoreStoreReadErrorWithClusterBreakingPotential, which skips finalizers and preconditions if its gate is on",
+)
+
 api = Specification(
     "api",
     "Resource versions protect updates, UIDs protect deletions, and consistent lists protect views.",
@@ -59,6 +64,7 @@ api = Specification(
             "the next object of that name.",
         ),
     ),
+    hypotheses=(NO_UNSAFE_DELETION,),
 )
 
 CONCEPTS = "Kubernetes API concepts"
@@ -420,6 +426,10 @@ api.sometimes(
 # ---- mutants
 
 
+def observes(s: int, *versions: int) -> Steps:
+    return [("server_observe", {"s": s, "v": v}) for v in versions]
+
+
 def lists(s: int) -> Steps:
     return "list_request", ("list_consistent", {"s": s})
 
@@ -430,6 +440,20 @@ api.never(
     breaks="no_lost_update",
     without=["update.resource_version"],
     script=Script(("create", ("update", {"v": 1, "read": 0}), ("update", {"v": 2, "read": 0})), one),
+)
+api.never(
+    "update_hits_successor",
+    "An update names a version of an object that was deleted and created again, and is applied to the new one.",
+    breaks="no_lost_update",
+    without=["update.resource_version"],
+    script=Script(("create", "delete", "create", ("update", {"read": 0})), {**one, "version": 4}),
+)
+api.never(
+    "lease_version_not_compared",
+    "Two candidates update the same version of a Lease, and both succeed.",
+    breaks="versioned_types_lose_no_update",
+    without=["update.resource_version"],
+    script=Script(("create", ("update", {"read": 0}), ("update", {"read": 0})), one, forall(Name, versioned)),
 )
 api.never(
     "lease_without_version",
@@ -469,6 +493,13 @@ api.never(
     script=Script(("create", "update", ("remove_unchanged", {"read": 0})), one),
 )
 api.never(
+    "removal_hits_successor",
+    "A removal counts as undisturbed, although the object was removed and created again after the server has read it.",
+    breaks="removal_hits_what_was_read",
+    without=["remove_unchanged.is_unchanged"],
+    script=Script(("create", "delete", "create", ("remove_unchanged", {"read": 0})), {**one, "version": 4}),
+)
+api.never(
     "name_is_taken",
     "An object is created under the name of one that exists.",
     breaks="one_object_of_a_name",
@@ -481,6 +512,43 @@ api.never(
     breaks="nothing_after_removal",
     without=["update.exists"],
     script=Script(("create", "delete", "update"), one),
+)
+api.never(
+    "removal_after_removal",
+    "An object is removed twice.",
+    breaks="nothing_after_removal",
+    without=["delete.exists"],
+    script=Script(("create", "delete", "delete"), one),
+)
+api.never(
+    "removed_object_returns",
+    "A client has observed the removal of an object, and a list without a resourceVersion brings it back.",
+    breaks="view_never_goes_back",
+    without=["list_consistent.is_consistent"],
+    script=Script((("create", {"v": 0}), ("delete", {"v": 1}), *observes(0, 0, 1), *observes(1, 0), *lists(0), *lists(1)), one),
+)
+api.never(
+    "consistent_list_goes_back",
+    "A client has listed at version 0, and its next list without a resourceVersion has less.",
+    breaks="view_never_goes_back",
+    without=["list_consistent.is_consistent"],
+    script=Script(("create", observed, "list_request", ("list_any", {"s": 0}), *lists(1)), one),
+)
+api.never(
+    "removal_is_skipped",
+    "A client observes the creation of an object, and then that of its successor, but not the removal between.",
+    breaks="view_has_no_gap",
+    without=["watch_event.in_order"],
+    script=Script(
+        ("create", "delete", "create", *observes(0, 0, 1, 2), ("watch_event", {"v": 0}), ("watch_event", {"v": 2})), one
+    ),
+)
+api.never(
+    "removal_comes_first",
+    "A client's first event is the removal of an object whose creation it has not observed.",
+    breaks="view_has_no_gap",
+    without=["watch_event.in_order"],
+    script=Script((("create", {"v": 0}), ("delete", {"v": 1}), *observes(0, 0, 1), ("watch_event", {"v": 1})), one),
 )
 api.never(
     "event_is_skipped",

@@ -24,7 +24,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from kubeproof.models.api import CONCEPTS, Server, Uid
+from kubeproof.models.api import CONCEPTS, NO_UNSAFE_DELETION, Server, Uid
 from kubeproof.models.logic import (
     ANY,
     Action,
@@ -67,10 +67,6 @@ UNIQUE_UIDS = Hypothesis(
 ONLY_API_SERVERS = Hypothesis(
     "only_api_servers_write",
     "only API servers write the keys of objects, by their generic registry; Events, which expire, are excluded",
-)
-NO_UNSAFE_DELETION = Hypothesis(
-    "no_unsafe_deletion",
-    "no DELETE has ignoreStoreReadErrorWithClusterBreakingPotential, which skips finalizers and preconditions if its gate is on",
 )
 
 end_to_end = Specification(
@@ -767,22 +763,97 @@ EXCEPTIONS = (
 
 # ---- mutants
 
+
+def fit(writes: int, members: int = 1) -> dict[str, int]:
+    """Return the least sizes for so many writes. Each mutant of a property is checked in them."""
+    return {**one_key, "member": members, "content": 2, "request": writes + 1, "index": writes + 1, "revision": writes + 1}
+
+
+def acknowledges(q: int) -> tuple[str, dict[str, int]]:
+    """Member 0 reports the success of a request."""
+    return "acknowledge", {"m": 0, "q": q}
+
+
+names_first_version = forall(Request, lambda q: (base(q) == revision_0) | next_to(revision_0, version(q)))
+members_disagree: Steps = (*write("send_creation", 0), "acknowledge", ("send_creation", {"q": 1}), *commit(1, m=1))
+reads_at_lagging_member: Steps = ("request_read", ("confirm_read", {"m": 1}), ("serve_read", {"m": 1}))
+
 end_to_end.never(
     "members_apply_different_entries",
     "A write is acknowledged, and another member makes its revision of another write.",
     breaks="no_acknowledged_write_is_lost",
     without=["deliver.same_entry"],
-    script=Script((*write("send_creation", 0), "acknowledge", ("send_creation", {"q": 1}), *commit(1, m=1)), one_key),
+    script=Script(members_disagree, fit(2, members=2)),
+)
+end_to_end.never(
+    "removal_is_lost",
+    "A removal is acknowledged, and another member makes its revision of an update.",
+    breaks="no_acknowledged_write_is_lost",
+    without=["deliver.same_entry"],
+    script=Script((*removed, acknowledges(1), *commit(0, m=1), ("send_update", {"q": 2}), *commit(2, m=1)), fit(3, members=2)),
+)
+end_to_end.never(
+    "binding_is_lost",
+    "A binding is acknowledged, and another member makes its revision of another binding.",
+    breaks="no_acknowledged_write_is_lost",
+    without=["deliver.same_entry"],
+    script=Script((*race, *commit(1), acknowledges(1), *commit(0, m=1), *commit(2, m=1)), fit(3, members=2)),
+)
+end_to_end.never(
+    "revision_is_made_early",
+    "A write is acknowledged at the second index, and another member has made its revision of another write at the first.",
+    breaks="no_acknowledged_write_is_lost",
+    without=["deliver.same_entry"],
+    script=Script((("deliver", {"m": 0, "q": 2}), ("reject", {"m": 0, "q": 2}), *members_disagree), fit(2, members=2)),
+)
+end_to_end.never(
+    "revision_is_made_twice",
+    "A creation is acknowledged, and the same member gives its revision to a removal, too.",
+    breaks="no_acknowledged_write_is_lost",
+    without=["apply.next_revision"],
+    script=Script(
+        (*created, "acknowledge", *write("send_removal", 1)),
+        fit(2),
+        ends=forall(Member, Revision, Request, lambda m, r, q: stored(m, r, q) >> (r == revision(m))),
+    ),
+)
+end_to_end.never(
+    "member_skips_write",
+    "A creation is acknowledged, and another member passes its entry without applying it.",
+    breaks="no_acknowledged_write_is_lost",
+    without=["reject.compare_fails"],
+    script=Script((*write("send_creation", 0), "acknowledge", *commit(0, m=1, outcome="reject")), fit(1, members=2)),
 )
 end_to_end.never(
     "version_not_compared",
     "Two updates name the same resourceVersion, and both are applied.",
     breaks="outdated_write_changes_nothing",
     without=["send_update.resource_version"],
+    script=Script((*updated, "read", *write("send_update", 2)), fit(3), names_first_version),
+)
+end_to_end.never(
+    "outdated_binding_is_applied",
+    "A binding names a resourceVersion, the pod is updated, and it is bound nevertheless.",
+    breaks="outdated_write_changes_nothing",
+    without=["send_binding.resource_version"],
+    script=Script((*updated, "read", *write("send_binding", 2)), fit(3), names_first_version),
+)
+end_to_end.never(
+    "update_undoes_binding",
+    "An update names the resourceVersion of a pod that has been bound since, and is applied.",
+    breaks="outdated_write_changes_nothing",
+    without=["send_update.resource_version"],
+    script=Script((*created, *write("send_binding", 1), "read", *write("send_update", 2)), fit(3), names_first_version),
+)
+end_to_end.never(
+    "outdated_update_creates_object",
+    "An update of a type that is never created by one names a version of a deleted object, and creates it.",
+    breaks="outdated_write_changes_nothing",
+    without=["send_creation.resource_version"],
     script=Script(
-        (*updated, "read", *write("send_update", 2)),
-        one_key,
-        forall(Request, lambda q: (base(q) == revision_0) | next_to(revision_0, version(q))),
+        (*removed, *write("send_creation", 2)),
+        fit(3),
+        forall(Request, lambda q: ~creates_on_update(q) & next_to(revision_0, version(q))),
     ),
 )
 end_to_end.never(
@@ -790,14 +861,14 @@ end_to_end.never(
     "Two bindings pass the server's check, and the store applies both.",
     breaks="pod_is_bound_at_most_once",
     without=["apply.compare_succeeds"],
-    script=Script((*race, *commit(1), *commit(2)), one_key),
+    script=Script((*race, *commit(1), *commit(2)), fit(3)),
 )
 end_to_end.never(
     "bound_pod_is_bound_again",
     "A server reads a pod that is bound, and binds it again.",
     breaks="pod_is_bound_at_most_once",
     without=["send_binding.not_bound"],
-    script=Script((*created, *write("send_binding", 1), "read", *write("send_binding", 2)), one_key),
+    script=Script((*created, *write("send_binding", 1), "read", *write("send_binding", 2)), fit(3)),
 )
 end_to_end.never(
     "outdated_deletion_is_retried",
@@ -806,7 +877,7 @@ end_to_end.never(
     without=["send_overtaken_removal.resource_version"],
     script=Script(
         (*updated, "read", *write("send_overtaken_removal", 2)),
-        one_key,
+        fit(3),
         forall(Request, lambda q: deletes(q) >> (~finalizes(q) & next_to(revision_0, version(q)))),
     ),
 )
@@ -815,14 +886,75 @@ end_to_end.never(
     "An object is created with a finalizer, and a DELETE removes it.",
     breaks="finalizer_keeps_its_object",
     without=["send_removal.no_finalizer_remains"],
-    script=Script(removed, one_key, forall(Request, lambda q: is_kept(content(q)) & ~finalizes(q))),
+    script=Script(removed, fit(2), forall(Request, lambda q: is_kept(content(q)) & ~finalizes(q))),
+)
+end_to_end.never(
+    "orphan_is_ignored",
+    "An object has the finalizer orphan, and a DELETE without a propagationPolicy removes it.",
+    breaks="finalizer_keeps_its_object",
+    without=["send_removal.no_finalizer_remains"],
+    script=Script(removed, fit(2), forall(Request, lambda q: finalized(content(q)) & ~finalizes(q) & ~in_background(q))),
+)
+end_to_end.never(
+    "update_removes_living_object",
+    "An update drops the finalizers of an object that no client has deleted, and removes it.",
+    breaks="finalizer_keeps_its_object",
+    without=["send_removal.no_finalizer_remains"],
+    script=Script(removed, fit(2), forall(Request, lambda q: ~terminating(content(q)) & finalizes(q))),
+)
+end_to_end.never(
+    "retry_ignores_old_finalizer",
+    "An object has always had a finalizer. An update overtakes a DELETE, which then removes it.",
+    breaks="finalizer_keeps_its_object",
+    without=["send_overtaken_removal.no_finalizer_remains"],
+    script=Script(
+        (*updated, "read", *write("send_overtaken_removal", 2)),
+        fit(3),
+        forall(Request, lambda q: is_kept(content(q)) & ~finalizes(q)),
+    ),
 )
 end_to_end.never(
     "read_misses_creation",
     "A creation is acknowledged, and then a linearizable read at a member that lags behind does not find the object.",
     breaks="read_returns_acknowledged_write",
     without=["confirm_read.read_index"],
+    script=Script((*write("send_creation", 0), "acknowledge", *reads_at_lagging_member), fit(1, members=2)),
+)
+end_to_end.never(
+    "read_misses_removal",
+    "A removal is acknowledged, and then a linearizable read at a member that lags behind finds the object.",
+    breaks="read_returns_acknowledged_write",
+    without=["confirm_read.read_index"],
+    script=Script((*removed, acknowledges(1), *commit(0, m=1), *reads_at_lagging_member), fit(2, members=2)),
+)
+end_to_end.never(
+    "read_misses_binding",
+    "A binding is acknowledged, and then a linearizable read at a member that lags behind finds the pod without a node.",
+    breaks="read_returns_acknowledged_write",
+    without=["confirm_read.read_index"],
     script=Script(
-        (*write("send_creation", 0), "acknowledge", "request_read", ("confirm_read", {"m": 1}), ("serve_read", {"m": 1})), one_key
+        (*created, *write("send_binding", 1), acknowledges(1), *commit(0, m=1), *reads_at_lagging_member), fit(2, members=2)
+    ),
+)
+end_to_end.never(
+    "read_invents_result",
+    "A creation is acknowledged, and then a linearizable read returns another version or content than was ever written.",
+    breaks="read_returns_acknowledged_write",
+    without=["serve_read.is_current"],
+    script=Script(
+        (*write("send_creation", 0), "acknowledge", "request_read", "confirm_read", "serve_read"),
+        fit(1),
+        ends=forall(Read, lambda g: ~is_written(got_revision(g)) | (got_content(g) != content_at(got_revision(g)))),
+    ),
+)
+end_to_end.never(
+    "read_finds_removed_object",
+    "A removal is acknowledged, and then a linearizable read at the same member returns an object.",
+    breaks="read_returns_acknowledged_write",
+    without=["serve_read.is_current"],
+    script=Script(
+        (*removed, acknowledges(1), "request_read", "confirm_read", "serve_read"),
+        fit(2),
+        ends=forall(Read, lambda g: got_revision(g) != revision_0),
     ),
 )

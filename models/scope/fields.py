@@ -5,11 +5,18 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import NamedTuple
 
-from kubeproof.models.scope import elections, nodes, objects, scheduler, workloads
+from kubeproof.models.scope import api, elections, nodes, objects, scheduler, workloads
 from kubeproof.models.scope.defaults import BOOKKEEPING, DEFAULTS, METADATA
 from kubeproof.models.scope.rows import Row, Table, list_paths
 
-TABLES: dict[str, Table] = {**elections.TABLES, **scheduler.TABLES, **workloads.TABLES, **objects.TABLES, **nodes.TABLES}
+TABLES: dict[str, Table] = {
+    **api.TABLES,
+    **elections.TABLES,
+    **scheduler.TABLES,
+    **workloads.TABLES,
+    **objects.TABLES,
+    **nodes.TABLES,
+}
 """By the names of the specifications. Those of Raft and etcd have none."""
 OBJECT_META = "meta.v1.ObjectMeta"
 

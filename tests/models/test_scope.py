@@ -23,7 +23,6 @@ from kubeproof.models.scope.reads import READS, Reason, explain_read, list_reads
 from kubeproof.models.scope.rows import MODELLED, Irrelevant, list_paths
 
 OF_ETCD = {"raft", "membership", "reads", "lease_reads", "mvcc", "watch", "lease", "backup"}
-WITHOUT_TABLE = {"api", "admission", "end_to_end"}
 WITHOUT_CONTROLLER = {"api", "end_to_end", "election"}
 """Their actions read only the object that they write."""
 
@@ -60,7 +59,7 @@ def list_decided(name: str, type_: str) -> set[str]:
 
 
 def test_each_specification_of_kubernetes_has_tables() -> None:
-    assert TABLES.keys() == {*catalogue.NAMES} - OF_ETCD - WITHOUT_TABLE
+    assert TABLES.keys() == {*catalogue.NAMES} - OF_ETCD
     assert READS.keys() == {*catalogue.NAMES} - OF_ETCD - WITHOUT_CONTROLLER
 
 
