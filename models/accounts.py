@@ -419,7 +419,7 @@ accounts.never(
     "An account is replaced, and the readers of its Secret get a token of the new one.",
     breaks="token_is_of_named_account",
     without=["fill.has_no_token"],
-    script=Script((*issued, *replaced, "fill"), few),
+    script=Script((*issued, *replaced, "fill"), few, ends=exists(Secret, Account, lambda s, a: token(s, a) & present(a))),
 )
 accounts.never(
     "token_of_stranger",

@@ -414,7 +414,11 @@ endpoints.never(
     "The cache goes back to before the end of a pod, whose address is published again.",
     breaks="ended_pods_do_not_return",
     without=["observe_pods.never_goes_back"],
-    script=Script((*pod_changes, "sync", "observe_pods", "sync", "publish"), one),
+    script=Script(
+        ("change_pods", ("observe_pods", {"r": 1}), "sync", "observe_pods", "sync", "publish"),
+        one,
+        ends=forall(Pod, lambda p: ended(pods(), p)),
+    ),
 )
 endpoints.never(
     "terminating_pod_is_ready",

@@ -685,7 +685,7 @@ reads.never(
     "A leader serves a read by its lease, which has outlived its leadership.",
     breaks="linearizable_reads",
     without=["read_by_lease.lease_holds"],
-    script=Script((*deposed_unknowingly, *asks(0), ("read_by_lease", {"n": 0}), "serve_read"), three, two_of_three),
+    script=Script((*deposed_unknowingly, *asks(0), ("read_by_lease", {"n": 0}), ("serve_read", {"n": 0})), three, two_of_three),
 )
 reads.mutant(
     "lease_before_own_commit",

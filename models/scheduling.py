@@ -537,7 +537,11 @@ scheduling.never(
     "A former leader binds one more pod, and the new one does not observe it.",
     breaks="anti_affinity_is_kept",
     without=["start.no_other_leader"],
-    script=Script((*both_start, *place(0, 0), "bind", *place(1, 1), "bind"), {**one, "unit": 2, "share": 2}),
+    script=Script(
+        (*both_start, *place(0, 0), "bind", *place(1, 1), "bind"),
+        {**one, "unit": 2, "share": 2},
+        forall(Pod, lambda p, q: (p != q) >> repels(p, q)),
+    ),
 )
 scheduling.mutant(
     "late_binding",
