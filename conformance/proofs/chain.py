@@ -78,7 +78,11 @@ def list_open_guards(spec: Specification) -> list[str]:
 
 def list_omissions(link: Link) -> list[str]:
     """Return what a link leaves out without saying so, each as a sentence."""
-    return [f"{link.name} does not say whether {name} is stored" for name in link.list_unplaced_symbols()]
+    from kubeproof.models.scope.reads import list_unexplained_reads  # It imports most specifications.
+
+    unplaced = [f"{link.name} does not say whether {name} is stored" for name in link.list_unplaced_symbols()]
+    unproven = list_unexplained_reads(link.upper) if link.stored else []
+    return [*unplaced, *(f"{guard} reads the store without a link, a hypothesis or a reason" for guard in unproven)]
 
 
 def is_shipped(spec: Specification) -> bool:

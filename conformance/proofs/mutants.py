@@ -3,6 +3,9 @@
 A proof says little if the properties also hold for a broken protocol. So each guard is removed in turn, and each declared
 mutant is applied, and some property must then fail. A guard that is declared redundant must break none. models/logic/teeth.py
 does the checking. In a result, `verdict` is about the mutated protocol, and `expected` is what it must be.
+
+The properties and the links are mutated, too. A weakened property that survives shows where a run of `never` is missing, and is
+only counted: many exempt a case that no protocol has.
 """
 
 from __future__ import annotations
@@ -11,6 +14,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 
 from kubeproof.conformance.proofs.chain import find_link, list_links
+from kubeproof.conformance.proofs.link_mutants import check_link_mutants
 from kubeproof.conformance.proofs.work import (
     NO_OUTCOME,
     SOLVER,
@@ -29,8 +33,9 @@ from kubeproof.conformance.workers.interruptions import INTERRUPTIONS, make_gap
 from kubeproof.models.logic import hints
 from kubeproof.models.logic.hints import Hints
 from kubeproof.models.logic.specification import Specification
-from kubeproof.models.logic.teeth import WITHOUT, Breaker, Change, ChangeOutcome, changes, expected_to_hold
+from kubeproof.models.logic.teeth import WITHOUT, Breaker, Change, ChangeOutcome, changes, expected_to_hold, is_weakening
 from kubeproof.models.logic.unbounded import Status
+from kubeproof.models.logic.weakening import list_weakenings
 
 
 def check_shipped_mutants(names: Sequence[str], how: ProofOptions, limits: Limits) -> Iterator[Result]:
@@ -43,16 +48,21 @@ def check_shipped_mutants(names: Sequence[str], how: ProofOptions, limits: Limit
             details = MutantDetails(name, expected=Verdict.HOLDS, spec=name, solver=SOLVER)
             yield error.make_result(name, "mutant", details)
     specs.update({link.name: link.product for spec in specs.values() for link in list_links(spec)})
-    yield from check_mutants(specs, how, limits)
+    yield from check_mutants(specs, how, limits, is_strict=True)
+    for link in filter(None, map(find_link, specs.values())):
+        yield from check_link_mutants(link)
 
 
-def check_mutants(specs: Mapping[str, Specification], how: ProofOptions, limits: Limits) -> Iterator[Result]:
-    """Yield the results of specifications, which are given by their names."""
+def check_mutants(
+    specs: Mapping[str, Specification], how: ProofOptions, limits: Limits, *, is_strict: bool = False
+) -> Iterator[Result]:
+    """Yield the results of specifications, which are given by their names. For `is_strict`, see `Breaker`."""
+    breaker = Breaker(specs, how.hints, is_strict)
     tasks = [change for spec in specs.values() for change in _list_changes(spec)]
     found: dict[Change, ChangeOutcome] = {}
     missing = NO_OUTCOME
     try:
-        for outcome in run_resumably(Breaker(specs, how.hints), tasks, lambda each: each.change, ChangeOutcome, how, limits):
+        for outcome in run_resumably(breaker, tasks, lambda each: each.change, ChangeOutcome, how, limits):
             found[outcome.change] = outcome
             how.progress(len(found), len(tasks))
     except INTERRUPTIONS as reason:
@@ -68,12 +78,12 @@ def _list_changes(spec: Specification) -> list[Change]:
     """Return the mutations to check. The guards of a link's two sides are removed in their own specifications."""
     if find_link(spec):
         return [Change(spec.name, name) for name in spec.mutants]
-    return changes(spec)
+    return [*changes(spec), *(Change(spec.name, name) for name in list_weakenings(spec))]
 
 
 def save_hints(spec: Specification, outcomes: Iterable[ChangeOutcome]) -> None:
     """Save which property is violated without each guard."""
-    guards = {each.change.mutant: each.breaks for each in outcomes if each.breaks and each.change.mutant not in spec.mutants}
+    guards = {each.change.mutant: each.breaks for each in outcomes if each.breaks and each.change.mutant.startswith(WITHOUT)}
     breaks = {name.removeprefix(WITHOUT): breaks for name, breaks in guards.items()}
     hints.save(spec.name, Hints(hints.load(spec.name).proofs, breaks))
 
@@ -92,10 +102,22 @@ def _build_result(spec: Specification, change: Change, outcome: ChangeOutcome | 
     details.picture = list(outcome.picture)
     decision = decide(_make_account(outcome))
     message = outcome.problem or decision.explain()
-    if not message and decision.verdict is not expected:
+    if is_weakening(spec, change) and outcome.status is not Status.UNKNOWN:
+        details.expected = decision.verdict
+        details.weakening, message = _describe_weakening(outcome)
+    elif not message and decision.verdict is not expected:
         message = f"expected {expected}: " + (sentence or "list a guard that no property needs as redundant")
     result = decision.make_summary(subject, "mutant", details, message=message, seconds=outcome.seconds)
     return replace(result, property=outcome.breaks)
+
+
+def _describe_weakening(outcome: ChangeOutcome) -> tuple[str, str]:
+    """Return what has become of a weakened property, as a word and as a message."""
+    if outcome.noticed_by:
+        return "noticed", f"noticed by {outcome.noticed_by}"
+    if outcome.is_equivalent:
+        return "equivalent", "says the same"
+    return "survives", "survives, as no run of never notices it"
 
 
 def _make_account(outcome: ChangeOutcome) -> Account:

@@ -259,9 +259,9 @@ class Link:
 
     def list_unplaced_symbols(self) -> list[str]:
         """Return the upper state that a link of objects calls neither stored nor unstored. It may be a forgotten field."""
-        if not self.stored:
-            return []
         placed = {*self.stored, *self.unstored}
+        if not placed:
+            return []
         return [symbol.name for symbol in self.upper.symbols if not (symbol.rigid or symbol.ghost or symbol in placed)]
 
     def _reject_excluded_runs(self) -> None:

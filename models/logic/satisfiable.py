@@ -71,45 +71,62 @@ class Run:
         return [self.initial, *(step.state for step in self.steps)]
 
 
+class ScriptedRuns:
+    """The runs of a script, which is translated once for any number of questions. These raise TimeoutError."""
+
+    def __init__(self, spec: Specification, script: Script) -> None:
+        self._spec = spec
+        self._script = script
+        self._grounding = grounding = Grounding(spec, script.sizes)
+        for formula in (*(axiom.formula for axiom in spec.axioms.values()), *spec.initially.values(), script.given):
+            grounding.assume(grounding.formula(formula))
+        self._chosen = []
+        for state, (name, fixed) in enumerate(script.calls()):
+            action = spec.actions[name]
+            values = {
+                each: grounding.choose(each, f"{name} {each.name} at {state}", fixed.get(each.name)) for each in action.parameters
+            }
+            grounding.step(action, values, state)
+            self._chosen.append(values)
+        grounding.assume(grounding.formula(script.ends, {}, len(self._chosen)))
+
+    def find_where(self, claim: Property, limit_s: float, *, holds: bool) -> Run | None:
+        """Return a run at whose end a property holds, or else is violated. A property of steps is about its last step."""
+        if claim.kind is not Kind.STEP:
+            return self.find(claim.formula() if holds else ~claim.formula(), limit_s)
+        last, _ = self._script.calls()[-1]
+        formula = closed(claim.variables, claim.across(self._spec.actions[last].updates))
+        return self.find(formula if holds else ~formula, limit_s, of_last_step=True)
+
+    def find(self, reaches: Formula, limit_s: float, *, of_last_step: bool = False) -> Run | None:
+        """Return a run that reaches a goal, or None.
+
+        The goal is about the final state, or, `of_last_step`, about the state before that step and the parameters of its action.
+        """
+        grounding = self._grounding
+        chosen = self._chosen
+        values, state = (chosen[-1], len(chosen) - 1) if of_last_step else ({}, len(chosen))
+        model = grounding.solve(limit_s, [grounding.formula(reaches, values, state)])
+        if model is None:
+            return None
+        arguments = [{each: grounding.chosen(model, cases) for each, cases in values.items()} for values in chosen]
+        names = [name for name, _ in self._script.calls()]
+        found = replay(self._spec, grounding.structure(model, 0), zip(names, arguments, strict=True))
+        *before, final = found.states
+        reached = evaluate(reaches, before[-1], arguments[-1]) if of_last_step else evaluate(reaches, final)
+        if not (reached and evaluate(self._script.ends, final)):
+            raise ReadersDisagree(f"{self._spec.name}: the evaluator does not find that the run reaches its goal")
+        return found
+
+
 def violation(spec: Specification, script: Script, broken: Property, limit_s: float) -> Run | None:
     """Return a run of the script that violates a property, a step property in its last step. Raises TimeoutError."""
-    if broken.kind is not Kind.STEP:
-        return run(spec, script, ~broken.formula(), limit_s)
-    last, _ = script.calls()[-1]
-    goal = ~closed(broken.variables, broken.across(spec.actions[last].updates))
-    return run(spec, script, goal, limit_s, of_last_step=True)
+    return ScriptedRuns(spec, script).find_where(broken, limit_s, holds=False)
 
 
-def run(spec: Specification, script: Script, reaches: Formula, limit_s: float, *, of_last_step: bool = False) -> Run | None:
-    """Return a run of the script that reaches a goal; None if there is none. Raises TimeoutError.
-
-    The goal is about the final state, or, `of_last_step`, about the state before that step and the parameters of its action.
-    """
-    grounding = Grounding(spec, script.sizes)
-    for formula in (*(axiom.formula for axiom in spec.axioms.values()), *spec.initially.values(), script.given):
-        grounding.assume(grounding.formula(formula))
-    chosen = []
-    for state, (name, fixed) in enumerate(script.calls()):
-        action = spec.actions[name]
-        values = {
-            each: grounding.choose(each, f"{name} {each.name} at {state}", fixed.get(each.name)) for each in action.parameters
-        }
-        grounding.step(action, values, state)
-        chosen.append(values)
-    grounding.assume(grounding.formula(script.ends, {}, len(chosen)))
-    values, state = (chosen[-1], len(chosen) - 1) if of_last_step else ({}, len(chosen))
-    grounding.assume(grounding.formula(reaches, values, state))
-    model = grounding.solve(limit_s)
-    if model is None:
-        return None
-    arguments = [{each: grounding.chosen(model, cases) for each, cases in values.items()} for values in chosen]
-    names = [name for name, _ in script.calls()]
-    found = replay(spec, grounding.structure(model, 0), zip(names, arguments, strict=True))
-    *before, final = found.states
-    reached = evaluate(reaches, before[-1], arguments[-1]) if of_last_step else evaluate(reaches, final)
-    if not (reached and evaluate(script.ends, final)):
-        raise ReadersDisagree(f"{spec.name}: the evaluator does not find that the run reaches its goal")
-    return found
+def run(spec: Specification, script: Script, reaches: Formula, limit_s: float) -> Run | None:
+    """Return a run of the script that reaches a goal; None if there is none. Raises TimeoutError."""
+    return ScriptedRuns(spec, script).find(reaches, limit_s)
 
 
 def replay(spec: Specification, initial: Structure, calls: Iterable[tuple[str, Mapping[Variable, Any]]]) -> Run:

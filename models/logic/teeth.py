@@ -1,6 +1,7 @@
 """Mutation tests: every property fails for some incorrect protocol, and the removal of any guard makes some property fail.
 
-A specification lists its redundant guards, each with a reason. For these a proof shows that no property needs them.
+A specification lists its redundant guards, each with a reason. For these a proof shows that no property needs them. The
+properties are mutated, too (weakening.py): a run of `never` should notice each that says less.
 """
 
 from __future__ import annotations
@@ -17,17 +18,20 @@ from kubeproof.models.logic.hints import Hints
 from kubeproof.models.logic.lassos import find_lasso
 from kubeproof.models.logic.obligations import Obligation, names_below, obligation
 from kubeproof.models.logic.pictures import describe_lasso, picture, run_picture
-from kubeproof.models.logic.satisfiable import run, violation
-from kubeproof.models.logic.specification import Kind, Mutant, Script, Specification
+from kubeproof.models.logic.satisfiable import ScriptedRuns, run
+from kubeproof.models.logic.specification import Kind, Mutant, Specification
 from kubeproof.models.logic.strategy import Strategy
-from kubeproof.models.logic.unbounded import Status
+from kubeproof.models.logic.translation import Translator
+from kubeproof.models.logic.unbounded import Status, Try, prove
+from kubeproof.models.logic.weakening import WEAKENED, Weakening, list_weakenings
 
 SEARCH_S = 60.0
 RUN_S = 120.0
+EQUIVALENCE = (Try(0.5),)
 
 
 class Change(NamedTuple):
-    """A mutated specification: a mutant by its name, or "without action.guard"."""
+    """A mutated specification: a mutant by its name, "without action.guard", or a name of `list_weakenings`."""
 
     spec: str
     mutant: str
@@ -47,6 +51,10 @@ class ChangeOutcome:
     picture: tuple[str, ...] = ()
     problem: str = ""
     """What is wrong with a run that must be impossible."""
+    noticed_by: str = ""
+    """The run of `never`, or the obligation, that fails for a weakened property."""
+    is_equivalent: bool = False
+    """Whether a weakened property is proven to say the same."""
 
     @property
     def is_allowed(self) -> bool:
@@ -60,6 +68,11 @@ def changes(spec: Specification) -> list[Change]:
     return [Change(spec.name, name) for name in (*spec.mutants, *(WITHOUT + guard for guard in guards))]
 
 
+def is_weakening(spec: Specification, change: Change) -> bool:
+    """Whether the change is one of a property, and not of the protocol."""
+    return change.mutant.startswith(WEAKENED) and change.mutant not in spec.mutants
+
+
 def expected_to_hold(spec: Specification, change: Change) -> bool:
     """Whether the specification lists the guard as redundant."""
     return change.mutant.removeprefix(WITHOUT) in spec.redundant
@@ -71,8 +84,13 @@ class Breaker:
 
     specs: Mapping[str, Specification]
     hints: Mapping[str, Hints] = field(default_factory=dict)
+    is_strict: bool = False
+    """Whether each run of a script of `never` must violate the formula, and not only one. That notices an exempted case."""
 
     def __post_init__(self) -> None:
+        self._weakenings: dict[str, dict[str, Weakening]] = {}
+        self._runs: dict[tuple[str, str], ScriptedRuns] = {}
+        """The runs of the scripts of one specification, which its weakenings share."""
         self._universes: dict[tuple[object, ...], InSmallUniverses] = {}
         self._strategies: dict[str, Strategy] = {}
 
@@ -84,9 +102,9 @@ class Breaker:
             status, lines, problem = self._miss_goal(spec, mutant)
             breaks = mutant.breaks if lines and not problem else None
             return ChangeOutcome(change, status, time.perf_counter() - begun, breaks, tuple(lines), problem)
-        if mutant is not None and mutant.script is not None:
+        if (mutant is not None and mutant.script is not None) or is_weakening(spec, change):
             try:
-                outcome = _run_script(spec, mutant, mutant.script, change)
+                outcome = self._weaken(spec, change) if mutant is None else self._run_script(spec, mutant, change)
             except TimeoutError:
                 outcome = ChangeOutcome(change, Status.UNKNOWN, 0.0)
             return replace(outcome, seconds=time.perf_counter() - begun)
@@ -98,6 +116,61 @@ class Breaker:
         if found is None:
             return ChangeOutcome(change, status, seconds)
         return ChangeOutcome(change, status, seconds, found.obligation.target, tuple(picture(spec, found)))
+
+    def _run_script(self, spec: Specification, mutant: Mutant, change: Change) -> ChangeOutcome:
+        """Find a run of the mutant that violates its property, and check that a forbidden one is impossible."""
+        script = mutant.script
+        assert script is not None
+        if mutant.forbidden and (allowed := run(spec, script, TRUE, RUN_S)):
+            problem = f"{spec.name} allows this run, which breaks the sentence of {mutant.breaks}"
+            return ChangeOutcome(change, Status.UNKNOWN, 0.0, None, tuple(run_picture(spec, allowed)), problem)
+        wrong = spec.mutated(mutant)
+        claim = spec.properties[mutant.breaks]
+        runs = ScriptedRuns(wrong, script)
+        found = runs.find_where(claim, RUN_S, holds=False)
+        if mutant.forbidden and (self.is_strict or not found) and (unnoticed := runs.find_where(claim, RUN_S, holds=True)):
+            problem = f"the formula of {mutant.breaks} accepts this run, which breaks its sentence"
+            return ChangeOutcome(change, Status.PROVED, 0.0, None, tuple(run_picture(wrong, unnoticed)), problem)
+        if found is None:
+            problem = "the mutant has no such run either: correct the script" if mutant.forbidden else ""
+            return ChangeOutcome(change, Status.PROVED, 0.0, problem=problem)
+        lines = run_picture(wrong, found)
+        if mutant.forbidden:
+            lines.append(explain_refusal(spec, script, found, RUN_S))
+        return ChangeOutcome(change, Status.REFUTED, 0.0, mutant.breaks, tuple(lines))
+
+    def _weaken(self, spec: Specification, change: Change) -> ChangeOutcome:
+        """Find what notices a weakened property. A changed history may also break the proof."""
+        if spec.name not in self._weakenings:
+            self._weakenings = {spec.name: list_weakenings(spec)}
+        weakening = self._weakenings[spec.name][change.mutant]
+        for mutant in spec.mutants.values():
+            if mutant.forbidden and mutant.breaks in weakening.claims and self._notices(mutant, weakening):
+                return ChangeOutcome(change, Status.REFUTED, 0.0, mutant.breaks, noticed_by=mutant.name)
+        if prove(weakening.is_equivalent, Translator(), EQUIVALENCE).status is Status.PROVED:
+            return ChangeOutcome(change, Status.PROVED, 0.0, is_equivalent=True)
+        if weakening.action and (found := self._search(weakening.spec, _list_inductions(spec, weakening.action))):
+            return ChangeOutcome(change, Status.REFUTED, 0.0, found.obligation.target, noticed_by=found.obligation.name)
+        return ChangeOutcome(change, Status.PROVED, 0.0)
+
+    def _notices(self, mutant: Mutant, weakening: Weakening) -> bool:
+        """Whether a run of `never` fails with a weakened property."""
+        assert mutant.script is not None
+        spec = weakening.spec
+        if weakening.action:
+            if all(name != weakening.action for name, _ in mutant.script.calls()):
+                return False
+            runs = ScriptedRuns(spec.mutated(mutant), mutant.script)
+        else:
+            key = spec.name, mutant.name
+            if key not in self._runs:
+                self._runs = {(name, own): each for (name, own), each in self._runs.items() if name == spec.name}
+                self._runs[key] = ScriptedRuns(spec.mutated(mutant), mutant.script)
+            runs = self._runs[key]
+        claim = spec.properties[mutant.breaks]
+        if self.is_strict:
+            return runs.find_where(claim, RUN_S, holds=True) is not None
+        return runs.find_where(claim, RUN_S, holds=False) is None
 
     def _miss_goal(self, spec: Specification, mutant: Mutant) -> tuple[Status, list[str], str]:
         """Return the status of a theorem in the mutated protocol, the picture, and what is wrong with the mutant."""
@@ -132,7 +205,7 @@ class Breaker:
         guard = change.mutant.removeprefix(WITHOUT)
         action = guard.partition(".")[0]
         wrong = spec.mutated(Mutant(change.mutant, "", "", without=(guard,)))
-        every = [f"{action}: {each.name}" for each in spec.properties.values() if each.kind is not Kind.COROLLARY]
+        every = _list_inductions(spec, action)
         if expected_to_hold(spec, change):
             return self._prove(wrong, every)
         likely = self.hints[spec.name].breaks.get(guard) if spec.name in self.hints else None
@@ -178,23 +251,9 @@ class Breaker:
         return Status.PROVED, None
 
 
-def _run_script(spec: Specification, mutant: Mutant, script: Script, change: Change) -> ChangeOutcome:
-    """Find a run of the mutant that violates its property, and check that a forbidden one is impossible. Raises TimeoutError."""
-    if mutant.forbidden and (allowed := run(spec, script, TRUE, RUN_S)):
-        problem = f"{spec.name} allows this run, which breaks the sentence of {mutant.breaks}"
-        return ChangeOutcome(change, Status.UNKNOWN, 0.0, None, tuple(run_picture(spec, allowed)), problem)
-    wrong = spec.mutated(mutant)
-    if found := violation(wrong, script, spec.properties[mutant.breaks], RUN_S):
-        lines = run_picture(wrong, found)
-        if mutant.forbidden:
-            lines.append(explain_refusal(spec, script, found, RUN_S))
-        return ChangeOutcome(change, Status.REFUTED, 0.0, mutant.breaks, tuple(lines))
-    if not mutant.forbidden:
-        return ChangeOutcome(change, Status.PROVED, 0.0)
-    if unnoticed := run(wrong, script, TRUE, RUN_S):
-        problem = f"the formula of {mutant.breaks} accepts this run, which breaks its sentence"
-        return ChangeOutcome(change, Status.PROVED, 0.0, None, tuple(run_picture(wrong, unnoticed)), problem)
-    return ChangeOutcome(change, Status.PROVED, 0.0, problem="the mutant has no such run either: correct the script")
+def _list_inductions(spec: Specification, action: str) -> list[str]:
+    """Return the obligations that an action preserves each property."""
+    return [f"{action}: {each.name}" for each in spec.properties.values() if each.kind is not Kind.COROLLARY]
 
 
 def _obligations(spec: Specification, mutant: Mutant) -> Iterator[str]:

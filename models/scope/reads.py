@@ -137,13 +137,14 @@ UNLINKED = {
 
 
 def list_stored(name: str) -> set[str]:
-    """Return the names of the symbols that are fields of objects. Only the specifications of controllers have any."""
+    """Return the names of the symbols of objects' fields and versions. Only the specifications of controllers have any."""
     if name not in READS:
         return set()
     if f"{name}_on_api" not in catalogue.LINKS:
         return set(UNLINKED[name].split())
     store = import_module(f"kubeproof.models.links.{name}_on_api").store
-    return {field.name for versions in store.versions for field in versions.objects.fields}
+    symbols = [symbol for versions in store.versions for symbol in (*versions.objects.fields, versions.objects.unchanged)]
+    return {symbol.name for symbol in symbols if symbol is not None}
 
 
 def list_reads(spec: Specification) -> Iterator[str]:

@@ -401,7 +401,7 @@ def test_every_link_is_listed_and_has_a_mutant_below() -> None:
 def test_a_mutant_below_breaks_a_property_above(name: str) -> None:
     product = catalogue.load(name)
     for mutant in product.mutants.values():
-        finding = Breaker({name: product})(Change(name, mutant.name))
+        finding = Breaker({name: product}, is_strict=True)(Change(name, mutant.name))
         assert (finding.status, finding.breaks, finding.problem) == (Status.REFUTED, mutant.breaks, "")
 
 

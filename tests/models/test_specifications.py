@@ -104,7 +104,7 @@ def test_a_fast_part_of_the_proofs(spec: Specification) -> None:
 @pytest.mark.long
 def test_mutant(spec: str, name: str) -> None:
     mutant = SPECS[spec].mutants[name]
-    finding = Breaker(SPECS)(Change(spec, name))
+    finding = Breaker(SPECS, is_strict=True)(Change(spec, name))
     assert not finding.problem, "\n".join([finding.problem, *finding.picture])
     only_the_proof_fails = mutant.breaks in SPECS[spec].theorems and mutant.script is None
     assert (finding.status, finding.breaks) == (Status.UNKNOWN if only_the_proof_fails else Status.REFUTED, mutant.breaks)

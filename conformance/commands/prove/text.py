@@ -112,6 +112,8 @@ def _name_kind(hypothesis: NamedHypothesis) -> str:
 def format_mutant(result: Result, explain: bool) -> list[str]:
     """Return an incorrect protocol and the property that it violates. With `explain`, the reason is printed by default."""
     details = result.get_details(MutantDetails)
+    if details.weakening:
+        return [f"{format_verdict(result.verdict)}  {make_printable(f'{result.subject}: {result.message}')}"]
     is_expected = result.verdict is details.expected
     outcome = f"{result.property or 'nothing breaks'}, {'as expected' if is_expected else 'NOT AS EXPECTED'}"
     reason = _format_failure(result)
@@ -131,11 +133,8 @@ def _format_failure(result: Result) -> list[str]:
 
 def summarize_proofs(results: Sequence[Result], explain: bool) -> list[str]:
     """Return what follows the rows: what they mean, what they rest on, and what to do."""
-    expected = [result.verdict is result.details.expected for result in results if isinstance(result.details, MutantDetails)]
-    if expected:
-        return [
-            f"These protocols were changed on purpose, to test the proofs: {sum(expected)} of {len(expected)} are as expected."
-        ]
+    if mutants := [(result.verdict, result.details) for result in results if isinstance(result.details, MutantDetails)]:
+        return [*_summarize_mutants(mutants)]
     lines = []
     if theorem := state_theorem(results):
         from kubeproof.conformance.proofs.chain import draw_graph
@@ -150,6 +149,14 @@ def summarize_proofs(results: Sequence[Result], explain: bool) -> list[str]:
     if any(result.verdict is Verdict.VIOLATED for result in results):
         lines.append("next: strengthen the guard of one of these steps, or correct the property, and prove it again")
     return lines
+
+
+def _summarize_mutants(mutants: Sequence[tuple[Verdict, MutantDetails]]) -> Iterator[str]:
+    if expected := [verdict is details.expected for verdict, details in mutants if not details.weakening]:
+        yield f"These protocols were changed on purpose, to test the proofs: {sum(expected)} of {len(expected)} are as expected."
+    if fates := [details.weakening for _, details in mutants if details.weakening]:
+        advice = ": add a run of `never` for each that no longer says its sentence" if "survives" in fates else ""
+        yield f"{fates.count('survives')} of {len(fates)} weakened properties survive{advice}."
 
 
 def _summarize_assumptions(results: Sequence[Result], explain: bool) -> Iterator[str]:

@@ -98,6 +98,8 @@ class MutantDetails(SolverDetails):
     """The name of the mutant."""
     expected: Verdict
     """The verdict that it must have."""
+    weakening: str | UnsetType = UNSET
+    """For a weakened property: `noticed`, `equivalent` if it says the same, or `survives`. Each of them is expected."""
     obligations: int | UnsetType = UNSET
     """0 for a file that cannot be loaded."""
     proved: int | UnsetType = UNSET
