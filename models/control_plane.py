@@ -478,7 +478,8 @@ def no_write_of_a_former_leader(v: Version, after: After) -> Formula:
 
 @control_plane.invariant(source="ReplicaSet; KEP-5647; kubernetes#129795", assumes=(OWN_PODS, FINAL_PHASES))
 def no_surplus_pods(o: ReplicaSet) -> Formula:
-    """A ReplicaSet has at most as many pods as replicas, unless these were reduced since it has last created one."""
+    """A ReplicaSet has at most as many pods as replicas, unless these were reduced since it has last created one.
+    Pods that have ended or are terminating do not count."""
     return lowered(o) | exists(Assignment, lambda m: at_most_replicas(o, may_exist, m))
 
 
@@ -486,7 +487,7 @@ def no_surplus_pods(o: ReplicaSet) -> Formula:
     source="NodeResourcesFit; kubernetes#60469", assumes=(SCHEDULED_PODS, DEFAULT_FILTERS, FIXED_RESOURCES, FINAL_PHASES)
 )
 def capacity_is_kept() -> Formula:
-    """The requests of all pods that are bound to a node, or may be, fit on it."""
+    """The requests of all pods that are bound to a node, or may be, fit on it. Pods that have ended do not count."""
     return exists(Assignment, lambda m: fit(may_take, m))
 
 

@@ -139,7 +139,8 @@ def nodes_are_acceptable(p: Pod, n: Node, t: Taint) -> Formula:
 
 @filters.corollary(using=("bound_are_counted", "counted_are_apart"), source="NodePorts", assumes=(COUNTED, FINAL_PHASES))
 def ports_are_exclusive(p: Pod, q: Pod, n: Node, m: Node) -> Formula:
-    """No two pods of a node have the same host port for the same protocol and address. Plain init containers do not count."""
+    """No two pods of a node have the same host port for the same protocol and address. Pods that have ended and plain init
+    containers do not count."""
     return (bound(p, n) & bound(q, m) & same_machine(n, m) & (p != q)) >> ~same_port(p, q)
 
 
@@ -149,7 +150,8 @@ def ports_are_exclusive(p: Pod, q: Pod, n: Node, m: Node) -> Formula:
     assumes=(COUNTED, FINAL_PHASES, FIXED_LABELS, NAMESPACES_CACHED),
 )
 def domains_are_exclusive(p: Pod, q: Pod, n: Node, m: Node, k: Key) -> Formula:
-    """No pod is in the topology domain of one that its required anti-affinity names, whichever came first."""
+    """No pod is in the topology domain of one that its required anti-affinity names, whichever came first. Pods that
+    have ended do not count."""
     return (bound(p, n) & bound(q, m) & (p != q) & near(n, m, k)) >> ~repels(p, q, k)
 
 

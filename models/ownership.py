@@ -47,8 +47,8 @@ class Client(Element):
 
 TRUE_REFERENCES = Hypothesis(
     "true_references",
-    "an ownerReference has the apiVersion, kind and name of the object with its UID, which is in the same namespace or in none;"
-    " otherwise the garbage collector takes an owner that exists for absent, or never finds out",
+    "an ownerReference has a served apiVersion, and the kind and name of the object with its UID, which is in the same namespace"
+    " or in none; otherwise the garbage collector takes an owner that exists for absent, or never finds out",
 )
 
 ownership = Specification(

@@ -425,7 +425,8 @@ def work_is_queued(c: Controller) -> Formula:
 
 @replica_set.step(source="ReplicaSet; kubernetes#41675, kubernetes#129795", assumes=(ONE_WRITER, LISTS, LASTING, KNOWN_OUTCOMES))
 def no_surplus_pods(p: Pod, after: Callable[[Any], Any]) -> Formula:
-    """The controller creates a pod only if fewer pods exist, or may yet be created, than its cached spec has replicas."""
+    """The controller creates a pod only if fewer pods exist, or may yet be created, than its cached spec has replicas.
+    Pods that have ended or are terminating do not count."""
     return (~creating(p) & after(creating(p))) >> (possible_pods() < cached_replicas())
 
 

@@ -375,7 +375,7 @@ def bound_once(p: Pod, n: Node, m: Node) -> Formula:
     source="NodeResourcesFit; kubernetes#60469, kubernetes#100140", assumes=(ONE_WRITER, *COUNTS_ALL, FIXED_RESOURCES)
 )
 def capacity_is_kept() -> Formula:
-    """The requests of all pods that are bound to a node, or may be, fit on it."""
+    """The requests of all pods that are bound to a node, or may be, fit on it. Pods that have ended do not count."""
     return exists(Division, lambda d: fit(may_take, d))
 
 
@@ -383,7 +383,7 @@ def capacity_is_kept() -> Formula:
     source="InterPodAffinity; kubernetes#65257", assumes=(ONE_WRITER, *COUNTS_ALL, FIXED_LABELS, NAMESPACES_CACHED)
 )
 def anti_affinity_is_kept(p: Pod, q: Pod, n: Node) -> Formula:
-    """Pods that repel each other are on different nodes."""
+    """Pods that repel each other are on different nodes, unless one has ended."""
     return (may_take(p, n) & may_take(q, n) & (p != q)) >> ~repels(p, q)
 
 

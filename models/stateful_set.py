@@ -333,7 +333,8 @@ def one_pod_per_ordinal(p: Pod, q: Pod, i: Ordinal) -> Formula:
 
 @stateful_set.invariant(source="kubernetes#29522", assumes=(ONE_WRITER, BY_UID, FINAL_PHASES))
 def only_failed_are_deleted(p: Pod) -> Formula:
-    """The controller deletes no healthy pod, unless a scale-down or an update has made that very pod surplus or outdated."""
+    """The controller deletes no healthy pod, unless a change of the replicas, the first ordinal or the template has made that
+    very pod surplus or outdated. A pod that has ended is not healthy."""
     return deleted(p) >> (failed(p) | displaced(p))
 
 

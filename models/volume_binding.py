@@ -25,8 +25,8 @@ class Binder(Element):
 
 BINDERS = Hypothesis(
     "only_binders_bind",
-    "no user clears or changes a claimRef, or writes the phase or the annotations pv.kubernetes.io/* by which the controller"
-    " knows a binding, as the restore of a backup does",
+    "no user clears or changes a claimRef, or writes its UID, the phase or the annotations pv.kubernetes.io/* by which the"
+    " controller knows a binding, as the restore of a backup does",
 )
 NO_RECYCLING = Hypothesis("no_recycling", "no volume has the reclaim policy Recycle, by which it serves one claim after another")
 VOLUMES_STAY = Hypothesis("volumes_stay", "no volume is removed and created again under its name while a claim names it")
