@@ -94,7 +94,8 @@ def state_claim(spec: Specification, claim: Property | Theorem) -> str:
 
 def state_specification(spec: Specification) -> str:
     """Return the sentence of a specification, and a second one if a promised property is no guarantee of a release."""
-    promised = [claim for claim in (*spec.properties.values(), *spec.theorems.values()) if claim.source]
+    claims: list[Property | Theorem] = [*spec.properties.values(), *spec.theorems.values()]
+    promised = [claim for claim in claims if claim.source]
     count = sum(bool(list_unmet(spec, claim)) for claim in promised)
     if count == 0:
         return spec.sentence
