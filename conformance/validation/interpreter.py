@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
+from itertools import islice
 from operator import itemgetter
 from typing import Any
 
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.validation.evaluation.initial import list_starts
+from kubeproof.conformance.validation.evaluation.majorities import AllMajorities
 from kubeproof.conformance.validation.evaluation.matching import Matcher
 from kubeproof.conformance.validation.evaluation.tables import OPEN, MapTable, Place
 from kubeproof.conformance.validation.evaluation.trace import resolve_facts, resolve_trace
@@ -16,9 +18,9 @@ from kubeproof.conformance.validation.events import Header, Named, Step
 from kubeproof.conformance.validation.explanation.obstacles import describe_difference, explain_guards, explain_property
 from kubeproof.conformance.validation.explanation.rejection import explain_missing_start
 from kubeproof.models.logic.actions import Action
-from kubeproof.models.logic.definitions import Majority
-from kubeproof.models.logic.formulas import Relation, name_of
-from kubeproof.models.logic.specification import Property, Specification
+from kubeproof.models.logic.definitions import Majority, count_majorities
+from kubeproof.models.logic.formulas import Function, Relation, Symbol, name_of
+from kubeproof.models.logic.specification import MEMBERS_MAX, Property, Specification
 
 Choose = Callable[[Sequence[Any]], Any]
 
@@ -47,6 +49,9 @@ class Interpreter:
         self._symbols = {symbol.name: symbol for symbol in spec.symbols}
         self._defined = trace.spec.list_defined_symbols()
         self._variants: dict[tuple[str, str], Transition] = {}
+        self._choosers = self._matcher.transitions
+        if trace.has_many_majorities:  # Without tracked symbols, the largest majority stands for all.
+            self._choosers = {action: Transition(action, start.compiler, ()) for action in spec.actions.values()}
         self._guards: dict[str, dict[str, Callable[..., bool]]] = {}
         self._decide_open_values(choose)
         open_ = {symbol for symbol, _ in self._state.decisions}
@@ -66,7 +71,12 @@ class Interpreter:
             if isinstance(table, MapTable) and symbol not in self._defined:
                 for place in self._state.list_places(symbol):
                     if table.peek(place) is OPEN:
-                        self._state.decide(symbol, place, choose([*self._start.list_values(symbol, place)]))
+                        values = islice(self._start.list_values(symbol, place), self._count_choices(symbol))
+                        self._state.decide(symbol, place, choose([*values]))
+
+    def _count_choices(self, symbol: Symbol) -> int | None:
+        is_majority = isinstance(symbol, Function) and isinstance(self._state.universes.get(symbol.result), AllMajorities)
+        return count_majorities(MEMBERS_MAX) if is_majority else None
 
     def header(self) -> Header:
         """Return the first line of a trace from this initial state: all elements, constants and chosen values."""
@@ -75,7 +85,7 @@ class Interpreter:
     def list_steps(self, action: str, without: str | None = None) -> list[Step]:
         """Return the enabled steps of an action, or those that only the guard `without` forbids. Reals get some examples."""
         declared = self.spec.actions[action]
-        transition = self._matcher.transitions[declared] if without is None else self._negate_guard(declared, without)
+        transition = self._choosers[declared] if without is None else self._negate_guard(declared, without)
         names = [parameter.name for parameter in declared.parameters]
         return [Step(action, dict(zip(names, values, strict=True))) for values in sorted(transition.list_arguments((), ()))]
 

@@ -59,7 +59,10 @@ class _Plan(NamedTuple):
     def run_into(self, limits: Limits, file: LineSink | None) -> Outcome:
         """Run until a property is false, no action is enabled, or a limit is reached."""
         random = Random(self.seed)
-        interpreter = Interpreter(self.spec, self.header, random.choice)
+        try:
+            interpreter = Interpreter(self.spec, self.header, random.choice)
+        except LimitReached as limit:
+            return conclude(Account(gaps=[Gap(GapKind.LIMIT, str(limit))]), SimulationDetails(events=0), "")
         writer = _ItfWriter(self.spec, interpreter, file) if self.as_itf else _LineWriter(interpreter, file)
         account = Account()
         taken = Counter[str]()

@@ -20,7 +20,7 @@ from kubeproof.models.logic.actions import Action
 from kubeproof.models.logic.definitions import Definition, Enumeration, Majorities, Majority
 from kubeproof.models.logic.formulas import Function, Integer, Quantified, Real, Relation, Sort, Symbol, name_of
 from kubeproof.models.logic.rewriting import symbols_of, walk
-from kubeproof.models.logic.specification import Specification
+from kubeproof.models.logic.specification import MEMBERS_MAX, Specification
 
 T = TypeVar("T")
 
@@ -131,6 +131,11 @@ class Trace:
         return [sort for sort in self.spec.list_free_sorts() if sort not in members]
 
     @property
+    def has_many_majorities(self) -> bool:
+        """Whether they are too many to list."""
+        return any(len(each.members) > MEMBERS_MAX for each in self.universes.values() if isinstance(each, AllMajorities))
+
+    @property
     def length(self) -> int:
         """The number of events."""
         return sum(map(len, self.logs))
@@ -211,7 +216,8 @@ class _Resolver:
         self._sets: dict[tuple[Sort, Majority], Header | Event] = {}
         """Each set that stands for a quorum, with the first line that has it."""
         self._definitions: dict[Sort, Definition] = {**spec.definitions, **spec.quorum_systems}
-        self._special = {Integer, *self._definitions}
+        self._types = {sort: int if sort.ordered else str for sort in self.elements if sort not in self._definitions}
+        """The type of the values that are elements as they stand."""
         for sort, definition in spec.definitions.items():
             if isinstance(definition, Enumeration):
                 self.declared[sort].update(definition.list_elements({}))
@@ -420,7 +426,11 @@ class _Resolver:
         return tuple([self._read_element(field_, sort, element) for sort, element in zip(sorts, elements, strict=True)])
 
     def _read_element(self, field_: str, sort: Sort, value: Any, within: str = "") -> Any:
-        if sort in self._special and (special := self._read_special(f"{within}{field_}", sort, value)) is not None:
+        if type(value) is self._types.get(sort):
+            self.elements[sort].add(value)
+            return value
+        is_special = sort is Integer or sort in self._definitions
+        if is_special and (special := self._read_special(f"{within}{field_}", sort, value)) is not None:
             return special
         if sort is Real or sort.ordered:
             element = value if type(value) is int else _read_number(value)

@@ -14,7 +14,6 @@ from math import inf
 
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.validation.evaluation.initial import select_open_values
-from kubeproof.conformance.validation.evaluation.majorities import AllMajorities
 from kubeproof.conformance.validation.evaluation.matching import Run
 from kubeproof.conformance.validation.evaluation.trace import Trace
 from kubeproof.conformance.validation.search.depth_first import Outcome, Strategy, search
@@ -23,7 +22,7 @@ from kubeproof.conformance.validation.search.reductions import add_sources, list
 from kubeproof.conformance.validation.search.solving import Solver
 from kubeproof.models.logic.counterexamples import ReadersDisagree
 from kubeproof.models.logic.rewriting import symbols_of
-from kubeproof.models.logic.specification import MEMBERS_MAX, Property
+from kubeproof.models.logic.specification import Property
 
 WORK_PER_EVENT = 8
 WORK_MIN = 3000
@@ -102,7 +101,7 @@ class Decider:
                     break
             if not properties and (rejection := self._reject_projection(round_)):
                 return rejection
-            if not _can_encode(trace):
+            if trace.has_many_majorities:  # Z3 would need each of them.
                 if can_search:
                     continue
                 break
@@ -155,11 +154,6 @@ class Decider:
         self._attempts.append(outcome)
         search(trace, properties, strategy, self._limits, outcome)
         return outcome
-
-
-def _can_encode(trace: Trace) -> bool:
-    """Return whether Z3 can be given all majorities."""
-    return all(len(each.members) <= MEMBERS_MAX for each in trace.universes.values() if isinstance(each, AllMajorities))
 
 
 def _get_work(trace: Trace) -> int:

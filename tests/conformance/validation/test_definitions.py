@@ -200,6 +200,16 @@ def test_simulated_runs_are_right_and_hold(suffix, tmp_path):
         assert "expected a majority of the 5 node" in kubeproof.check(path, spec=str(QUOTA)).message
 
 
+def test_a_simulation_of_many_nodes_stores_a_majority_without_listing_all(tmp_path, monkeypatch):
+    monkeypatch.setattr(majorities, "TRIED_MAX", 1000)
+    stores = QUOTA.read_text().replace("used = ", 'backers = quota.function("backers", to=Quorum)\nused = ')
+    path = tmp_path / "stores.py"
+    path.write_text(stores.replace("(c,), leader)", "(c,), leader)\n    do.assign(backers, (), q)"))
+    assert kubeproof.simulate(spec=str(path), settings={"node": 25}, events=10).verdict == "holds"
+    path.write_text(stores.replace('"backers", to=Quorum', '"backers", Quorum, to=Role'))
+    assert "more than 1,000 majorities" in kubeproof.simulate(spec=str(path), settings={"node": 25}, events=10).message
+
+
 def test_the_check_agrees_with_counting():
     random = Random(0)
     verdicts = set()
