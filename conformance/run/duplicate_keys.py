@@ -37,4 +37,4 @@ def may_have_lost_keys(text: bytes, encoded: bytes) -> bool:
 
     Each key has a colon. Those in strings are in both texts, unless they are written as an escape.
     """
-    return text.count(b":") != encoded.count(b":") or b"\\u003" in text
+    return text.count(b":") != encoded.count(b":") or (b"\\" in text and b"\\u003" in text)

@@ -355,8 +355,11 @@ class _Resolver:
             return Observation(event, action, given, arguments)
         facts = Facts({}, {})
         self.read_state("state", event.state, facts)
-        self.read_state("changed", event.changed, facts)
+        if event.changed:
+            self.read_state("changed", event.changed, facts)
         self._move_rigid_facts(facts)
+        if not (event.changed or event.unchanged):
+            return Observation(event, action, given, arguments, facts)
         return Observation(event, action, given, arguments, facts, self._read_frame(event))
 
     def _add_shape(self, action: Action, names: Iterable[str]) -> tuple[tuple[int, ...], list[tuple[str, Sort]]]:

@@ -64,8 +64,8 @@ def read_ndjson(path: str, blocks: Iterable[bytes]) -> Iterator[Header | Event]:
                         or (line.args, line.state, line.changed, line.unchanged, line.step) != (None,) * 5
                     ):
                         action = None if line.action is UNSET else line.action
-                        values = (line.args or NOTHING, line.state or NOTHING, line.changed or NOTHING, line.unchanged or ())
-                        yield Event(path, number, action, *values, "", line.step is not False)
+                        args, state, changed = line.args or NOTHING, line.state or NOTHING, line.changed or NOTHING
+                        yield Event(path, number, action, args, state, changed, line.unchanged or (), "", line.step is not False)
     except InvalidInput as error:
         raise _suggest_field(error) from None
 
