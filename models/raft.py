@@ -1661,3 +1661,37 @@ for guard, because in {
     "advance_commit.in_term": "a quorum has acknowledged the entry to the leader of this term, which suffices",
 }.items():
     raft.needs_not(guard, because)
+
+values_differ = exists(Node, Node, Index, Term, lambda n, k, i, t: log(n, i, t) & log(k, i, t) & (value(n, i) != value(k, i)))
+raft.never(
+    "value_is_not_replicated",
+    "A member stores the term of the leader's entry, but another value.",
+    breaks="log_matching",
+    forgets=["receive_new_append.value"],
+    script=Script((*has_entry, *replicates(0, 1)), short, two_of_three, ends=values_differ),
+)
+raft.never(
+    "committed_values_differ",
+    "Two members commit entries of the same index and term with different values.",
+    breaks="state_machine_safety",
+    forgets=["receive_new_append.value"],
+    script=Script(
+        (*has_committed, ("send_heartbeat", {"n": 0}), ("receive_heartbeat", {"n": 1})),
+        short,
+        two_of_three,
+        ends=exists(
+            Node,
+            Node,
+            Index,
+            Term,
+            lambda n, k, i, t: committed(n, i) & committed(k, i) & log(n, i, t) & log(k, i, t) & (value(n, i) != value(k, i)),
+        ),
+    ),
+)
+raft.never(
+    "leader_has_another_value",
+    "The next leader has the term of a committed entry, but another value.",
+    breaks="leader_has_committed",
+    forgets=["receive_new_append.value"],
+    script=Script((*has_committed, *elects(1, 2, 2)), short, two_of_three, ends=values_differ),
+)
