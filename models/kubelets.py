@@ -285,3 +285,17 @@ kubelets.never(
     without=["confirm.containers_have_stopped"],
     script=Script((*begin(0, 0), "delete", "confirm", *begin(1, 1)), one),
 )
+kubelets.never(
+    "replacement_on_same_node",
+    "A deleted pod is removed while its containers run, and its replacement starts on the same node.",
+    breaks="one_running_pod_per_identity",
+    without=["confirm.containers_have_stopped"],
+    script=Script((*begin(0, 0), "delete", "confirm", *begin(1, 0)), one),
+)
+kubelets.never(
+    "pod_runs_on_two_nodes",
+    "A pod is bound twice, and runs on both nodes.",
+    breaks="one_running_pod_per_identity",
+    without=["bind.not_bound"],
+    script=Script((*begin(0, 0), *begin(0, 1)[1:]), one),
+)
