@@ -345,3 +345,31 @@ job.never(
     without=["finish.enough_successes"],
     script=Script((first, "succeed", *counting, "finish"), {**one, "task": 2}),
 )
+job.never(
+    "two_pods_for_one_completion",
+    "A Job of one completion has two active pods.",
+    breaks="completions_not_exceeded",
+    without=["create.active_pods_are_counted"],
+    script=Script((first, "observe_pod", second), {**one, "lane": 2}),
+)
+job.never(
+    "two_successes_for_one_completion",
+    "A Job of one completion has two successes.",
+    breaks="completions_not_exceeded",
+    without=["create.successes_are_counted"],
+    script=Script((first, "succeed", "observe_pod", second, "succeed"), one),
+)
+job.never(
+    "pod_without_completion",
+    "A pod is created for none of the completions.",
+    breaks="completions_not_exceeded",
+    forgets=["create.works_on"],
+    script=Script((first,), one, ends=~exists(Pod, Task, works_on)),
+)
+job.never(
+    "complete_while_running",
+    "A Job is complete while its only pod is active.",
+    breaks="complete_jobs_are_done",
+    without=["finish.enough_successes"],
+    script=Script((first, "finish"), one),
+)
