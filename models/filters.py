@@ -210,3 +210,10 @@ filters.never(
         forall(Pod, Pod, same_port) & forall(Node, Node, same_machine),
     ),
 )
+filters.never(
+    "affinity_is_ignored",
+    "A pod is bound to a node that it does not select.",
+    breaks="nodes_are_acceptable",
+    without=["assume.node_affinity"],
+    script=Script(placing(0), one, forall(Pod, Node, lambda p, n: ~selects(p, n))),
+)
