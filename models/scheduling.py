@@ -598,3 +598,10 @@ scheduling.never(
         cycle=["observe_deletion"],
     ),
 )
+scheduling.never(
+    "two_bindings_for_one_unit",
+    "The scheduler sends two bindings for the only unit of a node, and neither is applied yet.",
+    breaks="capacity_is_kept",
+    without=["start.no_other_leader"],
+    script=Script((*both_start, *place(0, 0), *place(1, 1)), one, full),
+)
