@@ -453,3 +453,31 @@ endpoints.never(
     forgets=["observe_service.queued"],
     script=Script(("publish", *service_changes), one),
 )
+endpoints.never(
+    "service_without_selector",
+    "A Service that has never had a selector gets an endpoint.",
+    breaks="endpoints_were_selected",
+    without=["publish.has_selector"],
+    script=Script(("publish",), one, ~exists(Version, managed)),
+)
+endpoints.never(
+    "ended_pod_is_published",
+    "A pod that had ended from the start becomes an endpoint.",
+    breaks="endpoints_were_selected",
+    without=["publish.has_not_ended"],
+    script=Script(("publish",), one, forall(Revision, Pod, ended)),
+)
+endpoints.never(
+    "foreign_pod_is_ready",
+    "A pod that the Service has never selected becomes a ready endpoint.",
+    breaks="ready_endpoints_were_ready",
+    without=["publish.is_selected"],
+    script=Script(("publish",), one, ~exists(Version, Revision, Pod, selected), exists(Slice, Pod, listed_ready)),
+)
+endpoints.never(
+    "ended_pod_is_ready",
+    "A pod that had ended from the start becomes a ready endpoint.",
+    breaks="ready_endpoints_were_ready",
+    without=["publish.has_not_ended"],
+    script=Script(("publish",), one, forall(Revision, Pod, ended), exists(Slice, Pod, listed_ready)),
+)
