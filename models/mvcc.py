@@ -1052,3 +1052,59 @@ for guard, because in {
     "compact_remove_tombstone.record": "removing a record again changes nothing",
 }.items():
     mvcc.needs_not(guard, because)
+mvcc.never(
+    "value_changes_after_the_end",
+    "A key gets another value at the revision of a transaction that has finished.",
+    breaks="committed_changes_stay",
+    without=["txn_put.in_transaction", "txn_put.once_in_transaction"],
+    script=Script((*created, ("txn_put", {"r": 1})), one_key),
+)
+mvcc.never(
+    "deleted_after_the_end",
+    "A key is deleted at the revision of the finished transaction that has created it.",
+    breaks="committed_changes_stay",
+    without=["txn_delete.in_transaction", "txn_delete.once_in_transaction"],
+    script=Script((*created, ("txn_delete", {"r": 1})), one_key),
+)
+mvcc.never(
+    "record_becomes_tombstone",
+    "A transaction puts a key, and then deletes it in the same record.",
+    breaks="append_only",
+    without=["txn_delete.once_in_transaction"],
+    script=Script((*created, "txn_begin", "txn_put", "txn_delete"), one_key),
+)
+mvcc.never(
+    "tombstone_becomes_record",
+    "A transaction deletes a key, and then puts it in the same record.",
+    breaks="append_only",
+    without=["txn_put.once_in_transaction"],
+    script=Script((*created, "txn_begin", "txn_delete", "txn_put"), one_key),
+)
+mvcc.never(
+    "deleted_key_is_found",
+    "A read finds a key at the revision of its deletion.",
+    breaks="read_sees_what_was_committed",
+    without=["read.not_deleted"],
+    script=Script((*created_and_deleted, ("read", {"r": 2})), one_key),
+)
+mvcc.never(
+    "read_finds_later_change",
+    "A read at a revision finds a change of a later one.",
+    breaks="read_sees_what_was_committed",
+    without=["read.newest"],
+    script=Script((*created, *txn(2, "txn_put"), ("read", {"r": 1, "p": 2})), one_key),
+)
+mvcc.never(
+    "read_finds_replaced_change",
+    "A read at the revision of a put finds the change before it.",
+    breaks="read_sees_what_was_committed",
+    without=["read.newest"],
+    script=Script((*created, *txn(2, "txn_put"), ("read", {"r": 2, "p": 1})), one_key),
+)
+mvcc.never(
+    "new_key_is_not_found",
+    "A read does not find a key that has just been created.",
+    breaks="read_misses_nothing",
+    without=["read_nothing.absent"],
+    script=Script((*created, ("read_nothing", {"r": 1, "p": 0})), one_key),
+)
