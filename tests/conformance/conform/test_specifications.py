@@ -302,6 +302,21 @@ def test_a_rejection_of_what_the_specification_lacks_is_no_violation():
     assert "suspension" in unchecked["job"]
 
 
+@pytest.mark.parametrize(("policy", "codes"), [("Recycle", []), ("Retain", ["unreserve.is_reserved"])])
+def test_only_a_recycled_volume_may_lose_its_removed_claim(policy, codes):
+    record = Edited()
+    volume = deepcopy(record.get("persistentvolumes", "disk"))
+    volume["metadata"] = {"name": "used", "uid": "volume"}
+    volume["spec"]["claimRef"] = {"namespace": "default", "name": "removed", "uid": "claim"}
+    volume["spec"]["persistentVolumeReclaimPolicy"] = policy
+    volume["status"] = {"phase": "Released"}
+    record.add("", "persistentvolumes", None, volume)
+    record.change("persistent-volume-binder", "persistentvolumes", volume, "spec", claimRef=None)
+    refinement = record.check()
+    assert [finding.code for finding in refinement.findings] == codes
+    assert ("no_recycling" in refinement.unchecked.get("volume_binding", "")) == (policy == "Recycle")
+
+
 def test_a_lagging_watch_raises_no_false_alarm():
     steps = [patch("ReplicaSet", "web", replicas=1), {"lose-pod": {"selector": {"app": "web"}}}]
     plan = {"replaces": ["replicaset-controller"], "setup": [workload("ReplicaSet", "web", replicas=2)], "steps": steps}

@@ -109,7 +109,11 @@ def _select_volumes(objects: Objects, write: Write) -> Excerpt | None:
     past = create_all(VOLUMES, [write.old])
     if claim is None:
         # If the claim was in the binder's cache and is removed by now, nothing is left to compare the volume with.
-        return None if is_reserved_anew else Excerpt([*past, *create_removed(CLAIMS, get_claim_uid(named))], write)
+        if is_reserved_anew:
+            return None
+        is_recycled = at(write.old, "spec", "persistentVolumeReclaimPolicy") == "Recycle" and not get_claim_uid(write.new)
+        caveat = "it recycles no volume (the hypothesis no_recycling)" if is_recycled else ""
+        return Excerpt([*past, *create_removed(CLAIMS, get_claim_uid(named))], write, caveat)
     is_provisioned = at(write.new, "metadata", "annotations", "pv.kubernetes.io/provisioned-by")
     has_lost = uid(claim) == get_claim_uid(write.new) and _names_another(claim, write.new)
     caveat = "it releases no provisioned volume whose claim has got another" if is_provisioned and has_lost else ""

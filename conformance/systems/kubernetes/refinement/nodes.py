@@ -1,7 +1,7 @@
 """The refinement mapping from the node lifecycle controller to models/nodes.py.
 
-The specification proves that a node which renews its Lease in time is not evicted. The mapping (see abstraction.py) turns Lease
-updates into renewals, steps of the clock into passing time, and Ready=Unknown into an eviction.
+The specification proves that a node which renews its Lease in time is not declared unreachable. The mapping (see
+abstraction.py) turns Lease updates into renewals, steps of the clock into passing time, and Ready=Unknown into an eviction.
 
 An eviction is checked in two steps. The controller's step shows that it has neither cached nor read a renewal of the grace
 period. So if the API server's step finds one in the store, it is unobserved, which breaks the hypothesis `prompt_watches`.

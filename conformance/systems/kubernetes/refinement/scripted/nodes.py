@@ -1,7 +1,7 @@
 """The refinement mapping from a node lifecycle controller that may crash in a script to models/nodes.py.
 
-The specification proves that a node which renews its Lease in time is not evicted. In the mapping (see ../abstraction.py), a
-node counts as evicted when it is declared unreachable, and a restart of the controller restarts all grace periods.
+The specification proves that a node which renews its Lease in time is not declared unreachable, which it calls evicted. In
+the mapping (see ../abstraction.py), a restart of the controller restarts all grace periods.
 
 An eviction is checked against the newest Lease that the controller has cached, or has just read. Its timer is not trusted: the
 silence counts from when that Lease was stored, which is the earliest time at which it can have been observed.
