@@ -1,6 +1,5 @@
 recordings:
   - files: audit/rollout.log.gz
-    cache_lag: 10
     actions: [shrink]
     environment: [become_available, fail, delete]
 guards:
@@ -9,6 +8,7 @@ guards:
     file: audit/rollout.log.gz
     changes:
       - {line: 31, drop: true}
+      - {line: 35, drop: true}
       - {lines: [38, 71], drop: true}
       - {line: 72, end: true}
   delete.was_reduced:

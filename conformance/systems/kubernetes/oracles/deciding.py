@@ -25,15 +25,16 @@ ORACLES = (*WORKLOADS, *CLUSTER)
 class Decision(NamedTuple):
     """The `actions` that explain a write, or why a specification rejects it.
 
-    A rejection with a `caveat`, such as a feature that the specification does not model, is outside its claim. One with a `doubt`
-    may be due to something that the input lacks. An accepted write may need a cache that is `lag_s` behind.
-    `about` is another object because of which the write is rejected.
+    A rejection with a `caveat`, such as a feature that the specification does not model, is outside its claim. So is a write that
+    breaks the `hypothesis` of that name. A rejection with a `doubt` may be due to something that the input lacks.
+    An accepted write may need a cache that is `lag_s` behind. `about` is another object because of which the write is rejected.
     """
 
     actions: tuple[str, ...] = ()
     rejection: NotAllowed | None = None
     caveat: str = ""
     doubt: str = ""
+    hypothesis: str = ""
     lag_s: float = 0.0
     about: Object | None = None
     could_fail: bool = True

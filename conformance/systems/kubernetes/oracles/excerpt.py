@@ -7,7 +7,7 @@ creates them. An `Oracle` pairs a mapping with the function that selects its exc
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterable, Sequence
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from typing import NamedTuple
 
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object
@@ -46,6 +46,10 @@ class Oracle(NamedTuple):
     changes: Collection[str] = ()
     monotone: Collection[str] = ()
     needs: str = ""
+    select_reported: Callable[[Objects, Write], Excerpt | None] | None = None
+    """What replaces `select` for the stale states in logs, if the controller knows some objects only from statuses."""
+    unobserved: Mapping[str, str] = {}
+    """The kinds of which the release may miss its own writes, each with the hypothesis that excludes that."""
 
     @property
     def name(self) -> str:

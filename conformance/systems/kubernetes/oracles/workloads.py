@@ -72,8 +72,10 @@ def _select_replica_set(objects: Objects, write: Write) -> Excerpt | None:
 
 def _select_sizes(objects: Objects, write: Write) -> Excerpt | None:
     """Return a Deployment and its ReplicaSets, in this order, if the size of one changes."""
+    if write.kind != "replicasets" or get_spec_replicas(write.old) == get_spec_replicas(write.new):
+        return None
     deployment = _find_workload(objects, "deployments", write.value)
-    if write.kind != "replicasets" or deployment is None or get_spec_replicas(write.old) == get_spec_replicas(write.new):
+    if deployment is None:
         return None
     replica_sets = objects.list_controlled("replicasets", uid(deployment))
     return Excerpt([*create_all("deployments", [deployment]), *create_all("replicasets", replica_sets)], write)
@@ -84,22 +86,49 @@ def _select_surge(objects: Objects, write: Write) -> Excerpt | None:
     return _select_sizes(objects, write) if get_spec_replicas(write.new) > get_spec_replicas(write.old) else None
 
 
-def _select_availability(objects: Objects, write: Write) -> Excerpt | None:
-    """Select the sizes and the healthy pods, for a scale-down in a rolling update.
+def _select_reduction(objects: Objects, write: Write) -> Excerpt | None:
+    """Select the sizes for a scale-down in a rolling update.
 
     A change of `replicas` is exempt: it is spread over the ReplicaSets by size, whichever pods are available (sync.go, scale).
     """
+    if get_spec_replicas(write.new) > get_spec_replicas(write.old) or _is_scaling(write):
+        return None
     sizes = _select_sizes(objects, write)
-    if sizes is None or get_spec_replicas(write.new) > get_spec_replicas(write.old) or _is_scaling(write):
+    if sizes is None or _get_strategy(sizes.past[0].value) != "RollingUpdate":
         return None
-    deployment = sizes.past[0].value
-    if _get_strategy(deployment) != "RollingUpdate":
-        return None
-    pods = filter(is_healthy, _list_pods(objects, deployment))
     # An old ReplicaSet keeps the minReadySeconds that the Deployment had in its time.
     has_delay = any(creation.value["spec"].get("minReadySeconds") for creation in sizes.past)
-    caveat = "it has no minReadySeconds" if has_delay else ""
+    return sizes._replace(caveat="it has no minReadySeconds" if has_delay else "")
+
+
+def _select_availability(objects: Objects, write: Write) -> Excerpt | None:
+    """Select the sizes and the healthy pods, for a scale-down."""
+    sizes = _select_reduction(objects, write)
+    if sizes is None:
+        return None
+    pods = filter(is_healthy, _list_pods(objects, sizes.past[0].value))
+    return sizes._replace(past=[*sizes.past, *create_all("pods", pods)])
+
+
+def _select_reported_availability(objects: Objects, write: Write) -> Excerpt | None:
+    """Select the sizes, and as many healthy pods as the ReplicaSets report. The controller reads no pods for a rolling update."""
+    sizes = _select_reduction(objects, write)
+    if sizes is None:
+        return None
+    pods = []
+    caveat = sizes.caveat
+    for creation in sizes.past[1:]:
+        available = at(creation.value, "status", "availableReplicas") or 0
+        pods += [_make_healthy_pod(creation.value, number) for number in range(available)]
+        if available > get_spec_replicas(creation.value):
+            caveat = "it assumes that pods which a ReplicaSet has yet to delete do not count as available (reductions_counted)"
     return Excerpt([*sizes.past, *create_all("pods", pods)], write, caveat)
+
+
+def _make_healthy_pod(replica_set: Object, number: int) -> Object:
+    owner = {"uid": uid(replica_set), "kind": "ReplicaSet", "controller": True}
+    metadata = {"uid": f"{uid(replica_set)} {number}", "ownerReferences": [owner]}
+    return {"metadata": metadata, "status": {"phase": "Running", "conditions": [{"type": "Ready", "status": "True"}]}}
 
 
 def _select_recreation(objects: Objects, write: Write) -> Excerpt | None:
@@ -173,7 +202,7 @@ def _select_job(objects: Objects, write: Write) -> Excerpt | None:
     elif write.kind == "pods" and not write.creates and (spec.get("suspend") or sum(map(is_active, pods)) > spec["parallelism"]):
         # Such a pod loses its finalizer while it runs, so that it is not counted as failed (job_controller.go, deleteJobPods).
         caveat = "it deletes no pods, as a suspension or a lower parallelism does"
-    return Excerpt([*create_all("pods", pods), *create_all("jobs", [job])], write, caveat)
+    return Excerpt([*create_all("pods", pods), *create_all("jobs", [job])], write, caveat, job)
 
 
 def _list_successes(job: Object) -> list[str]:
@@ -186,6 +215,7 @@ def _fail_if_deleted(pod: Object, listed: set[str]) -> Object:
 
 
 DEPLOYMENT_KINDS = ("deployments", "replicasets", "pods")
+_SIZES = {"replicasets": "own_sizes_observed"}
 _OF_DEPLOYMENTS = partial(Oracle, controllers=["deployment-controller"], cached=DEPLOYMENT_KINDS, kinds=["replicasets"])
 WORKLOADS = (
     Oracle(
@@ -197,9 +227,16 @@ WORKLOADS = (
         changes=(CREATES, DELETES),
         needs="a ReplicaSet whose controller creates or deletes pods",
     ),
-    _OF_DEPLOYMENTS(Surge, select=_select_surge, needs="a Deployment that scales a ReplicaSet up"),
-    _OF_DEPLOYMENTS(Availability, select=_select_availability, needs="a rolling update that scales an old ReplicaSet down"),
-    _OF_DEPLOYMENTS(RollingUpdate, select=_select_recreation, needs="a rollout of a Deployment with the strategy Recreate"),
+    _OF_DEPLOYMENTS(Surge, select=_select_surge, unobserved=_SIZES, needs="a Deployment that scales a ReplicaSet up"),
+    _OF_DEPLOYMENTS(
+        Availability,
+        select=_select_availability,
+        select_reported=_select_reported_availability,
+        needs="a rolling update that scales an old ReplicaSet down",
+    ),
+    _OF_DEPLOYMENTS(
+        RollingUpdate, select=_select_recreation, unobserved=_SIZES, needs="a rollout of a Deployment with the strategy Recreate"
+    ),
     Oracle(
         StatefulSet,
         ["statefulset-controller"],
@@ -209,5 +246,13 @@ WORKLOADS = (
         changes=(CREATES, DELETES),
         needs="a StatefulSet whose controller creates or deletes pods",
     ),
-    Oracle(Job, ["job-controller"], _select_job, ("jobs", "pods"), kinds=("jobs", "pods"), needs="a Job with `completions`"),
+    Oracle(
+        Job,
+        ["job-controller"],
+        _select_job,
+        ("jobs", "pods"),
+        kinds=("jobs", "pods"),
+        needs="a Job with `completions`",
+        unobserved={"jobs": "own_status_observed"},
+    ),
 )

@@ -35,45 +35,60 @@ def adapt_oracle(oracle: Oracle) -> WriteOracle:
 
 
 def _decide(oracle: Oracle, checker: StepChecker, write: Write, history: History) -> Decision | None:
-    decider = Decider(oracle, checker)
-    decision = decider.decide(history.before, write)
+    decision = Decider(oracle, checker).decide(history.before, write)
     if decision is None or not decision.rejection:
         return decision
+    decider = Decider(oracle._replace(select=oracle.select_reported or oracle.select), checker)
     caches = _Caches(write, history, oracle.cached)
-    alternatives = caches.iter_alternatives()
-    decision = decider.reconsider(decision, islice(alternatives, MAX_STATES))
-    if not decision.rejection:
-        return decision._replace(lag_s=caches.lag_s)
-    if next(alternatives, None):
-        return decision._replace(doubt=f"its caches may have had more than {MAX_STATES:,} states; {SET_LAG}")
-    return decision._replace(doubt=caches.doubt)
+    if oracle.select_reported:
+        # Only what this selection reads can be stale.
+        caches.store.reading.queries.clear()
+        decision = decider.reconsider(decision, [(history.before, write)])
+    if decision.rejection:
+        decision = caches.reconsider(decider, decision)
+    for kind, hypothesis in oracle.unobserved.items():
+        if decision.rejection and not _Caches(write, history, oracle.cached, kind).reconsider(decider, decision).rejection:
+            return decision._replace(hypothesis=hypothesis)
+    return decision
 
 
 class _Caches:
-    """The caches of some kinds that the sender of the latest write may have had. `doubt` names a state that the logs lack."""
+    """The caches of some kinds that the sender of the latest write may have had.
 
-    def __init__(self, write: Write, history: History, kinds: Collection[str]) -> None:
+    That of the kind `unobserved` may also lack the sender's last update of an object, as long as the rules assume a lag.
+    """
+
+    def __init__(self, write: Write, history: History, kinds: Collection[str], unobserved: str = "") -> None:
         assert isinstance(history.store, RecordedStore)
-        self.doubt = ""
-        self.lag_s = 0.0
-        """How far the latest alternative is behind."""
+        self.store = history.store
         self._write = write
         self._history = history
-        self._store = history.store
-        latest = self._store.latest[write.kind][make_object_key(write.value)]
-        self._written = latest
-        self._earlier = [
-            version for version in iter_version_chain(latest.previous) if uid(version.write.value) == uid(write.value)
-        ]
+        self._unobserved = unobserved
+        self._doubt = ""
+        self._lag_s = 0.0
+        """How far the latest alternative is behind."""
+        self._written = self.store.latest[write.kind][make_object_key(write.value)]
+        self._earlier = [each for each in iter_version_chain(self._written.previous) if uid(each.write.value) == uid(write.value)]
         self._observed = dict.fromkeys(kinds, history.observed)
         """By kind, the number of the earliest state that its cache may have."""
-        # A controller may update an object from the response to its own creation. It has any other from its cache.
-        if write.kind in kinds and self._earlier and (self._earlier[-1].write.actor != write.actor or write.change != UPDATES):
-            first = self._earlier[-1]
-            if self._store.is_creation(first):
-                self._observed[write.kind] = max(history.observed, first.number)
+        if write.kind in kinds and self._earlier and self._is_cached(first := self._earlier[-1]):
+            self._observed[write.kind] = max(history.observed, first.number)
 
-    def iter_alternatives(self) -> Iterator[tuple[Objects, Write]]:
+    def reconsider(self, decider: Decider, rejected: Decision) -> Decision:
+        """Return the decision about the write, which the present state does not justify."""
+        alternatives = self._iter_alternatives()
+        decision = decider.reconsider(rejected, islice(alternatives, MAX_STATES))
+        if not decision.rejection:
+            return decision._replace(lag_s=self._lag_s)
+        if next(alternatives, None):
+            return decision._replace(doubt=f"its caches may have had more than {MAX_STATES:,} states; {SET_LAG}")
+        return decision._replace(doubt=self._doubt)
+
+    def _is_cached(self, first: Version) -> bool:
+        """Whether the sender has seen the creation of the written object. It may update its own from the response."""
+        return self.store.is_creation(first) and (first.write.actor != self._write.actor or self._write.change != UPDATES)
+
+    def _iter_alternatives(self) -> Iterator[tuple[Objects, Write]]:
         """Yield the states and the forms of the write, the most recent first. One may show that further objects matter."""
         forms = [self._write]
         if self._write.change == BINDS:
@@ -83,31 +98,35 @@ class _Caches:
         while len(missed := self._list_missed()) > count:
             count = len(missed)
             for lacking in _choose_lacking(missed):
-                self.lag_s = self._write.time - min(version.write.time or self._write.time for version in lacking)
+                self._lag_s = self._write.time - min(version.write.time or self._write.time for version in lacking)
                 undone: defaultdict[str, dict[Key, Object | None]] = defaultdict(dict)
                 for version in lacking:
                     undone[version.write.kind][version.key] = version.write.old
-                yield from ((Objects(dict(undone), self._store, self._history.count - 1), form) for form in forms)
+                yield from ((Objects(dict(undone), self.store, self._history.count - 1), form) for form in forms)
 
     def _list_missed(self) -> list[Version]:
         """Return the writes of the objects that were read which a cache may lack, the latest first."""
-        read = [latest for latest in self._store.list_read(self._store.reading) if latest.write.kind in self._observed]
+        read = [latest for latest in self.store.list_read(self.store.reading) if latest.write.kind in self._observed]
         missed = [version for latest in read if latest is not self._written for version in self._iter_missed(latest)]
         return sorted(missed, key=lambda version: -version.number)
 
     def _iter_missed(self, latest: Version) -> Iterator[Version]:
         kind = latest.write.kind
         observed = self._observed[kind]
+        may_lack_own = kind == self._unobserved
         for version in iter_version_chain(latest):
-            if version.number <= observed or is_accounted_for(version.write, self._write.actor):
-                is_known = self._store.is_known_since(kind, latest.key, max(observed, version.number))
+            is_own = is_accounted_for(version.write, self._write.actor)
+            if is_own and may_lack_own and version.write.old and version.number > self._history.read:
+                may_lack_own = is_own = False
+            if version.number <= observed or is_own:
+                is_known = self.store.is_known_since(kind, latest.key, max(observed, version.number))
                 break
             yield version
         else:
-            is_known = self._store.is_creation(version) and self._store.is_known_since(kind, latest.key, version.number)
-        if not is_known and not self.doubt:
+            is_known = self.store.is_creation(version) and self.store.is_known_since(kind, latest.key, version.number)
+        if not is_known and not self._doubt:
             what = describe_named_object(kind, "/".join(latest.key))
-            self.doubt = f"its cache may have had a version of {what} that the logs lack; {SET_LAG}"
+            self._doubt = f"its cache may have had a version of {what} that the logs lack; {SET_LAG}"
 
 
 def _choose_lacking(missed: Sequence[Version]) -> Iterator[Sequence[Version]]:

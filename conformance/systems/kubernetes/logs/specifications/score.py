@@ -92,7 +92,8 @@ class Score:
         It is no violation if the logs leave a `doubt`, if a known flaw is its `excuse`, or if it breaks a `hypothesis`, as it
         does at a guard that stands for one.
         """
-        if assumed := self.specification.find_hypothesis(rejection.code):
+        named = (each for each in self.specification.list_own_hypotheses() if each.name == hypothesis)
+        if assumed := self.specification.find_hypothesis(rejection.code) or next(named, None):
             hypothesis = f"that {assumed.sentence} ({assumed.name})"
         if excuse:
             self._counts.outside += 1

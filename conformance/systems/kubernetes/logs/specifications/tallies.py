@@ -55,6 +55,8 @@ class _Tally(Tally):
     accepted: int = 0
     actions: Counter[str] = field(default_factory=Counter)
     caveats: Counter[str] = field(default_factory=Counter)
+    excluded: dict[int, str] = field(default_factory=dict)
+    """By their places, the suspects that break a hypothesis."""
     stalest: tuple[float, int] = (0.0, 0)
     """The greatest lag of a cache that an accepted write needs, and the place of that write."""
 
@@ -152,6 +154,8 @@ class _Tallies(Tallies):
         elif decision.caveat:
             tally.caveats[decision.caveat] += 1
         elif isinstance(check, Mismatch) and (doubt := self._reconsider(rule, write)) is not None:
+            if decision.hypothesis and len(tally.excluded) < MAX_SUSPECTED:
+                tally.excluded[place] = decision.hypothesis
             self._add_suspect(rule, check, write, place, doubt or decision.doubt)
         elif lacking := reading.doubt[0] if reading.doubt else reading.partial:
             tally.skipped[describe_missing(lacking)] += 1
@@ -211,4 +215,7 @@ class Writers(Controllers):
                 what, _, why = suspect.sentence.rpartition(_BUT)
                 about = ObjectName(suspect.resource, suspect.name)
                 rejection = Rejection(suspect.place, about, what, why, suspect.code, suspect.about)
-                score.reject(rejection, doubt=self._find_doubt(suspect), excuse=self._find_excuse(name, suspect).excuse)
+                excuse = self._find_excuse(name, suspect).excuse
+                score.reject(
+                    rejection, doubt=self._find_doubt(suspect), excuse=excuse, hypothesis=tally.excluded.get(suspect.place, "")
+                )
