@@ -16,7 +16,9 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import (
     at,
     finalizers,
     is_deleted,
+    is_healthy,
     is_release_since,
+    name,
     node_of,
     owners,
     uid,
@@ -24,6 +26,7 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import (
 from kubeproof.conformance.systems.kubernetes.objects.states import Objects
 from kubeproof.conformance.systems.kubernetes.objects.writes import BINDS, SCHEDULER, UPDATES, Write
 from kubeproof.conformance.systems.kubernetes.oracles.capacity import Capacity
+from kubeproof.conformance.systems.kubernetes.oracles.counts import set_spec, shorten
 from kubeproof.conformance.systems.kubernetes.oracles.excerpt import Excerpt, Oracle, create_all, create_removed
 from kubeproof.conformance.systems.kubernetes.refinement.ownership import COLLECTOR, Ownership, is_orphaning
 from kubeproof.conformance.systems.kubernetes.refinement.scripted.disruption import BUDGETS, Disruption
@@ -62,8 +65,16 @@ def _select_budget(objects: Objects, write: Write) -> Excerpt | None:
         needed = at(write.new, "status", "desiredHealthy") or 0
     elif at(write.new, "status", "observedGeneration") != write.new["metadata"]["generation"]:
         return None
-    empty = write.new | {"spec": write.new["spec"] | {"minAvailable": needed}, "status": {}}
-    return Excerpt([*create_all(BUDGETS, [empty]), *create_all("pods", find_covered_pods(objects, empty))], write)
+    status = write.new.get("status") or {}
+    disrupted = status.get("disruptedPods") or ()
+    pods = [pod for pod in find_covered_pods(objects, write.new) if is_healthy(pod)]
+    evicted = [pod for pod in pods if name(pod) in disrupted]
+    pods = [pod for pod in pods if name(pod) not in disrupted]
+    (needed, allowed), [count] = shorten([needed, status.get("disruptionsAllowed") or 0], [len(pods)])
+    empty = set_spec(write.new, minAvailable=needed) | {"status": {}}
+    write = write._replace(new=write.new | {"status": status | {"disruptionsAllowed": allowed}})
+    pods = [*pods[:count], *evicted[:1]]
+    return Excerpt([*create_all(BUDGETS, [empty]), *create_all("pods", pods)], write, objects=Objects().include("pods", pods))
 
 
 # ---- garbage collection

@@ -73,7 +73,7 @@ class Decider:
 
     def _explain(self, excerpt: Excerpt, objects: Objects) -> Decision | None:
         """Return None for a stutter."""
-        step = Step("write", excerpt.write, objects)
+        step = Step("write", excerpt.write, excerpt.objects or objects)
         abstraction = self._oracle.abstraction([*excerpt.past, excerpt.write])
         abstraction.resume(excerpt.past, step)
         try:

@@ -27,6 +27,8 @@ class Excerpt(NamedTuple):
     write: Write
     caveat: str = ""
     about: Object | None = None
+    objects: Objects | None = None
+    """What the mapping finds if it looks objects up, unless that is the whole cluster."""
 
 
 class Oracle(NamedTuple):

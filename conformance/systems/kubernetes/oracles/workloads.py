@@ -8,6 +8,7 @@ with refinement mappings and controllers.
 
 from __future__ import annotations
 
+from collections.abc import Callable, Sequence
 from functools import partial
 
 from kubeproof.conformance.systems.kubernetes.objects.fields import (
@@ -26,6 +27,7 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import (
 )
 from kubeproof.conformance.systems.kubernetes.objects.states import Objects
 from kubeproof.conformance.systems.kubernetes.objects.writes import CREATES, DELETES, Write
+from kubeproof.conformance.systems.kubernetes.oracles.counts import GAP, set_spec, shorten
 from kubeproof.conformance.systems.kubernetes.oracles.excerpt import Excerpt, Oracle, create_all
 from kubeproof.conformance.systems.kubernetes.refinement.availability import Availability
 from kubeproof.conformance.systems.kubernetes.refinement.job import TRACKING, Job
@@ -33,7 +35,7 @@ from kubeproof.conformance.systems.kubernetes.refinement.replica_set import Repl
 from kubeproof.conformance.systems.kubernetes.refinement.scripted.rolling_update import RollingUpdate
 from kubeproof.conformance.systems.kubernetes.refinement.stateful_set import REVISION_LABEL, StatefulSet
 from kubeproof.conformance.systems.kubernetes.refinement.surge import Surge
-from kubeproof.conformance.systems.kubernetes.rules.replicas import get_spec_replicas
+from kubeproof.conformance.systems.kubernetes.rules.replicas import compute_rollout_limits, get_spec_replicas
 
 DESIRED_REPLICAS = "deployment.kubernetes.io/desired-replicas"
 
@@ -56,73 +58,93 @@ def _select_replica_set(objects: Objects, write: Write) -> Excerpt | None:
 
     Only active pods count, so the start of a deletion is a removal. Any number of orphans may be adopted.
     """
-    replica_set = _find_workload(objects, "replicasets", write.value)
-    if write.kind != "pods" or replica_set is None:
+    if write.kind != "pods":
         return None
     if write.deletes and write.old and is_active(write.old):
         write = write._replace(new=None)
     elif not write.creates:
         return None
-    pods = filter(is_active, objects.list_controlled("pods", uid(replica_set)))
-    return Excerpt([*create_all("replicasets", [replica_set]), *create_all("pods", pods)], write)
+    replica_set = _find_workload(objects, "replicasets", write.value)
+    if replica_set is None:
+        return None
+    pods = [pod for pod in objects.list_controlled("pods", uid(replica_set)) if is_active(pod) and uid(pod) != uid(write.value)]
+    [count], [replicas] = shorten([len(pods)], [get_spec_replicas(replica_set)])
+    past = create_all("replicasets", [set_spec(replica_set, replicas=replicas)])
+    return Excerpt([*past, *create_all("pods", filter(None, [*pods[:count], write.old]))], write)
 
 
 # ---- Deployments
 
 
-def _select_sizes(objects: Objects, write: Write) -> Excerpt | None:
-    """Return a Deployment and its ReplicaSets, in this order, if the size of one changes."""
-    if write.kind != "replicasets" or get_spec_replicas(write.old) == get_spec_replicas(write.new):
-        return None
+def _find_siblings(objects: Objects, write: Write) -> tuple[Object, list[Object]] | None:
+    """Return the Deployment of a ReplicaSet that is written, and its other ReplicaSets."""
     deployment = _find_workload(objects, "deployments", write.value)
     if deployment is None:
         return None
     replica_sets = objects.list_controlled("replicasets", uid(deployment))
-    return Excerpt([*create_all("deployments", [deployment]), *create_all("replicasets", replica_sets)], write)
+    return deployment, [other for other in replica_sets if uid(other) != uid(write.value)]
+
+
+def _resize(deployment: Object, others: Sequence[Object], write: Write, sizes: Sequence[int]) -> Excerpt:
+    """Return a Deployment and its ReplicaSets with these sizes: those of the others, and of the written one before and after."""
+    *of_others, old, new = sizes
+    write = write._replace(
+        old=write.old and set_spec(write.old, replicas=old), new=write.new and set_spec(write.new, replicas=new)
+    )
+    replica_sets = [set_spec(other, replicas=size) for other, size in zip(others, of_others, strict=True)]
+    past = [*create_all("deployments", [deployment]), *create_all("replicasets", filter(None, [*replica_sets, write.old]))]
+    return Excerpt(past, write)
 
 
 def _select_surge(objects: Objects, write: Write) -> Excerpt | None:
-    """Select the sizes only for a scale-up. A scale-down is always allowed, even of slots that a lowered limit has removed."""
-    return _select_sizes(objects, write) if get_spec_replicas(write.new) > get_spec_replicas(write.old) else None
+    """Select the sizes for a scale-up. A scale-down is always allowed, even of slots that a lowered limit has removed."""
+    old = get_spec_replicas(write.old)
+    new = get_spec_replicas(write.new)
+    family = _find_siblings(objects, write) if write.kind == "replicasets" and new > old else None
+    if family is None:
+        return None
+    deployment, others = family
+    limits = get_spec_replicas(deployment), compute_rollout_limits(deployment)[1]
+    (*sizes, growth), (replicas, limit) = shorten([*map(get_spec_replicas, others), old, new - old], limits)
+    strategy = {"type": at(deployment, "spec", "strategy", "type"), "rollingUpdate": {"maxSurge": limit - replicas}}
+    return _resize(set_spec(deployment, replicas=replicas, strategy=strategy), others, write, [*sizes, sizes[-1] + growth])
 
 
-def _select_reduction(objects: Objects, write: Write) -> Excerpt | None:
-    """Select the sizes for a scale-down in a rolling update.
+def _select_availability(count: Callable[[Objects, Object], int], objects: Objects, write: Write) -> Excerpt | None:
+    """Select for a scale-down in a rolling update the available pods that stay and those that go, by a `count` for each set.
 
     A change of `replicas` is exempt: it is spread over the ReplicaSets by size, whichever pods are available (sync.go, scale).
     """
-    if get_spec_replicas(write.new) > get_spec_replicas(write.old) or _is_scaling(write):
+    is_reduced = write.kind == "replicasets" and get_spec_replicas(write.new) < get_spec_replicas(write.old)
+    family = _find_siblings(objects, write) if is_reduced and not _is_scaling(write) else None
+    if family is None or write.old is None or _get_strategy(family[0]) != "RollingUpdate":
         return None
-    sizes = _select_sizes(objects, write)
-    if sizes is None or _get_strategy(sizes.past[0].value) != "RollingUpdate":
-        return None
+    deployment, others = family
+    replica_sets = [*others, write.old]
+    counts = [(count(objects, each), get_spec_replicas(each)) for each in replica_sets]
+    *of_others, before = map(min, counts)
+    after = min(before, get_spec_replicas(write.new))
+    (*sizes, lost), [needed] = shorten([*of_others, after, before - after], compute_rollout_limits(deployment)[:1])
+    strategy = {"type": "RollingUpdate", "rollingUpdate": {"maxUnavailable": 0}}
+    sizes.insert(-1, sizes[-1] + lost)
+    excerpt = _resize(set_spec(deployment, replicas=needed, strategy=strategy), others, write, sizes)
+    pods = [_make_healthy_pod(each, number) for each, size in zip(replica_sets, sizes, strict=False) for number in range(size)]
+    caveat = ""
     # An old ReplicaSet keeps the minReadySeconds that the Deployment had in its time.
-    has_delay = any(creation.value["spec"].get("minReadySeconds") for creation in sizes.past)
-    return sizes._replace(caveat="it has no minReadySeconds" if has_delay else "")
+    if any(each["spec"].get("minReadySeconds") for each in (deployment, *replica_sets)):
+        caveat = "it has no minReadySeconds"
+    elif count is _count_reported and any(available > size for available, size in counts):
+        caveat = "it assumes that pods which a ReplicaSet has yet to delete do not count as available (reductions_counted)"
+    return Excerpt([*excerpt.past, *create_all("pods", pods)], excerpt.write, caveat)
 
 
-def _select_availability(objects: Objects, write: Write) -> Excerpt | None:
-    """Select the sizes and the healthy pods, for a scale-down."""
-    sizes = _select_reduction(objects, write)
-    if sizes is None:
-        return None
-    pods = filter(is_healthy, _list_pods(objects, sizes.past[0].value))
-    return sizes._replace(past=[*sizes.past, *create_all("pods", pods)])
+def _count_healthy(objects: Objects, replica_set: Object) -> int:
+    return sum(map(is_healthy, objects.list_controlled("pods", uid(replica_set))))
 
 
-def _select_reported_availability(objects: Objects, write: Write) -> Excerpt | None:
-    """Select the sizes, and as many healthy pods as the ReplicaSets report. The controller reads no pods for a rolling update."""
-    sizes = _select_reduction(objects, write)
-    if sizes is None:
-        return None
-    pods = []
-    caveat = sizes.caveat
-    for creation in sizes.past[1:]:
-        available = at(creation.value, "status", "availableReplicas") or 0
-        pods += [_make_healthy_pod(creation.value, number) for number in range(available)]
-        if available > get_spec_replicas(creation.value):
-            caveat = "it assumes that pods which a ReplicaSet has yet to delete do not count as available (reductions_counted)"
-    return Excerpt([*sizes.past, *create_all("pods", pods)], write, caveat)
+def _count_reported(_objects: Objects, replica_set: Object) -> int:
+    """Count as the Deployment controller does, which reads no pods for a rolling update."""
+    return at(replica_set, "status", "availableReplicas") or 0
 
 
 def _make_healthy_pod(replica_set: Object, number: int) -> Object:
@@ -132,17 +154,16 @@ def _make_healthy_pod(replica_set: Object, number: int) -> Object:
 
 
 def _select_recreation(objects: Objects, write: Write) -> Excerpt | None:
-    """Select the sizes and pods for a scale-up under Recreate, which alone waits for old pods as models/rolling_update.py
-    does.
-    """
-    sizes = _select_surge(objects, write)
-    if sizes is None or _is_scaling(write):
+    """Select the sizes and pods for a scale-up under Recreate, the only strategy that waits for old pods."""
+    sizes = None if _is_scaling(write) else _select_surge(objects, write)
+    if sizes is None or _get_strategy(sizes.past[0].value) != "Recreate":
         return None
-    deployment = sizes.past[0].value
-    if _get_strategy(deployment) != "Recreate":
-        return None
-    pods = [pod for pod in _list_pods(objects, deployment) if not has_ended(pod)]
-    return Excerpt([*sizes.past, *create_all("pods", pods)], write)
+    pods = []
+    for creation in sizes.past[1:]:
+        present = [pod for pod in objects.list_controlled("pods", uid(creation.value)) if not has_ended(pod)]
+        surplus = len(present) - get_spec_replicas(objects.get_by_uid("replicasets", uid(creation.value)))
+        pods += present[: get_spec_replicas(creation.value) + min(max(0, surplus), GAP)]
+    return sizes._replace(past=[*sizes.past, *create_all("pods", pods)], about=next(iter(pods), None))
 
 
 def _is_scaling(write: Write) -> bool:
@@ -153,12 +174,7 @@ def _is_scaling(write: Write) -> bool:
 
 def _get_strategy(deployment: Object) -> str:
     """Return a Deployment's strategy, or "" if it is paused, since it then only scales."""
-    return "" if deployment["spec"].get("paused") else deployment["spec"]["strategy"]["type"]
-
-
-def _list_pods(objects: Objects, deployment: Object) -> list[Object]:
-    replica_sets = objects.list_controlled("replicasets", uid(deployment))
-    return [pod for replica_set in replica_sets for pod in objects.list_controlled("pods", uid(replica_set))]
+    return "" if deployment["spec"].get("paused") else at(deployment, "spec", "strategy", "type") or "RollingUpdate"
 
 
 # ---- StatefulSets
@@ -182,27 +198,82 @@ def _select_stateful_pod(objects: Objects, write: Write) -> Excerpt | None:
 
 
 def _select_job(objects: Objects, write: Write) -> Excerpt | None:
-    """Select a Job and its pods. One that has ended and lost its finalizer is only in the counts, unless the Job lists it."""
-    job = write.old if write.kind == "jobs" else _find_workload(objects, "jobs", write.value)
-    if write.kind not in ("jobs", "pods") or job is None or is_deleted(job):
+    """Select a Job, and those of its pods that a write depends on."""
+    if write.kind not in ("jobs", "pods"):
         return None
-    listed = {*_list_successes(job), *_list_successes(write.value)}
-    pods = [_fail_if_deleted(pod, listed) for pod in objects.list_controlled("pods", uid(job))]
-    pods = [pod for pod in pods if is_active(pod) or TRACKING in finalizers(pod) or uid(pod) in listed]
-    if write.kind == "pods" and write.old:
-        if uid(write.old) not in map(uid, pods):
-            return None
-        write = write._replace(new=write.new and _fail_if_deleted(write.new, listed))
-    spec = job["spec"]
-    if not spec.get("completions"):
+    job = write.old if write.kind == "jobs" else _find_workload(objects, "jobs", write.value)
+    if job is None or is_deleted(job) or not job["spec"].get("completions"):
         return None  # A work queue has no tasks to count.
-    caveat = ""
-    if spec.get("completionMode") == "Indexed":
-        caveat = "it has no indexes"
-    elif write.kind == "pods" and not write.creates and (spec.get("suspend") or sum(map(is_active, pods)) > spec["parallelism"]):
-        # Such a pod loses its finalizer while it runs, so that it is not counted as failed (job_controller.go, deleteJobPods).
-        caveat = "it deletes no pods, as a suspension or a lower parallelism does"
-    return Excerpt([*create_all("pods", pods), *create_all("jobs", [job])], write, caveat, job)
+    excerpt = _select_start(objects, job, write) if write.creates else _select_accounting(objects, job, write)
+    if excerpt and job["spec"].get("completionMode") == "Indexed":
+        return excerpt._replace(caveat="it has no indexes")
+    return excerpt
+
+
+def _select_start(objects: Objects, job: Object, write: Write) -> Excerpt:
+    """Select for a new pod the active ones and the successes. A pod that has lost its finalizer is only in the Job's status."""
+    listed = {*_list_successes(job)}
+    pods = [_fail_if_deleted(pod, listed) for pod in objects.list_unsettled_pods(uid(job))]
+    active = [uid(pod) for pod in pods if is_active(pod) and uid(pod) not in listed]
+    tracked = {uid(pod) for pod in pods if at(pod, "status", "phase") == "Succeeded" and TRACKING in finalizers(pod)}
+    successes = sorted(listed | tracked)
+    parts = len(active), len(successes), _count_successes(job)
+    (running, done, counted), (parallelism, completions) = shorten(parts, [_get_parallelism(job), job["spec"]["completions"]])
+    kept = {*active[:running], *successes[:done]}
+    short = _set_progress(set_spec(job, parallelism=parallelism, completions=completions), counted, kept)
+    return Excerpt(
+        [*create_all("pods", [pod for pod in pods if uid(pod) in kept]), *create_all("jobs", [short])], write, about=job
+    )
+
+
+def _select_accounting(objects: Objects, job: Object, write: Write) -> Excerpt | None:
+    """Select for an update the written pod, or the pods that a status newly lists or counts."""
+    listed = {*_list_successes(job), *_list_successes(write.value)}
+    if write.kind == "jobs":
+        kept = {*_list_successes(job)} ^ {*_list_successes(write.value)}
+        found = [objects.get_by_uid("pods", pod) for pod in sorted(kept)]
+    else:
+        kept = {uid(write.value)}
+        found = [write.old]
+    pods = [_fail_if_deleted(pod, listed) for pod in found if pod and controller(pod) == uid(job)]
+    pods = [pod for pod in pods if is_active(pod) or TRACKING in finalizers(pod) or uid(pod) in listed]
+    counted = min(_count_successes(job), GAP)
+    missing = min(job["spec"]["completions"] - _count_successes(job), len(kept) + GAP)
+    short = set_spec(job, parallelism=max(1, len(kept)), completions=max(1, counted + missing))
+    past = [*create_all("pods", pods), *create_all("jobs", [_set_progress(short, counted, kept)])]
+    if write.kind == "jobs":
+        counted += _count_successes(write.value) - _count_successes(job)
+        return Excerpt(past, write._replace(new=write.new and _set_progress(write.new, max(0, counted), kept)))
+    if not pods:
+        return None
+    # Such a pod loses its finalizer while it runs, so that it is not counted as failed (job_controller.go, deleteJobPods).
+    is_stopped = job["spec"].get("suspend") or (
+        not _is_listed_or_failed(write.value, listed) and _exceeds_parallelism(objects, job)
+    )
+    caveat = "it deletes no pods, as a suspension or a lower parallelism does" if is_stopped else ""
+    return Excerpt(past, write._replace(new=write.new and _fail_if_deleted(write.new, listed)), caveat, job)
+
+
+def _is_listed_or_failed(pod: Object, listed: set[str]) -> bool:
+    return uid(pod) in listed or at(pod, "status", "phase") == "Failed"
+
+
+def _exceeds_parallelism(objects: Objects, job: Object) -> bool:
+    return sum(map(is_active, objects.list_unsettled_pods(uid(job)))) > _get_parallelism(job)
+
+
+def _get_parallelism(job: Object) -> int:
+    return int(job["spec"].get("parallelism", 1))
+
+
+def _set_progress(job: Object, counted: int, kept: set[str]) -> Object:
+    """Return a Job with so many counted successes, which lists only some pods."""
+    uncounted = {"succeeded": [pod for pod in _list_successes(job) if pod in kept]}
+    return job | {"status": (job.get("status") or {}) | {"succeeded": counted, "uncountedTerminatedPods": uncounted}}
+
+
+def _count_successes(job: Object) -> int:
+    return at(job, "status", "succeeded") or 0
 
 
 def _list_successes(job: Object) -> list[str]:
@@ -230,8 +301,8 @@ WORKLOADS = (
     _OF_DEPLOYMENTS(Surge, select=_select_surge, unobserved=_SIZES, needs="a Deployment that scales a ReplicaSet up"),
     _OF_DEPLOYMENTS(
         Availability,
-        select=_select_availability,
-        select_reported=_select_reported_availability,
+        select=partial(_select_availability, _count_healthy),
+        select_reported=partial(_select_availability, _count_reported),
         needs="a rolling update that scales an old ReplicaSet down",
     ),
     _OF_DEPLOYMENTS(
