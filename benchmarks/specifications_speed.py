@@ -47,9 +47,9 @@ def main() -> None:
         short, long, events = write_logs(folder)
         load_modules(str(short))
         before_s = compare(f"{events:,} events", str(short))
-        long_s = compare(f"{10 * events:,} events", str(long))
+        long_s = measure(str(long), "all")
         after_s = measure(str(short), "all")
-    print(f"ten times the log: {long_s / mean([before_s, after_s]):.1f} times as long")
+    print(f"{10 * events:,} events: with --spec all {long_s:.2f} s, {long_s / mean([before_s, after_s]):.1f} times as long")
 
 
 if __name__ == "__main__":

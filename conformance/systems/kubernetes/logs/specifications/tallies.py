@@ -10,9 +10,8 @@ from collections import Counter, defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field
-from functools import partial
+from functools import cache, partial
 
-from kubeproof.conformance.refinement.judge import StepChecker
 from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import Clocks
 from kubeproof.conformance.systems.kubernetes.logs.facts.facts import DELETED
 from kubeproof.conformance.systems.kubernetes.logs.facts.findings import ObjectName
@@ -44,6 +43,8 @@ from kubeproof.conformance.systems.kubernetes.rules.checker import Checker
 from kubeproof.conformance.systems.kubernetes.rules.rule import WRITE, Check, Mismatch, Rule
 
 OVERTAKEN = "another request has changed the object during its deletion"
+CACHED_DECISIONS = 5000
+"""A checker of steps keeps each state that it has seen, so it is replaced after so many."""
 _BUT = "\n"
 """In the sentence of a suspect, it separates the write from what forbids it."""
 
@@ -69,8 +70,9 @@ class _Tallies(Tallies):
     def __init__(
         self, oracles: Sequence[WriteOracle], scores: Mapping[str, Score], lag_s: float | None, audited: Audited, clocks: Clocks
     ) -> None:
-        checkers = {name: make_step_checker(score.specification) for name, score in scores.items()}
-        rules = [self._make_rule(oracle, checkers[oracle.name]) for oracle in oracles]
+        self._get_step_checker = cache(lambda name: make_step_checker(scores[name].specification))
+        self._decisions = 0
+        rules = [*map(self._make_rule, oracles)]
         super().__init__(Settings(rules, lag_s), audited, clocks)
         self._exhaustive = Checker([rule for rule, oracle in zip(rules, oracles, strict=True) if not oracle.is_selective])
         self._own = {rule.id: _Tally() for rule in rules}
@@ -99,8 +101,8 @@ class _Tallies(Tallies):
             latest = [*tally.suspects[-1:], *tally.doubtful[-1:], *tally.mutated[-1:]]
             self._removals[uid(write.value)] += [(tally, suspect) for suspect in latest if suspect.place == place]
 
-    def _make_rule(self, oracle: WriteOracle, checker: StepChecker) -> Rule:
-        holds = partial(self._decide, oracle, checker)
+    def _make_rule(self, oracle: WriteOracle) -> Rule:
+        holds = partial(self._decide, oracle)
         return Rule(
             holds,
             oracle.name,
@@ -113,9 +115,12 @@ class _Tallies(Tallies):
             monotone=oracle.monotone,
         )
 
-    def _decide(self, oracle: WriteOracle, checker: StepChecker, write: Write, history: History) -> Check:
+    def _decide(self, oracle: WriteOracle, write: Write, history: History) -> Check:
+        self._decisions += 1
+        if self._decisions % CACHED_DECISIONS == 0:
+            self._get_step_checker.cache_clear()
         with self._widen_window():
-            decision = oracle.decide(checker, write, history)
+            decision = oracle.decide(self._get_step_checker(oracle.name), write, history)
         self._decision = decision or Decision()
         if decision is None:
             return None
