@@ -9,6 +9,7 @@ import pytest
 
 from kubeproof.conformance.proofs import custom
 from kubeproof.conformance.proofs.work import ProofOptions
+from kubeproof.conformance.refinement.judge import Abstract, Call, Known, NotAllowed, StepChecker, World
 from kubeproof.conformance.refinement.whole import Explainer
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.scenarios.own_mapping import _Reader
@@ -25,6 +26,7 @@ from kubeproof.models.logic import (
     forall,
     those,
 )
+from kubeproof.models.logic.definitions import Majority
 from kubeproof.models.logic.lassos import find_lasso
 from kubeproof.models.logic.links import Link
 from kubeproof.models.logic.obligations import all_names
@@ -241,6 +243,24 @@ def test_a_step_of_a_model_needs_a_majority_and_a_whole_amount():
     assert explainer.explain(map_state("leader", "ab"), half) is None
     with pytest.raises(ValueError, match="role: expected an element of Role, got 'learner'"):
         map_state("learner", "")
+
+
+def test_a_local_step_needs_a_majority_and_a_whole_amount():
+    checker = StepChecker(quota, World({NAMES["Node"]: "abc"}, {}, {NAMES["limit"].symbol: {(): 3}}))
+    before = Known({NAMES["voted"]: {("a", "a"), ("b", "a")}}, values={NAMES["role"]: {("a",): "leader"}, NAMES["used"]: {(): 0}})
+
+    def take(action, **arguments):
+        return checker.check(Abstract(before, frozenset(), (Call(action, (*arguments.items(),)),), Known(), frozenset()))
+
+    assert checker.find_unmet_axiom() is None
+    assert take("win", c="a", q=Majority("ab")) == ("win",)
+    assert take("grant", n="a", amount=2) == ("grant",)
+    with pytest.raises(NotAllowed, match="guard has_votes"):
+        take("win", c="a", q=Majority("ac"))
+    with pytest.raises(NotAllowed, match=r"{a} is no quorum"):
+        take("win", c="a", q=Majority("a"))
+    with pytest.raises(NotAllowed, match="1/2 is no integer"):
+        take("grant", n="a", amount=Fraction(1, 2))
 
 
 @pytest.mark.parametrize(
