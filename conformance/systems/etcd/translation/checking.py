@@ -98,9 +98,10 @@ def _translate_leases(recording: Recording, limits: Limits) -> Translation:
         "identifiers that are granted again, taken as new leases": leases.regranted,
     }
     remarks = [f"{what}: {count:,}" for what, count in counts.items() if count]
-    if not recording.has_one_member:
+    log = leases.make_log()
+    if log and not recording.has_one_member:
         remarks.append("no recording has the terms, so one member is taken to lead throughout")
-    return Translation(0, [leases.make_log()], leases.gaps, remarks, leases.inferred)
+    return Translation(0, [log], leases.gaps, remarks, leases.inferred)
 
 
 def _describe_inferred(store: Transactions) -> list[str]:

@@ -227,10 +227,10 @@ def _read_exchange(sent: TimedExchange, has_one_member: bool) -> Iterator[tuple[
                 yield request.id, Kind.PRESENT if error else Kind.GRANTED, None if error else request.ttl
         case recorded.LeaseRevoke(req=revoked) if not error or NOT_FOUND in error:
             yield revoked.id, Kind.ABSENT if error else Kind.REVOKED, None
-        case recorded.LeaseKeepAlive(req=kept, resp=renewed) if renewed:
-            yield kept.id, Kind.RENEWED if renewed.ttl > 0 else Kind.NOT_RENEWED, renewed.ttl
-        case recorded.LeaseTimeToLive(req=asked, resp=told) if told and has_one_member:  # Others may answer from an old state.
-            yield asked.id, Kind.PRESENT if told.granted_ttl else Kind.ABSENT, told.granted_ttl
+        case recorded.LeaseKeepAlive(resp=renewed) if renewed:
+            yield renewed.id, Kind.RENEWED if renewed.ttl > 0 else Kind.NOT_RENEWED, renewed.ttl
+        case recorded.LeaseTimeToLive(resp=told) if told and has_one_member:  # Others may answer from an old state.
+            yield told.id, Kind.PRESENT if told.granted_ttl else Kind.ABSENT, told.granted_ttl
         case recorded.Put(req=put) if NOT_FOUND in error:
             yield put.lease, Kind.ABSENT, None
 
