@@ -102,6 +102,10 @@ class RealCluster:
             self._stack.callback(process.kill)
         return process
 
+    def start_client(self, executable: str, flags: Mapping[str, object]) -> None:
+        """Start a further component, which connects as the administrator and serves nothing."""
+        self._start(executable, {"secure-port": 0, "kubeconfig": self.kubeconfig, "leader-elect": "false", **flags})
+
     def run_for(self, seconds: float) -> None:
         """Let the kubelets work. Raises Inconclusive if a component has exited."""
         end = time.monotonic() + seconds

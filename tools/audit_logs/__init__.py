@@ -11,6 +11,7 @@ components from the PATH and with the reference's kubelets. The names of one cal
     steps:
     - request: {method: PUT, path: /api/v1/namespaces/default/pods/a, body: {...}, content_type: application/json}
     - silence: node-1           cuts off its machine, until `revive-node`
+    - cloud: {Instances: {...}} sets the simulated cloud. The first such step starts cloud-controller-manager (cloud.py)
 
 In the body of a request, `$(PATH uid)` stands for that field of an object's metadata.
 

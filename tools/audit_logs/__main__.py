@@ -9,6 +9,7 @@ import click
 from benchmarks.real_logs.cluster import RealCluster
 from kubeproof.conformance.check.coverage.claims import FOLDER
 from tools import audit_logs
+from tools.audit_logs.cloud import ManagedCloud
 from tools.audit_logs.recorder import Recorder
 from tools.audit_logs.scenario import list_names, load_scenario, make_policy
 
@@ -23,7 +24,7 @@ def main(names: tuple[str, ...], folder: Path) -> None:
         log = Path(stack.enter_context(TemporaryDirectory())) / "audit.log"
         flags = {flag: value for scenario in scenarios for flag, value in scenario.flags.items()}
         cluster = RealCluster(stack, log, make_policy(scenarios), flags)
-        recorder = Recorder(cluster, stack.enter_context(log.open("rb")))
+        recorder = Recorder(cluster, ManagedCloud(stack, cluster), stack.enter_context(log.open("rb")))
         for scenario in scenarios:
             recorder.record(scenario, folder / f"{scenario.name}.log.gz")
 

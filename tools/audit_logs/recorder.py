@@ -19,7 +19,8 @@ from kubeproof.conformance.operators.harness.steps import NotPossible, describe_
 from kubeproof.conformance.systems.kubernetes.objects.fields import name
 from kubeproof.impl.apiserver.messages import Request
 from kubeproof.impl.client.requests import PERSISTENT_VOLUMES, delete_by_name, get
-from tools.audit_logs.scenario import Scenario, Silence
+from tools.audit_logs.cloud import ManagedCloud
+from tools.audit_logs.scenario import CloudChange, Scenario, Silence
 
 REST_S = 2.5
 """The Job controller collects events for a second, and a container that ends works for another."""
@@ -31,7 +32,8 @@ NAMESPACE_DELAY_S = 6
 class Recorder:
     """Follows the `log` of a cluster."""
 
-    def __init__(self, cluster: RealCluster, log: BinaryIO) -> None:
+    def __init__(self, cluster: RealCluster, cloud: ManagedCloud, log: BinaryIO) -> None:
+        self._cloud = cloud
         self._cluster = cluster
         self._log = log
         self._objects = ObjectCache(cluster)
@@ -50,6 +52,9 @@ class Recorder:
         for step in scenario.steps:
             if isinstance(step, Silence):
                 self._cluster.machines[NODE_NAMES.index(step.node)].is_cut_off = True
+                continue
+            if isinstance(step, CloudChange):
+                self._cloud.change(step.given)
                 continue
             self._take(step, namespace)
             if isinstance(step, Request) or step.rests:

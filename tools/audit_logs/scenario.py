@@ -28,12 +28,18 @@ class Silence(NamedTuple):
     node: str
 
 
+class CloudChange(NamedTuple):
+    """A step that sets the instances of the simulated cloud, or the calls that it refuses."""
+
+    given: Object
+
+
 class Scenario(NamedTuple):
     """What is done to the cluster, and which events are kept."""
 
     name: str
     nodes: int
-    steps: Sequence[Step | Request | Silence]
+    steps: Sequence[Step | Request | Silence | CloudChange]
     logged: Sequence[str]
     has_reads: bool
     bodies: Sequence[str]
@@ -74,7 +80,9 @@ def make_policy(scenarios: Sequence[Scenario]) -> str:
     return json.dumps(policy)
 
 
-def _read_step(name: str, entry: Object) -> Step | Request | Silence:
+def _read_step(name: str, entry: Object) -> Step | Request | Silence | CloudChange:
+    if given := entry.get("cloud"):
+        return CloudChange(given)
     if node := entry.get("silence"):
         return Silence(node)
     if request := entry.get("request"):

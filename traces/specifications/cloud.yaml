@@ -1,12 +1,25 @@
-# No recording of a cloud-controller-manager ships, so the finalizers of Services and its deletions of nodes are open.
 recordings:
   - files: &log audit/ranges.log.gz
     actions: [create_service, delete_service, register, delete_node_by_hand, assign_range, write_range]
+  - files: &clouded audit/clouded.log.gz
+    actions: [start, add_finalizer, delete_balancer, remove_finalizer, terminate, look_up, delete_node]
 guards:
-  assign_range.range_is_free:
+  add_finalizer.not_deleted:
+    says: A Service that is being deleted gets the finalizer.
+    file: *clouded
+    changes:
+      - {line: 9, set: {responseObject.metadata.finalizers: [example.com/keep]}}
+      - {lines: [9, 11], set: {responseObject.metadata.deletionTimestamp: "2026-12-30T12:53:49Z"}}
+  look_up.not_found: &ready
+    says: The controller deletes a node that has always been ready.
+    file: *clouded
+    changes: [{lines: [22, 23], drop: true}]
+  delete_node.instance_is_missing: *ready
+  assign_range.range_is_free: &overlap
     says: Two nodes get the same range.
     file: *log
     changes: [{lines: [12, 13], replace: {10.244.1.0: 10.244.0.0}}]
+  assign_range.range_is_observed: *overlap
   write_range.has_no_range:
     says: A node that has a range gets another.
     file: *log

@@ -1,4 +1,18 @@
-# No recording of a cloud-controller-manager ships, so what a log can show is open.
+recordings:
+  - files: &log audit/clouded.log.gz
+    actions: [change_service, observe_service, start_ensure, complete_ensure, delete_balancer]
+guards:
+  start_ensure.is_wanted:
+    says: A Service of another class gets a load balancer.
+    file: *log
+    changes: [{lines: [9, 13], set: {responseObject.spec.loadBalancerClass: example.com/other}}]
+  delete_balancer.is_unwanted:
+    says: The controller releases a Service that still wants its load balancer.
+    file: *log
+    changes:
+      - {line: 12, drop: true}
+      - {line: 13, unset: [responseObject.metadata.deletionTimestamp, responseObject.metadata.deletionGracePeriodSeconds]}
+      - {line: 14, drop: true}
 unseen:
   - names: [update_backends, fail, start_ensure.cached_nodes, complete_ensure.is_awaited, delete_balancer.worker_is_free]
     because: No log of Kubernetes shows the calls to the cloud, or the backends of a load balancer.
