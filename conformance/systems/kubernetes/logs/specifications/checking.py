@@ -24,6 +24,7 @@ from kubeproof.models.logic.specification import Specification
 
 ELECTION = "election"
 """It has no oracle. Each Lease is translated to a trace, for which a run is searched (translation/)."""
+CHOSEN = "what no log shows is chosen in the writers' favour, and --spec NAME says how"
 _ORACLES: tuple[WriteOracle | VersionOracle, ...] = (*OF_WRITES, *OF_VERSIONS)
 _NEEDS = {oracle.name: oracle.needs for oracle in _ORACLES}
 
@@ -58,7 +59,8 @@ def _check_recordings(
         results[ELECTION] = check_translation(translation, lambda log: check_logs(election, [log], limits, ()))
     result, *others = results.values()
     if others:
-        result = sum_up(results, [remark for score in scores.values() for remark in score.list_exceptions(files)])
+        exceptions = [remark for score in scores.values() for remark in score.list_exceptions(files)]
+        result = sum_up(results, [*exceptions, CHOSEN])
     return result._replace(remarks=[*result.remarks, *remarks], files=paths)
 
 
