@@ -66,8 +66,9 @@ def check_edit(name: str, claims: Claims, guard: str, limits: Limits, folder: Pa
     check = check_environment if edit.environment else partial(_check_trace, claims.get_recording(edit))
     with TemporaryDirectory(prefix="kubeproof-") as temporary:
         paths = write_edited(claims, guard, Path(temporary), folder)
-        account = _expect(Verdict.VIOLATED, check(name, paths, limits), f"the edit for {guard}")
-        account.extend(_expect(Verdict.HOLDS, check(name, paths, limits, [guard]), f"the edit for {guard}, without that guard"))
+        account = _expect(check(name, paths, limits), f"the edit for {guard}", expected=Verdict.VIOLATED)
+        weakened = check(name, paths, limits, [guard])
+    account.extend(_expect(weakened, f"the edit for {guard}, without that guard", expected=Verdict.HOLDS))
     return account
 
 
@@ -88,7 +89,7 @@ def _check_trace(recording: Recording, name: str, paths: Sequence[str], limits: 
 
 
 def _expect_actions(actions: Sequence[str], result: Result, what: str) -> Account:
-    account = _expect(Verdict.HOLDS, result, what)
+    account = _expect(result, what, expected=Verdict.HOLDS)
     counts = result.get_details(CheckDetails).actions or {}
     missing = [action for action in actions if not counts.get(action)]
     if missing and result.verdict is Verdict.HOLDS:
@@ -96,9 +97,9 @@ def _expect_actions(actions: Sequence[str], result: Result, what: str) -> Accoun
     return account
 
 
-def _expect(verdict: Verdict, result: Result, what: str) -> Account:
-    if result.verdict is verdict:
+def _expect(result: Result, what: str, *, expected: Verdict) -> Account:
+    if result.verdict is expected:
         return Account([AS_EXPECTED])
     if unfinished := [gap._replace(properties=(AS_EXPECTED,)) for gap in result.gaps if gap.kind in _UNFINISHED]:
         return Account(gaps=unfinished)
-    return Account(findings=[Finding(AS_EXPECTED, f"{what}: expected {verdict}, got {result.verdict}: {result.message}")])
+    return Account(findings=[Finding(AS_EXPECTED, f"{what}: expected {expected}, got {result.verdict}: {result.message}")])
