@@ -191,3 +191,9 @@ def test_an_unedited_log_holds(path, specifications):
 @pytest.mark.slow
 def test_a_paused_former_leader_excuses_a_healthy_node_that_is_declared_unreachable():
     assert count(check_recorded("kubernetes/kcm_zombie", "nodes"), "nodes").outside == 2
+
+
+@needs_recordings
+@pytest.mark.slow
+def test_a_simulated_kubelet_may_report_the_start_of_a_pod_that_is_deleted():
+    assert check_recorded("kubernetes/kcm_zombie", "kubelets").verdict is Verdict.HOLDS

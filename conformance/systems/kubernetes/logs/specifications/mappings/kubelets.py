@@ -19,7 +19,7 @@ from kubeproof.models import kubelets as spec
 
 NEEDS = "writes of pods with their bodies"
 CHOICES = (
-    "the containers of a pod have stopped, unless its kubelet has last reported it as running and ready while it was terminating"
+    "the containers of a pod have stopped, unless its kubelet reports that it stays running and ready while it is terminating"
 )
 FORCED = "a pod was removed without its kubelet, which the hypothesis no_forced_deletion excludes"
 MIRROR = "kubernetes.io/config.mirror"
@@ -61,8 +61,9 @@ def _decide_removal(checker: StepChecker, write: Write, history: History) -> Dec
     versions = Cached(history, "pods", make_object_key(pod)).iter_versions()
     earlier = [version.write for version in versions if version.write.actor == KUBELET and uid(version.write.value) == uid(pod)]
     if write.actor == KUBELET:
-        # Simulated kubelets report nothing about a termination.
-        is_reported = any(is_deleted(each.new) and each.request.path.endswith("/status") for each in earlier)
+        # Simulated kubelets report nothing about a termination, but their report of a start may cross the deletion.
+        reported = [each.old for each in earlier if each.request.path.endswith("/status")]
+        is_reported = any(old and is_deleted(old) and _is_running(old) for old in reported)
         actions = ("confirm",) if is_reported and _is_running(pod) else ("stop", "confirm")
         return decide(checker, [_explain(*actions, is_bound=True, is_deleting=is_deleted(pod))])
     # An API server needs no kubelet for a pod that has ended, and a finalizer keeps a pod beyond its kubelet's deletion.

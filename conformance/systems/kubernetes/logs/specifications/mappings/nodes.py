@@ -95,7 +95,7 @@ class _Heartbeats(Rule):
         self._judge.conclude()
 
     def _check(self, version: Version, write: Request) -> None:
-        renewals = self._renewals.get(IN_NODE_LEASES + version.life.name[1:], ())
+        renewals = self._renewals.get(IN_NODE_LEASES + version.life.name[1:], deque())
         if len(renewals) < 2:
             return
         (first, duration_s), (last, _) = renewals
