@@ -59,7 +59,7 @@ class ProofPresenter(Presenter[Details]):
         verdict = self.result.verdict
         if verdict is self._expected:
             return decide_expectation(self.result, is_met=True)
-        if verdict is Verdict.HOLDS and self._expected is Verdict.VIOLATED:
+        if verdict is Verdict.HOLDS and self._expected is not None:
             return decide_expectation(self.result, is_met=False)
         return verdict
 
