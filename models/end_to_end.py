@@ -846,6 +846,13 @@ end_to_end.never(
     script=Script((*created, *write("send_binding", 1), "read", *write("send_update", 2)), fit(3), names_first_version),
 )
 end_to_end.never(
+    "outdated_removal_is_applied",
+    "A DELETE, or an update that drops the last finalizer, names an outdated resourceVersion. It removes without any race.",
+    breaks="outdated_write_changes_nothing",
+    without=["send_removal.resource_version"],
+    script=Script((*updated, "read", *write("send_removal", 2)), fit(3), names_first_version),
+)
+end_to_end.never(
     "outdated_update_creates_object",
     "An update of a type that is never created by one names a version of a deleted object, and creates it.",
     breaks="outdated_write_changes_nothing",

@@ -1,7 +1,7 @@
 """The fields of any object and of a deletion, and those of quotas, addresses and namespaces."""
 
 from kubeproof.models import admission, api
-from kubeproof.models.scope.rows import DELAYS_REMOVAL, MODELLED, OTHERS_DELETE, REPORT, SERVICE, UNREAD, Irrelevant, Table
+from kubeproof.models.scope.rows import DELAYS_REMOVAL, MODELLED, OTHERS_DELETE, REPORT, SERVICE, UNREAD, Irrelevant, Row, Table
 
 OBJECT_META = "meta.v1.ObjectMeta"
 DELETE_OPTIONS = "meta.v1.DeleteOptions"
@@ -11,14 +11,14 @@ CONTENT = Irrelevant("It is part of the content, which may be anything.")
 NO_WRITE = Irrelevant("A dry run sends no transaction, so it is no write.")
 NEW_NAME = Irrelevant("Each attempt with a generated name is a creation of its own.")
 
-_OF_OBJECTS = {
+_OF_OBJECTS: dict[Row, str] = {
     MODELLED: "name namespace uid resourceVersion finalizers",
     NEW_NAME: "generateName",
     OTHERS_DELETE: "ownerReferences",
     DELAYS_REMOVAL: "deletionGracePeriodSeconds",
     CONTENT: "labels annotations generation selfLink creationTimestamp managedFields",
 }
-_OF_DELETIONS = {
+_OF_DELETIONS: dict[Row, str] = {
     ENVELOPE: "kind apiVersion",
     DELAYS_REMOVAL: "gracePeriodSeconds",
     NO_WRITE: "dryRun",

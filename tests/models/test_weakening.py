@@ -113,3 +113,21 @@ def test_a_property_above_an_omission_is_unknown(monkeypatch):
     assert result.verdict is Verdict.UNKNOWN
     assert "does not say whether bound is stored" in result.message
     assert "kubelets.create.name_is_free reads the store" in result.message
+
+
+@pytest.mark.slow
+def test_few_weakenings_of_the_theorem_survive():
+    """Most exempt a request that cannot be, or drop a part that the rest implies. Two need a second key or read."""
+    spec = theorem.end_to_end
+    breaker = Breaker({spec.name: spec}, is_strict=True)
+    outcomes = [breaker(Change(spec.name, name)) for name in list_weakenings(spec)]
+    assert [each.change.mutant for each in outcomes if not (each.noticed_by or each.is_equivalent)] == [
+        "weakened read_returns_acknowledged_write without key(p) = key(q)",
+        "weakened outdated_write_changes_nothing without deletes(q)",
+        "weakened finalizer_keeps_its_object unless binds(q)",
+        "weakened pod_is_bound_at_most_once unless deletes(q)",
+        "weakened pod_is_bound_at_most_once unless deletes(p)",
+        "weakened pod_is_bound_at_most_once without r = x",
+        "weakened pod_is_bound_at_most_once without q = p",
+        "weakened request_read.preceded without h != g",
+    ]

@@ -25,6 +25,9 @@ from kubeproof.conformance.systems.kubernetes.refinement.store import (
 from kubeproof.impl.apiserver.messages import Request
 from kubeproof.models import end_to_end as spec
 from kubeproof.models.logic import Function
+from kubeproof.models.mvcc import Revision
+from kubeproof.models.raft import Index
+from kubeproof.models.reads import Read
 
 MEMBER = "member"
 SERVER = "server"
@@ -80,7 +83,7 @@ class WritePath(StoreAbstraction):
         """The number of the latest write of each key that exists."""
 
     def list_fixed_elements(self) -> Elements:
-        return {spec.Request: [Transaction()], spec.Content: [Content()], spec.Index: [0], spec.Revision: [0]}
+        return {spec.Request: [Transaction()], spec.Content: [Content()], Index: [0], Revision: [0]}
 
     def compute_rigid(self, elements: Elements) -> Tuples:
         requests = elements[spec.Request]
@@ -90,8 +93,8 @@ class WritePath(StoreAbstraction):
         return {
             **{field: [(request, getattr(request, field.name)) for request in requests] for field in fields},
             **{mark: [request for request in requests if getattr(request, mark.name)] for mark in marks},
-            spec.successor: [(index - 1, index) for index in elements[spec.Index] if index],
-            spec.read_key: [(key, key) for key in elements[spec.Read]],
+            spec.successor: [(index - 1, index) for index in elements[Index] if index],
+            spec.read_key: [(key, key) for key in elements[Read]],
             spec.uid: [(content, content.uid) for content in contents],
             spec.node: [(content, content.node) for content in contents],
             spec.finalized: [content for content in contents if content.is_finalized],
@@ -113,7 +116,8 @@ class WritePath(StoreAbstraction):
 
     def follow(self, writes: Sequence[Write], step: ApiServerStep) -> Iterator[Proposal]:
         sent = step.sent
-        response = next((body.answer for body in step.sends if isinstance(body, Answered)), None)
+        answers = [body.answer for body in step.sends if isinstance(body, Answered)]
+        response = next((answer for answer in answers if isinstance(answer, Got)), None)
         first = len(self._made)
         for position, write in enumerate(writes, start=1):
             if sent is not None and sent.meanwhile and position < len(writes):
@@ -122,7 +126,7 @@ class WritePath(StoreAbstraction):
                 yield from self._explain_write(write, response, first, step)
         if sent == RESTART:
             yield "crash", {"s": SERVER}
-        elif sent is not None and sent.method == "GET" and isinstance(response, Got):
+        elif sent is not None and sent.method == "GET" and response is not None:
             yield from self._explain_read(sent.to_request(), response, step)
 
     def _explain_write(self, write: Write, response: Got | None, first: int, step: ApiServerStep) -> Iterator[Proposal]:
