@@ -150,7 +150,7 @@ def test_the_command_line_the_page_and_the_configuration(surplus, tmp_path):
     assert (answer["verdict"], answer["property"]) == ("violated", "replica_set")
     assert answer["specifications"]["replica_set"]["rejected"] == 1
     page = tmp_path / "page.html"
-    assert run(["report", str(path), "--spec", "all", "--html", str(page)]).returncode == 1
+    assert run(["check", str(path), "--spec", "all", "--report", str(page)]).returncode == 1
     assert "create.too_few_pods" in page.read_text()
     configuration = tmp_path / "kubeproof.toml"
     configuration.write_text('[[check]]\nfiles = ["audit.log"]\nspec = "all"\ncache_lag = 10\n')
