@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Callable, Hashable, Iterable
-from typing import NamedTuple
+from typing import Any, NamedTuple, TypeVar
 
 from kubeproof.impl.client.requests import Object, Resource
 from kubeproof.impl.release import MIXED, Release
@@ -19,6 +19,7 @@ class Key(NamedTuple):
 
 Index = Callable[[Object], Iterable[Hashable]]
 """The values under which an object is found."""
+Derived = TypeVar("Derived")
 
 
 def key_of(value: Object) -> Key:
@@ -89,6 +90,17 @@ class View:
                 for under in index(each):
                     found.setdefault(under, {})[key] = each
         return _sorted(found.get(value, {}))
+
+    def derive(
+        self, resource: Resource, index: Index, value: Hashable, function: Callable[..., Derived], *arguments: Any
+    ) -> Derived:
+        """Return `function(objects, *arguments)` for the objects that `select` returns.
+
+        A step that asks only for what it needs, such as a count, cannot depend on the rest. So a model checker runs it once for
+        all caches that give the same response. The function must be pure and defined in a module. Its arguments and its result
+        must be JSON values, and must not be changed.
+        """
+        return function(self.select(resource, index, value), *arguments)
 
     def put(self, resource: Resource, key: Key, new: Object | None) -> Object | None:
         """Store the new state of an object, or remove it for None. Return the old state."""

@@ -26,15 +26,24 @@ def labels_of(value: Object) -> dict[str, str]:
 
 def selects(owner: Object, value: Object) -> bool:
     """Whether the selector of a controller matches an object of its namespace. That of a Job may be empty, and matches all."""
-    selector = owner["spec"].get("selector")
-    is_plain = owner.get("kind") == "ReplicationController"
-    return selector_of({"matchLabels": selector} if is_plain else selector).matches(labels_of(value))
+    return selector_of(get_selector(owner)).matches(labels_of(value))
+
+
+def get_selector(owner: Object) -> Object | None:
+    """Return the label selector of a controller. A ReplicationController has only the labels."""
+    selector: Object | None = owner["spec"].get("selector")
+    return {"matchLabels": selector} if owner.get("kind") == "ReplicationController" else selector
 
 
 def candidates(view: View, resource: Resource, owner: Object) -> list[Object]:
     """What a controller owns, and the orphans of its namespace."""
     own = view.select(resource, by_controller, owner["metadata"]["uid"])
-    return own + view.select(resource, by_controller, ("", owner["metadata"]["namespace"]))
+    return own + list_orphans(view, resource, owner)
+
+
+def list_orphans(view: View, resource: Resource, owner: Object) -> list[Object]:
+    """Return the objects without a controller in the namespace of an owner."""
+    return view.select(resource, by_controller, ("", owner["metadata"]["namespace"]))
 
 
 def claim(

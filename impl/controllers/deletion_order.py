@@ -10,7 +10,7 @@ from math import log2
 
 from kubeproof.impl.client.requests import Object
 from kubeproof.impl.client.times import seconds
-from kubeproof.impl.controllers.pods import is_active, is_ready, phase, ready_since
+from kubeproof.impl.controllers.pods import is_ready, phase, ready_since
 from kubeproof.impl.controllers.ties import Pick
 
 COST = "controller.kubernetes.io/pod-deletion-cost"
@@ -18,14 +18,14 @@ VALID_COST = re.compile("0|[1-9][0-9]*|-[0-9]+")
 PHASES = ("Pending", "Unknown", "Running")
 
 
-def by_loss(pods: Iterable[Object], neighbours: Iterable[Object], now: float) -> list[Object]:
+def by_loss(pods: Iterable[Object], crowds: Counter[str], now: float) -> list[Object]:
     """The pods of a ReplicaSet, those first that are to be deleted first. The first difference decides:
 
     1. not bound to a node
     2. pending, then unknown, then running
     3. not ready
     4. a lower pod-deletion-cost
-    5. on a node with more of the neighbours: the pods of all ReplicaSets of the same Deployment
+    5. on a node with a larger crowd: the active pods of all ReplicaSets of the same Deployment
     6. ready for a shorter time
     7. more restarts
     8. younger
@@ -33,7 +33,6 @@ def by_loss(pods: Iterable[Object], neighbours: Iterable[Object], now: float) ->
     Ages are compared by the logarithm of their nanoseconds. If it is equal for different ages, the uid decides, which is random:
     so of pods of similar age not always the youngest goes, and 7 decides only between pods that became ready in the same second.
     """
-    crowds = _crowds(neighbours)
 
     def compare(one: Object, other: Object) -> int:
         return (
@@ -49,17 +48,13 @@ def by_loss(pods: Iterable[Object], neighbours: Iterable[Object], now: float) ->
     return sorted(pods, key=cmp_to_key(compare))
 
 
-def least_missed(pods: Iterable[Object], neighbours: Sequence[Object], now: float, count: int, pick: Pick) -> list[Object]:
+def least_missed(pods: Iterable[Object], crowds: Counter[str], now: float, count: int, pick: Pick) -> list[Object]:
     """The first `count` pods by loss. Of those that differ only in ages and restarts, `pick` takes the last ones."""
-    ordered, crowds = by_loss(pods, neighbours, now), _crowds(neighbours)
+    ordered = by_loss(pods, crowds, now)
     ranks = [(_state(pod), _cost(pod), crowds[pod["spec"].get("nodeName", "")]) for pod in ordered]
     certain = ranks.index(ranks[count - 1])
     tied = [pod for pod, rank in zip(ordered, ranks, strict=True) if rank == ranks[certain]]
     return [*ordered[:certain], *pick(tied, count - certain)]
-
-
-def _crowds(neighbours: Iterable[Object]) -> Counter[str]:
-    return Counter(pod["spec"].get("nodeName", "") for pod in neighbours if is_active(pod))
 
 
 def by_progress(pods: Iterable[Object]) -> list[Object]:

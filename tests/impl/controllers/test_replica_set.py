@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from typing import Any
 
 import pytest
@@ -99,9 +100,8 @@ def pod(
     ],
 )
 def test_order_of_deletion(first: Any, second: Any) -> None:
-    neighbours = [pod("c", node="crowded"), pod("d", node="crowded")]
     for pods in ([first, second], [second, first]):
-        assert names(by_loss(pods, neighbours, NOW)) == names([first, second])
+        assert names(by_loss(pods, Counter(crowded=2), NOW)) == names([first, second])
 
 
 def test_replication_controller() -> None:

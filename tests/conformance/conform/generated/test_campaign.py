@@ -46,7 +46,7 @@ def runner():
 @pytest.fixture
 def planted():
     """A ReplicaSet that creates no pod while it has one."""
-    replaced = apply(Mutation.of("impl/controllers/replica_set.py", "min(-surplus, BURST)", "(0 if pods else -surplus)"))
+    replaced = apply(Mutation.of("impl/controllers/replica_set.py", "min(-surplus, BURST)", "(0 if replicas else -surplus)"))
     yield Generation(1, families=("replica-set",))
     for function, code in replaced:
         function.__code__ = code

@@ -9,6 +9,7 @@ depends on these names.
 from __future__ import annotations
 
 from collections.abc import Callable, Hashable
+from operator import attrgetter
 from typing import Any
 
 from kubeproof.conformance.systems.kubernetes.model.failover.components import Reply, Select, SyncResult
@@ -18,10 +19,14 @@ from kubeproof.conformance.systems.kubernetes.model.failover.server import Serve
 
 
 class Aliases(dict[str, str]):
-    """The alias of each token. One that is looked up for the first time gets the next number."""
+    """The alias of each token. One that is looked up for the first time gets the next number.
 
-    def __init__(self) -> None:
+    Unless it `keeps_order`, it also sorts the objects of each response. That is for a sync to which their order does not matter.
+    """
+
+    def __init__(self, *, keeps_order: bool) -> None:
         super().__init__()
+        self._keeps_order = keeps_order
         self.back: dict[str, str] = {}
         self._counts = {"pod": 0, "node": 0}
 
@@ -38,11 +43,17 @@ class Aliases(dict[str, str]):
         return end if end.containers is None else end._replace(containers=end.containers.rename(self.back))
 
     def _translate_query(self, query: Item | Select | str) -> Hashable:
-        if isinstance(query, Select) and query.value in self.back:
-            return Select(query.collection, query.index, self.back[str(query.value)])
+        if isinstance(query, Select):
+            collection, index, value, function, arguments = query
+            if value in self.back or (arguments and arguments.tokens):
+                value = self.back[str(value)] if value in self.back else value
+                return Select(collection, index, value, function, arguments and arguments.rename(self.back))
         return query.rename(self.back) if isinstance(query, Item) else query
 
     def _translate_response(self, response: Any) -> Hashable:
         if isinstance(response, Reply):
             return Reply(Served(response.served.code, response.served.body.rename(self), None), response.has_changed)
+        if not self._keeps_order:
+            renamed = [item.rename(self) for item in sorted(response, key=attrgetter("shape"))]
+            return tuple(sorted(renamed, key=attrgetter("text")))
         return tuple([element.rename(self) if isinstance(element, Item) else self[element] for element in response])

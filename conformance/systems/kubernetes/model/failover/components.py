@@ -10,7 +10,7 @@ just listed all objects. The model in `informers` makes no such assumption, and 
 from __future__ import annotations
 
 import json
-from collections.abc import Hashable, Iterable
+from collections.abc import Callable, Hashable, Iterable
 from functools import cache
 from typing import Any, NamedTuple
 
@@ -24,7 +24,7 @@ from kubeproof.impl.client.controller import Controller
 from kubeproof.impl.client.process import answered, named
 from kubeproof.impl.client.requests import LEASES, NODES, PERSISTENT_VOLUME_CLAIMS, PODS, Object, Resource, collection_of
 from kubeproof.impl.client.times import micro_timestamp
-from kubeproof.impl.client.view import Index, Key, View, by_node
+from kubeproof.impl.client.view import Derived, Index, Key, View, by_node
 from kubeproof.impl.client.workers import Workers
 from kubeproof.impl.controllers.options import DEFAULT
 from kubeproof.impl.controllers.pods import has_ended
@@ -51,11 +51,16 @@ JOB_S = 60
 
 
 class Select(NamedTuple):
-    """A look-up in the informer cache by index, like client-go's `ByIndex`."""
+    """A look-up in the informer cache by index, like client-go's `ByIndex`. The response has the objects.
+
+    With a `function`, the response has only one item, whose `value` is derived from them (`View.derive`).
+    """
 
     collection: str
     index: Index  # type: ignore[assignment]
     value: Hashable
+    function: Callable[..., Any] | None = None
+    arguments: Item | None = None
 
 
 class Reply(NamedTuple):
@@ -116,6 +121,13 @@ class _Session(View):
         found: Items = self._ask(Select(resource.plural, index, value))
         # A kubelet watches only the pods of its node.
         return [item.value for item in found if not self._node or resource != PODS or item.node == self._node]
+
+    def derive(
+        self, resource: Resource, index: Index, value: Hashable, function: Callable[..., Derived], *arguments: Any
+    ) -> Derived:
+        assert not self._node, "the function would get the pods of other nodes"
+        (derived,) = self._ask(Select(resource.plural, index, value, function, Item.intern({"value": arguments})))
+        return derived.value["value"]  # type: ignore[no-any-return]
 
     def send(self, request: Request) -> Response:
         """Send a request, and return its response."""

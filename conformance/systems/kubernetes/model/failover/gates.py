@@ -40,6 +40,11 @@ class _Gated:
         return getattr(self.release, name)
 
 
+def disable(release: Release, behaviour: Behaviour) -> Release:
+    """Return a release as it behaves without the gate of a behaviour."""
+    return cast(Release, _Gated(release, frozenset([behaviour]))) if release.has(behaviour) else release
+
+
 def apply_gates(release: Release, text: str, collection: str) -> Release:
     """Return a release as it behaves for a kind of workload, with gates such as `WatchListClient=true`. Raises InvalidInput."""
     behaviours = {

@@ -73,6 +73,8 @@ class Item:
 
     def rename(self, renaming: Mapping[str, str]) -> Item:
         """Return the item with its tokens replaced. The renaming must cover all of them."""
+        if not self.tokens:
+            return self
         new = tuple([renaming[token] for token in self.tokens])
         if new == self.tokens:
             return self

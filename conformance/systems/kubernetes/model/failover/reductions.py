@@ -9,11 +9,13 @@ from __future__ import annotations
 
 from functools import cache
 
+from kubeproof.conformance.systems.kubernetes.model.failover import gates
 from kubeproof.conformance.systems.kubernetes.model.failover.items import CONTAINERS, NEW, OUTDATED, TOKEN, Item
 from kubeproof.conformance.systems.kubernetes.objects import fields
 from kubeproof.impl.client.requests import Object
 from kubeproof.impl.controllers.job_pods import is_tracked
 from kubeproof.impl.controllers.pods import has_ended, is_active
+from kubeproof.impl.release import Behaviour, Release
 
 _UNREAD = frozenset(("active", "ready", "terminating", "fullyLabeledReplicas", "terminatingReplicas"))
 
@@ -74,6 +76,11 @@ def _is_scaled_to_zero(item: Item) -> bool:
 def drop_unread_counts(body: Object) -> Object:
     """Remove from a status update the counters that states do not keep anyway (see `items`)."""
     return body | {"status": {name: value for name, value in body["status"].items() if name not in _UNREAD}}
+
+
+def drop_terminating_count(release: Release) -> Release:
+    """Return a release whose ReplicaSet controller does not count terminating pods, which `drop_unread_counts` would remove."""
+    return gates.disable(release, Behaviour.TERMINATING_REPLICAS)
 
 
 def is_futile(request: Item, code: int) -> bool:

@@ -6,7 +6,7 @@ an up-to-date cache (`list_fresh`), with a stale one (`list_stale`), or with a l
 turn the results into transitions.
 
 Running `impl/` is slow, so syncs are memoized in layers: by the objects that concern the component (`scopes`), by what it
-actually reads (`dialogue`), and up to the names of pods and nodes (`aliases`).
+asks its cache for (`dialogue`), and up to the names of pods and nodes (`aliases`).
 """
 
 from __future__ import annotations
@@ -279,7 +279,8 @@ class Syncs:
         return Exchange(request, before, served), Reply(served._replace(after=None), has_changed)
 
     def _run_with_aliases(self, task: Task, ask: Ask) -> SyncResult:
-        aliases = Aliases()
+        # The scheduler rates all nodes, and the task says which of the best ones it takes.
+        aliases = Aliases(keeps_order=task.kind != SCHEDULER)
         name, node = [aliases[part] if TOKEN.fullmatch(part) else part for part in (task.name, task.node)]
         return aliases.run(self._anonymous(Task(task.kind, name, node)), ask)
 
@@ -296,7 +297,7 @@ class Syncs:
         has_timeouts = task.kind not in OWNERS or OWNERS[task.kind].has_timeouts
         return partial(
             components.reconcile,
-            self.release,
+            reductions.drop_terminating_count(self.release) if task.kind == "replicasets" else self.release,
             controller,
             self.client_bugs,
             _make_queue_key(task),
@@ -343,7 +344,13 @@ class _Reader:
 
 @lru_cache(1 << 18)
 def _select(items: Items, query: Select) -> Items:
-    return tuple([item for item in items if query.value in _compute_index_values(item, query.index)])
+    selected = tuple([item for item in items if query.value in _compute_index_values(item, query.index)])
+    return selected if query.arguments is None else _derive(selected, query.function, query.arguments)
+
+
+@lru_cache(1 << 16)
+def _derive(items: Items, function: Callable[..., Any], arguments: Item) -> Items:
+    return (Item.intern({"value": function([item.value for item in items], *arguments.value["value"])}),)
 
 
 @lru_cache(1 << 14)
