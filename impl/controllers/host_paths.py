@@ -5,11 +5,14 @@ See kubernetes, provisionClaimOperation in pkg/controller/volume/persistentvolum
 
 from __future__ import annotations
 
-from kubeproof.impl.client.controller import Work, sent, sent_unless_gone
+from kubeproof.impl.client.controller import Work, sent_unless_gone
 from kubeproof.impl.client.requests import NODES, PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, Object, create, get, replace
 from kubeproof.impl.client.view import key_of
 from kubeproof.impl.controllers.volume_plugins import HOST_PATH, IN_TREE_FINALIZER, PROVISIONED_BY
 from kubeproof.impl.controllers.volumes import BY_CONTROLLER, SELECTED_NODE, refer_to_claim
+
+ATTEMPTS = 5
+"""The release waits ten seconds between these, and reads nothing anew."""
 
 
 def provision_host_path(claim: Object, class_: Object, folder: str) -> Work:
@@ -23,7 +26,10 @@ def provision_host_path(claim: Object, class_: Object, folder: str) -> Work:
     if node is not None and not (node and (yield from sent_unless_gone(get(NODES.path("", node))))):
         return
     if claim["spec"].get("volumeMode") != "Block":
-        yield from sent(create(PERSISTENT_VOLUMES.path(""), _make_volume(name, claim, class_, folder)))
+        for _ in range(ATTEMPTS):
+            response = yield create(PERSISTENT_VOLUMES.path(""), _make_volume(name, claim, class_, folder))
+            if response.code < 400 or response.code == 409:
+                break
     elif node:
         unplaced = claim | {"metadata": metadata | {"annotations": annotations}}
         yield from sent_unless_gone(replace(PERSISTENT_VOLUME_CLAIMS.path(*key_of(claim)), unplaced))

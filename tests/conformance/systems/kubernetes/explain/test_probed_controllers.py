@@ -37,6 +37,7 @@ def list_deviations(calls):
         "binder/recycling",
         "binder/resizing",
         "binder/restored-bindings",
+        "binder/unconfirmed-host-path",
         "disruption/old-versions",
         "disruption/stale-disruptions",
         "endpoints/automatic-hints",
