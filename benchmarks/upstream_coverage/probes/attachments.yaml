@@ -130,3 +130,12 @@ probes:
     - {wait: 2}
     - {lose-pod: {name: other}}
     - {wait: 2}
+  vanishing-node:
+    steps:
+    - {create: Node n-1}
+    - {create: PersistentVolume disk}
+    - {create: PersistentVolumeClaim data}
+    - {create: Pod db}
+    - {<<: *attached, rest: false}
+    - {wait: 2, faults: [next-step patch nodes/status]}
+    - {delete: Node n-1}

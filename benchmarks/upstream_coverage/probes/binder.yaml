@@ -179,8 +179,18 @@ probes:
     steps:
     - {create: StorageClass manual, provisioner: kubernetes.io/host-path}
     - {create: PersistentVolumeClaim data, faults: [reject create persistentvolumes]}
-    - wait: 55  # The binder tries five times, ten seconds apart, and then starts anew.
-      faults: [reject create persistentvolumes 1, reject create persistentvolumes 2, reject create persistentvolumes 3, reject create persistentvolumes 4]
+    - wait: 100  # The binder tries five times, ten seconds apart, and as often to clean up. Then it starts anew.
+      faults: [reject create persistentvolumes, reject create persistentvolumes, reject create persistentvolumes, reject create persistentvolumes]
+    - {delete: PersistentVolumeClaim data}
+    - {wait: 1}
+  unconfirmed-host-path:
+    needs: [persistentvolumeclaim-protection-controller, persistentvolume-protection-controller]
+    errors: false
+    flags: [--enable-hostpath-provisioner]
+    steps:
+    - {create: StorageClass manual, provisioner: kubernetes.io/host-path}
+    - {create: PersistentVolumeClaim data, faults: [lose-response create persistentvolumes, hold persistentvolumes 2]}
+    - {wait: 14}
     - {delete: PersistentVolumeClaim data}
     - {wait: 1}
   no-host-paths:

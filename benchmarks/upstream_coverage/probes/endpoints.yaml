@@ -189,3 +189,13 @@ probes:
     - {patch: EndpointSlice 0, <<: *slice, endpoints: [{<<: *endpoint, targetRef: {<<: *target, uid: earlier}}]}
     - {create: Service empty, spec: {selector: {app: absent}}}
     - {patch: Service empty, metadata: {annotations: {note: a}}}
+  other-family:
+    steps:
+    - {create: Node node, rest: false}
+    - {create: Pod web-1, rest: false}
+    - {patch: Pod web-$i, status: *ready, rest: false}
+    - {create: Service web}
+    - create: EndpointSlice other-family
+      metadata: {labels: {kubernetes.io/service-name: web, endpointslice.kubernetes.io/managed-by: endpointslice-controller.k8s.io}}
+      addressType: IPv6
+      faults: [down]

@@ -184,3 +184,10 @@ probes:
     - {wait: 7}
     - {delete: APIService v2.example.com, rest: false}
     - {wait: 12}
+  unread-conflict:
+    replaces: [namespace-controller]
+    needs: [serviceaccount-controller, root-ca-certificate-publisher-controller]
+    steps:
+    - {create: Namespace team}
+    - {delete: Namespace team, rest: false}
+    - {wait: 9, faults: [touch update namespaces/finalize, fail-read get namespaces 2]}
