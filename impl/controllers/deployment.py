@@ -129,10 +129,10 @@ def _recreate(
     active = [each for each in rollout.old if size(each)]
     for each in active:
         yield from _resize(rollout, each, 0)
-    old_pods = [pod for each in rollout.old for pod in view.select(PODS, by_controller, each["metadata"]["uid"])]
+    have_ended = [view.derive(PODS, by_controller, each["metadata"]["uid"], _have_all_ended) for each in rollout.old]
     if bugs.old_pods_not_awaited:
-        old_pods = []
-    if active or any(each["status"]["replicas"] for each in rollout.old) or not all(map(has_ended, old_pods)):
+        have_ended = []
+    if active or any(each["status"]["replicas"] for each in rollout.old) or not all(have_ended):
         return rollout
     if rollout.newest is None:
         return (yield from create_newest(view, rollout, rollout.replicas, now, hasher))
@@ -141,6 +141,10 @@ def _recreate(
     if is_complete(rollout, rollout.deployment["status"]):
         yield from _clean_up(fixes, rollout)
     return rollout
+
+
+def _have_all_ended(pods: list[Object]) -> bool:
+    return all(map(has_ended, pods))
 
 
 def _is_scaled(rollout: Rollout) -> bool:

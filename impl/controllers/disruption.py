@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Generator, Iterable
 from functools import partial
+from typing import TypedDict
 
 from kubeproof.impl.apiserver.label_selectors import selector_of
 from kubeproof.impl.apiserver.messages import Request, Response
@@ -38,6 +39,15 @@ TARGET, ALLOWED = "DisruptionTarget", "DisruptionAllowed"
 Reading = Generator[Request, Response, int]
 
 
+class Census(TypedDict):
+    """How many pods a budget selects and finds healthy, the names of those that are about to be deleted, and the controllers."""
+
+    pods: int
+    healthy: int
+    disrupted: list[str]
+    owners: list[Object]
+
+
 class NotCountable(Exception):
     """It is unknown how many pods there should be."""
 
@@ -48,15 +58,12 @@ def _reconcile(bugs: Bugs, view: View, _memory: None, key: Key | tuple[str, Key]
     budget = view.get(POD_DISRUPTION_BUDGETS, key)
     if budget is None:
         return None
-    pods = _pods(view, budget)
-    present = [pod for pod in pods if not is_deleted(pod)]
     ends = {name: seconds(time) + DELETION_S for name, time in (budget["status"].get("disruptedPods") or {}).items()}
-    disrupted = {pod["metadata"]["name"]: end for pod in present if (end := ends.get(pod["metadata"]["name"], 0)) > now}
-    healthy = sum(is_ready(pod) and pod["metadata"]["name"] not in disrupted for pod in present)
-    if bugs.evicted_pods_healthy:
-        healthy = sum(map(is_ready, present))
+    census = _ask_for_census(bugs, view, budget, [name for name, end in ends.items() if end > now])
+    disrupted = {name: ends[name] for name in census["disrupted"]}
+    healthy = census["healthy"]
     try:
-        expected, desired = yield from _expected(view, budget["spec"], pods)
+        expected, desired = yield from _expected(view, budget, census)
     except NotCountable as problem:
         yield from _fail_safe(budget, str(problem), now)
         return None
@@ -87,12 +94,24 @@ def _replace_status(budget: Object, status: Object) -> Request:
     return replace(f"{POD_DISRUPTION_BUDGETS.path(*key_of(budget))}/status", budget | {"status": status})
 
 
-def _pods(view: View, budget: Object) -> list[Object]:
-    """The pods that a budget selects."""
+def _ask_for_census(bugs: Bugs, view: View, budget: Object, evicted: list[str]) -> Census:
+    """Return the census of the pods that a budget selects."""
     ((namespace, *label),) = by_selected_label(budget)
-    candidates = view.select(PODS, by_label, (namespace, *label)) if label else view.select(PODS, by_namespace, namespace)
-    selector = selector_of(budget["spec"].get("selector"))
-    return [pod for pod in candidates if selector.matches(labels_of(pod))]
+    index, value = (by_label, (namespace, *label)) if label else (by_namespace, namespace)
+    return view.derive(PODS, index, value, _take_census, budget["spec"].get("selector"), evicted, bugs.evicted_pods_healthy)
+
+
+def _take_census(candidates: list[Object], selector: Object | None, evicted: list[str], counts_evicted: bool) -> Census:
+    matches = selector_of(selector).matches
+    pods = [pod for pod in candidates if matches(labels_of(pod))]
+    present = {pod["metadata"]["name"]: pod for pod in pods if not is_deleted(pod)}
+    disrupted = [name for name in present if name in evicted]
+    healthy = sum(is_ready(pod) for name, pod in present.items() if counts_evicted or name not in evicted)
+    owners: list[Object] = []
+    for owner in map(_controller, pods):
+        if owner is not None and owner not in owners:
+            owners.append(owner)
+    return {"pods": len(pods), "healthy": healthy, "disrupted": disrupted, "owners": owners}
 
 
 def by_selected_label(budget: Object) -> Iterable[tuple[str, ...]]:
@@ -101,24 +120,25 @@ def by_selected_label(budget: Object) -> Iterable[tuple[str, ...]]:
     return [(budget["metadata"]["namespace"], *min(labels.items(), default=()))]
 
 
-def _expected(view: View, spec: Object, pods: list[Object]) -> Generator[Request, Response, tuple[int, int]]:
+def _expected(view: View, budget: Object, census: Census) -> Generator[Request, Response, tuple[int, int]]:
     """How many pods there should be, and how many of them must be healthy. Percentages are rounded up, both kinds of them."""
+    spec, namespace = budget["spec"], budget["metadata"]["namespace"]
     if "maxUnavailable" in spec:
-        total = yield from _total_scale(view, pods)
+        total = yield from _total_scale(view, namespace, census["owners"])
         return total, max(0, total - pods_of_limit(spec["maxUnavailable"], total, rounds_up=True))
     minimum = spec.get("minAvailable")
     if minimum is None:
         return 0, 0  # Without a limit, no pods are expected, which allows no disruption (getExpectedPodCount).
-    total = (yield from _total_scale(view, pods)) if isinstance(minimum, str) else len(pods)
+    total = (yield from _total_scale(view, namespace, census["owners"])) if isinstance(minimum, str) else census["pods"]
     return total, pods_of_limit(minimum, total, rounds_up=True)
 
 
-def _total_scale(view: View, pods: Iterable[Object]) -> Reading:
+def _total_scale(view: View, namespace: str, owners: Iterable[Object]) -> Reading:
     """The sum of what the controllers of some pods want to have. Pods without a controller do not count."""
     scales: dict[str, int] = {}
-    for pod in pods:
-        owner, namespace = _controller(pod), pod["metadata"]["namespace"]
-        if owner is None or owner["uid"] in scales:
+    for reference in owners:
+        owner = reference
+        if owner["uid"] in scales:
             continue
         replica_set = view.get(REPLICA_SETS, (namespace, owner["name"])) if owner["kind"] == "ReplicaSet" else None
         above = _controller(replica_set) if replica_set and replica_set["metadata"]["uid"] == owner["uid"] else None

@@ -35,7 +35,7 @@ from kubeproof.impl.client.requests import JOBS, PODS, Object, delete_by_name, r
 from kubeproof.impl.client.times import timestamp
 from kubeproof.impl.client.view import Key, View, by_controller, key_of
 from kubeproof.impl.client.work_queue import Retries
-from kubeproof.impl.controllers.adoption import candidates, claim, claimer_keys
+from kubeproof.impl.controllers.adoption import candidates, claim, claimer_keys, list_orphans
 from kubeproof.impl.controllers.job_indexes import shown_indexes
 from kubeproof.impl.controllers.job_pods import FINALIZER, Backoff, consequence, has_failed, index_of, is_indexed, is_tracked
 from kubeproof.impl.controllers.job_progress import (
@@ -48,8 +48,8 @@ from kubeproof.impl.controllers.job_progress import (
     progress_of,
     verdict_of,
 )
-from kubeproof.impl.controllers.job_scaling import Outcome, Scaling, scale, untracked
-from kubeproof.impl.controllers.pods import condition, is_deleted, is_ready, is_terminating, phase
+from kubeproof.impl.controllers.job_scaling import Outcome, Scaling, may_have_surplus, scale, untracked
+from kubeproof.impl.controllers.pods import condition, is_deleted, is_ready, is_terminating, outline, phase
 from kubeproof.impl.controllers.ties import Pick, first
 from kubeproof.impl.release import Behaviour, Release
 
@@ -92,7 +92,7 @@ def _reconcile(
     finished = Finished(job["metadata"]["uid"])
     if memory == finished:
         return Next(finished)
-    pods = yield from claim(view.release, job, JOBS, PODS, candidates(view, PODS, job), finalizer=FINALIZER)
+    pods = yield from claim(view.release, job, JOBS, PODS, _list_candidates(view, job), finalizer=FINALIZER)
     # The order of the cache decides between pods that have made equal progress.
     pods = [_drop_finalizers(pod) if key_of(pod) in expected.untracked else pod for pod in pick(pods, len(pods))]
     if "startTime" not in job["status"] and not job["spec"].get("suspend"):
@@ -122,6 +122,18 @@ def _reconcile(
         return Next(finished)
     waits = [wait for wait in (outcome.after_s, deadline_in_s(job, now)) if wait]
     return Next(backoff, min(waits, default=None), has_failed=bool(outcome.problem))
+
+
+def _list_candidates(view: View, job: Object) -> list[Object]:
+    """Return the pods of a Job, and the orphans. Their outlines are enough, unless their nodes may decide which one goes."""
+    outlines = view.derive(PODS, by_controller, job["metadata"]["uid"], _outline_all)
+    if list_orphans(view, PODS, job) or may_have_surplus(progress_of(job, outlines)):
+        return candidates(view, PODS, job)
+    return outlines
+
+
+def _outline_all(pods: list[Object]) -> list[Object]:
+    return [outline(pod) for pod in pods]
 
 
 def _drop_finalizers(pod: Object) -> Object:

@@ -67,6 +67,11 @@ def scale(progress: Progress, backoff: Backoff, now: float) -> Scaling:
     return (yield from _create(job, [_new_indexed_pod(progress, index) for index in indexes if not waits[index]]))
 
 
+def may_have_surplus(progress: Progress) -> bool:
+    """Whether `scale` may have to choose among these pods, or among a part of them."""
+    return is_indexed(progress.job) or len(progress.active) > min(_wanted(progress), progress.job["spec"]["parallelism"])
+
+
 def _wanted(progress: Progress) -> int:
     """How many pods are to run now. Without completions, the first success means that no new ones are needed."""
     parallelism = int(progress.job["spec"]["parallelism"])

@@ -68,6 +68,12 @@ def available_in_s(pods: Iterable[Object], min_ready_s: int, now: float) -> floa
     return min((wait for wait in waits if wait > 0), default=None)
 
 
+def outline(pod: Object) -> Object:
+    """Return a pod without its spec and its version, for a step that neither looks at these nor updates the pod."""
+    metadata = {name: value for name, value in pod["metadata"].items() if name != "resourceVersion"}
+    return pod | {"metadata": metadata, "spec": {}}
+
+
 def pod_of(template: Object, owner: Object, prefix: str = "") -> Object:
     """A pod with the labels, annotations, finalizers and spec of a template. The server completes its name."""
     given = template.get("metadata") or {}

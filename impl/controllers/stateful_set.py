@@ -30,13 +30,13 @@ from kubeproof.impl.client.requests import (
     get,
     replace,
 )
-from kubeproof.impl.client.view import Key, View, key_of
-from kubeproof.impl.controllers.adoption import candidates, claim, claimer_keys, labels_of, selects
+from kubeproof.impl.client.view import Key, View, by_controller, key_of
+from kubeproof.impl.controllers.adoption import candidates, claim, claimer_keys, labels_of, list_orphans, selects
 from kubeproof.impl.controllers.batches import run_slowly
 from kubeproof.impl.controllers.bugs import Bugs
 from kubeproof.impl.controllers.fixes import NO_FIXES, Fixes
 from kubeproof.impl.controllers.limits import pods_of_limit
-from kubeproof.impl.controllers.pods import available_in_s, has_ended, is_available, is_deleted, is_ready, phase, pod_of
+from kubeproof.impl.controllers.pods import available_in_s, has_ended, is_available, is_deleted, is_ready, outline, phase, pod_of
 from kubeproof.impl.controllers.revisions import (
     REVISION_LABEL,
     data_of,
@@ -131,7 +131,7 @@ def _reconcile(
     if stateful_set is None:
         return None
     history = yield from history_of(view, stateful_set, STATEFUL_SETS)
-    found = yield from claim(view.release, stateful_set, STATEFUL_SETS, PODS, candidates(view, PODS, stateful_set), _is_member)
+    found = yield from claim(view.release, stateful_set, STATEFUL_SETS, PODS, _list_candidates(view, stateful_set), _is_member)
     pods = {ordinal_of(pod): pod for pod in found}
     pods.pop(NO_ORDINAL, None)
     is_semantic &= view.release.has(Behaviour.REVISIONS_COMPARED_DECODED)
@@ -156,6 +156,23 @@ def _reconcile(
     in_use = [each for each in history if each["metadata"]["name"] in used]
     yield from forget(history, [current, latest, *in_use], stateful_set["spec"]["revisionHistoryLimit"])
     return Next(after_s=available_in_s(found, stateful_set["spec"].get("minReadySeconds", 0), now), has_failed=has_failed)
+
+
+def _list_candidates(view: View, stateful_set: Object) -> list[Object]:
+    """Return the pods of a StatefulSet, and the orphans. Only those that `_restore_identity` may update must be whole."""
+    if stateful_set["spec"].get("volumeClaimTemplates"):
+        return candidates(view, PODS, stateful_set)
+    metadata = stateful_set["metadata"]
+    own = view.derive(PODS, by_controller, metadata["uid"], _outline_intact, metadata["name"])
+    return own + list_orphans(view, PODS, stateful_set)
+
+
+def _outline_intact(pods: list[Object], name: str) -> list[Object]:
+    return [outline(pod) if _has_identity(pod, f"{name}-{ordinal_of(pod)}") else pod for pod in pods]
+
+
+def _has_identity(pod: Object, name: str) -> bool:
+    return bool(labels_of(pod).get(NAME_LABEL) == pod["metadata"]["name"] == name)
 
 
 def _write_status(view: View, stateful_set: Object, status: Object) -> Generator[Request, Response, Response]:
@@ -320,7 +337,7 @@ def _restore_identity(view: View, stateful_set: Object, ordinal: int, pod: Objec
     has_changed = yield from own_claims(view, stateful_set, ordinal, pod, is_surplus=False)
     identity = _identity(stateful_set, ordinal)
     metadata = pod["metadata"]
-    has_identity = labels_of(pod).get(NAME_LABEL) == metadata["name"] == identity[NAME_LABEL]
+    has_identity = _has_identity(pod, identity[NAME_LABEL])
     is_intact = has_identity and has_claims
     if is_intact and not has_changed:
         return
