@@ -98,12 +98,6 @@ def has_reference_format(name: str) -> bool:
     return name in (REFERENCE, ETCD.name)
 
 
-def require_no_program(name: str | None) -> None:
-    """Raise InvalidInput if a file names a program: only the command line may start one."""
-    if name is not None and is_program(name):
-        raise InvalidInput("node", None, f"expected one of {', '.join(NAMES)}, or --node with a command, got {name}")
-
-
 VERSIONS = tuple(f"{PYSYNCOBJ}{version}" for version in versions.SHA256)
 NAMES = (REFERENCE, *PROGRAMS, RAFTOS, *VERSIONS)
 

@@ -32,8 +32,6 @@ from kubeproof.conformance.explore.distributed.search import DistributedExplorat
 from kubeproof.conformance.explore.explorer import Broken, Exploration
 from kubeproof.conformance.explore.system import Model
 from kubeproof.conformance.explore.whole import WholeExploration
-from kubeproof.conformance.nodes.catalogue import is_program
-from kubeproof.conformance.nodes.retake import confirm
 from kubeproof.conformance.proofs.custom_file import is_file_name
 from kubeproof.conformance.refinement.goals import list_theorems
 from kubeproof.conformance.refinement.maps import RefinementMap
@@ -185,7 +183,7 @@ def _search_scenario(name: str, scenario: Scenario, limits: Limits, how: How) ->
     # Only the compiled search has tables of local steps, which a checkpoint or the disk cache can restore.
     tables = exploration if isinstance(exploration, Exploration) else None
     resumed = checkpoint is not None and tables is not None and checkpoint.resume(tables)
-    keeps_steps = how.keeps_own_steps if is_custom else how.keeps_steps and not (scenario.node and is_program(scenario.node))
+    keeps_steps = how.keeps_own_steps if is_custom else how.keeps_steps and not _runs_program(scenario)
     key = saving.compute_cache_key(scenario.code(), *scenario.identity()) if keeps_steps and tables else ""
     recalled = known_steps.recall(key, tables.steps) if key and tables and not resumed else 0
     specs = [*dict.fromkeys((*scenario.refines, *how.refines))]
@@ -202,7 +200,7 @@ def _search_scenario(name: str, scenario: Scenario, limits: Limits, how: How) ->
             coverage.explain_narrow_bounds(scenario, exploration, is_violated=is_violated) if _is_exhausted(violation) else None
         )
         if violation is None or lacking:
-            confirm(model, None)
+            _confirm(scenario, model, None)
             _conclude(account, scenario, exploration, lacking)
             account.details |= _report_hazards(name, scenario, exploration, limits)
         else:
@@ -563,10 +561,26 @@ def make_finding(model: Model, violation: Counterexample) -> AnyFinding:
     return Finding(violation.property, message, step=len(violation.way))
 
 
+def _runs_program(scenario: Scenario) -> bool:
+    if not scenario.node:
+        return False
+    from kubeproof.conformance.nodes.catalogue import is_program  # It loads all of Raft.
+
+    return is_program(scenario.node)
+
+
+def _confirm(scenario: Scenario, model: Model, way: Way | None) -> None:
+    """Take a path again on third-party nodes, if the scenario has any."""
+    if scenario.node:
+        from kubeproof.conformance.nodes.retake import confirm
+
+        confirm(model, way)
+
+
 def save_counterexample(name: str, scenario: Scenario, model: Model, violation: Counterexample) -> ExplorationDetails:
     """Keep the path as a Run, which the trace checker must reject if a safety property is violated, and accept otherwise."""
     way = [*violation.way, *violation.loop]
-    confirm(model, way)
+    _confirm(scenario, model, way)
     path = _write_run(name, "", scenario, model, way, violation.refines)
     if model.record is not None:
         expected = Verdict.VIOLATED if violation.is_safety else Verdict.HOLDS

@@ -17,7 +17,6 @@ import msgspec
 from kubeproof.conformance.catalogue import OF_KUBERNETES
 from kubeproof.conformance.explore.plain import GlobalState, generate_successors, make_initial_state
 from kubeproof.conformance.explore.system import Action, Message, Model, Narrated
-from kubeproof.conformance.nodes.catalogue import require_no_program
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.ndjson import explain_validation_error
 from kubeproof.conformance.run.releases import GivenRelease
@@ -26,7 +25,7 @@ from kubeproof.conformance.run.verdict import InvalidInput, Verdict
 from kubeproof.conformance.scenarios.own_model import OwnModel, is_own
 from kubeproof.conformance.scenarios.own_system import CheckedSystem
 from kubeproof.conformance.scenarios.reading import locate_errors
-from kubeproof.conformance.scenarios.scenario import Scenario, forbid_hazards, validate_scenario
+from kubeproof.conformance.scenarios.scenario import Scenario, forbid_hazards, require_no_program, validate_scenario
 from kubeproof.impl.release import MIXED
 
 WAY = "way"

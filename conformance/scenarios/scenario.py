@@ -22,7 +22,6 @@ import msgspec
 
 from kubeproof.conformance.catalogue import MAPS, MODELS, OF_KUBERNETES, find_system_of_bug, load_model_factory, locate_model_file
 from kubeproof.conformance.explore.system import Model
-from kubeproof.conformance.nodes.catalogue import NAMES, digest_program, require_no_program
 from kubeproof.conformance.run.configuration import convert
 from kubeproof.conformance.run.files import read_small
 from kubeproof.conformance.run.names import UnknownName, explain_unknown_key, explain_unknown_value, suggest_similar
@@ -167,7 +166,11 @@ class Scenario(msgspec.Struct, forbid_unknown_fields=True):
 
     def identity(self) -> tuple[object, ...]:
         """Return everything that local steps depend on, except code in Python."""
-        programs = () if self.node is None else digest_program(self.node)
+        programs: tuple[str, ...] = ()
+        if self.node is not None:
+            from kubeproof.conformance.nodes.catalogue import digest_program
+
+            programs = digest_program(self.node)
         inputs = self.given, self.invariants
         release = self.find_release()
         return (self.system, self.size, self.options, self.bugs, self.node, self.node_options, programs, release, inputs)
@@ -368,6 +371,8 @@ def _validate(scenario: Scenario, settings: Iterable[str]) -> Scenario:
     if scenario.node_options and "node" not in known and scenario.system != "raft":  # `compare` gives that one a node
         raise InvalidInput("node_options", None, f"expected none for the system {scenario.system}")
     if "node" in known and scenario.node is None:
+        from kubeproof.conformance.nodes.catalogue import NAMES
+
         raise InvalidInput("node", None, f"expected one of {', '.join(NAMES)}, or --node with a command")
     return scenario
 
@@ -402,6 +407,17 @@ def _get_size_range(scenario: Scenario, key: str, default: int) -> tuple[int, in
     maker = scenario.maker()
     most = getattr(maker, "sizes_max", {}).get(key, BYTES_MAX if key.endswith("_bytes") else SIZE_MAX)
     return 0 if key in getattr(maker, "may_be_zero", ()) else min(1, default), most
+
+
+def require_no_program(node: str | None) -> None:
+    """Raise InvalidInput if a file names a program: only the command line may start one."""
+    if node is None:
+        return
+    # The adapters of nodes load all of Raft, which most scenarios do not need.
+    from kubeproof.conformance.nodes.catalogue import NAMES, is_program
+
+    if is_program(node):
+        raise InvalidInput("node", None, f"expected one of {', '.join(NAMES)}, or --node with a command, got {node}")
 
 
 def _substitute_node(node: str, scenario: Scenario) -> Scenario:
