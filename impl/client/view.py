@@ -102,6 +102,12 @@ class View:
         """
         return function(self.select(resource, index, value), *arguments)
 
+    def project(
+        self, resource: Resource, index: Index, value: Hashable, function: Callable[..., Object | None], *arguments: Any
+    ) -> list[Object]:
+        """Return `function(object, *arguments)` for each object that `select` returns, unless that is None. See `derive`."""
+        return [part for each in self.select(resource, index, value) if (part := function(each, *arguments)) is not None]
+
     def put(self, resource: Resource, key: Key, new: Object | None) -> Object | None:
         """Store the new state of an object, or remove it for None. Return the old state."""
         objects = self._objects.setdefault(resource, {})

@@ -126,14 +126,10 @@ def _reconcile(
 
 def _list_candidates(view: View, job: Object) -> list[Object]:
     """Return the pods of a Job, and the orphans. Their outlines are enough, unless their nodes may decide which one goes."""
-    outlines = view.derive(PODS, by_controller, job["metadata"]["uid"], _outline_all)
+    outlines = view.project(PODS, by_controller, job["metadata"]["uid"], outline)
     if list_orphans(view, PODS, job) or may_have_surplus(progress_of(job, outlines)):
         return candidates(view, PODS, job)
     return outlines
-
-
-def _outline_all(pods: list[Object]) -> list[Object]:
-    return [outline(pod) for pod in pods]
 
 
 def _drop_finalizers(pod: Object) -> Object:

@@ -77,17 +77,17 @@ def _reconcile(
     if replica_set is None:
         return None
     spec = replica_set["spec"]
-    derive = partial(view.derive, PODS, by_controller, replica_set["metadata"]["uid"])
+    own = PODS, by_controller, replica_set["metadata"]["uid"]
     selector = get_selector(replica_set)
     criteria = labels_of(spec["template"]), spec.get("minReadySeconds", 0), now
     observed = {"observedGeneration": replica_set["metadata"]["generation"]}
     if resource == REPLICA_SETS and view.release.has(Behaviour.TERMINATING_REPLICAS):
-        observed["terminatingReplicas"] = derive(_count_terminating, selector)
-    census = derive(_take_census_if_all_stay, selector, spec["replicas"], *criteria)
-    orphans = _keep_active(list_orphans(view, PODS, replica_set))
+        observed["terminatingReplicas"] = view.derive(*own, _count_terminating, selector)
+    census = view.derive(*own, _take_census_if_all_stay, selector, spec["replicas"], *criteria)
+    orphans = [*filter(is_active, list_orphans(view, PODS, replica_set))]
     pods: list[Object] = []
     if census is None or orphans:  # Only a step that may adopt, release or delete pods needs more than their numbers.
-        pods = yield from claim(view.release, replica_set, resource, PODS, derive(_keep_active) + orphans)
+        pods = yield from claim(view.release, replica_set, resource, PODS, view.project(*own, _keep_if_active) + orphans)
         census = _take_census(pods, *criteria)
     problem = ""
     if not is_expecting and not is_deleted(replica_set):
@@ -99,8 +99,8 @@ def _reconcile(
     return Next(after_s=census["available_in_s"], has_failed=bool(problem))
 
 
-def _keep_active(pods: list[Object]) -> list[Object]:
-    return [pod for pod in pods if is_active(pod)]
+def _keep_if_active(pod: Object) -> Object | None:
+    return pod if is_active(pod) else None
 
 
 def _count_terminating(pods: list[Object], selector: Object | None) -> int:
@@ -111,7 +111,7 @@ def _take_census_if_all_stay(
     pods: list[Object], selector: Object | None, replicas: int, labels: Object, min_ready_s: int, now: float
 ) -> Census | None:
     """Return the census of the active pods, or None if there are too many, or one no longer matches the selector."""
-    active = _keep_active(pods)
+    active = [*filter(is_active, pods)]
     if len(active) > replicas or not all(selector_of(selector).matches(labels_of(pod)) for pod in active):
         return None
     return _take_census(active, labels, min_ready_s, now)
@@ -167,7 +167,7 @@ def _list_uids(values: list[Object]) -> list[str]:
 
 
 def _count_on_nodes(pods: list[Object], nodes: list[str]) -> list[int]:
-    counts = Counter(pod["spec"].get("nodeName") for pod in _keep_active(pods))
+    counts = Counter(pod["spec"].get("nodeName") for pod in pods if is_active(pod))
     return [counts[node] for node in nodes]
 
 

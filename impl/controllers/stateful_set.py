@@ -163,12 +163,12 @@ def _list_candidates(view: View, stateful_set: Object) -> list[Object]:
     if stateful_set["spec"].get("volumeClaimTemplates"):
         return candidates(view, PODS, stateful_set)
     metadata = stateful_set["metadata"]
-    own = view.derive(PODS, by_controller, metadata["uid"], _outline_intact, metadata["name"])
+    own = view.project(PODS, by_controller, metadata["uid"], _outline_if_intact, metadata["name"])
     return own + list_orphans(view, PODS, stateful_set)
 
 
-def _outline_intact(pods: list[Object], name: str) -> list[Object]:
-    return [outline(pod) if _has_identity(pod, f"{name}-{ordinal_of(pod)}") else pod for pod in pods]
+def _outline_if_intact(pod: Object, name: str) -> Object:
+    return outline(pod) if _has_identity(pod, f"{name}-{ordinal_of(pod)}") else pod
 
 
 def _has_identity(pod: Object, name: str) -> bool:

@@ -44,10 +44,10 @@ class Aliases(dict[str, str]):
 
     def _translate_query(self, query: Item | Select | str) -> Hashable:
         if isinstance(query, Select):
-            collection, index, value, function, arguments = query
-            if value in self.back or (arguments and arguments.tokens):
-                value = self.back[str(value)] if value in self.back else value
-                return Select(collection, index, value, function, arguments and arguments.rename(self.back))
+            if query.value in self.back:
+                query = query._replace(value=self.back[str(query.value)])
+            if query.arguments and query.arguments.tokens:
+                query = query._replace(arguments=query.arguments.rename(self.back))
         return query.rename(self.back) if isinstance(query, Item) else query
 
     def _translate_response(self, response: Any) -> Hashable:

@@ -53,7 +53,8 @@ JOB_S = 60
 class Select(NamedTuple):
     """A look-up in the informer cache by index, like client-go's `ByIndex`. The response has the objects.
 
-    With a `function`, the response has only one item, whose `value` is derived from them (`View.derive`).
+    With a `function`, it has only what that makes of them: of each one if it `is_projection` (`View.project`), and otherwise of
+    all, as the `value` of a single item (`View.derive`).
     """
 
     collection: str
@@ -61,6 +62,7 @@ class Select(NamedTuple):
     value: Hashable
     function: Callable[..., Any] | None = None
     arguments: Item | None = None
+    is_projection: bool = False
 
 
 class Reply(NamedTuple):
@@ -128,6 +130,13 @@ class _Session(View):
         assert not self._node, "the function would get the pods of other nodes"
         (derived,) = self._ask(Select(resource.plural, index, value, function, Item.intern({"value": arguments})))
         return derived.value["value"]  # type: ignore[no-any-return]
+
+    def project(
+        self, resource: Resource, index: Index, value: Hashable, function: Callable[..., Object | None], *arguments: Any
+    ) -> list[Object]:
+        assert not self._node, "the function would get the pods of other nodes"
+        query = Select(resource.plural, index, value, function, Item.intern({"value": arguments}), is_projection=True)
+        return [item.value for item in self._ask(query)]
 
     def send(self, request: Request) -> Response:
         """Send a request, and return its response."""

@@ -41,13 +41,12 @@ _KEPT_TIMES = {"CronJob": "lastScheduleTime", "PodDisruptionBudget": "disruptedP
 
 
 class Item:
-    """An interned JSON value, identified by its text. `shape` is a hash of the text without its tokens."""
+    """An interned JSON value, identified by its text."""
 
     _all: ClassVar[dict[str, Item]] = {}
     text: str
     value: Object
     tokens: tuple[str, ...]
-    shape: int
     _renamed: dict[tuple[str, ...], Item]
 
     def __new__(cls, text: str) -> Item:
@@ -57,7 +56,6 @@ class Item:
             item.value = msgspec.json.decode(text)
             item._renamed = {}
             item.tokens = tuple(dict.fromkeys(TOKEN.findall(text)))
-            item.shape = crc32(TOKEN.sub("", text).encode())
         return cls._all[text]
 
     def __reduce__(self) -> tuple[type[Item], tuple[str]]:
@@ -81,6 +79,11 @@ class Item:
         if new not in self._renamed:
             self._renamed[new] = Item(TOKEN.sub(lambda found: renaming[found[0]], self.text))
         return self._renamed[new]
+
+    @cached_property
+    def shape(self) -> int:
+        """A hash of the text without its tokens."""
+        return crc32(TOKEN.sub("", self.text).encode())
 
     @cached_property
     def outdated(self) -> Item:

@@ -57,6 +57,7 @@ from kubeproof.conformance.systems.kubernetes.model.objects import DEFAULT
 from kubeproof.impl.apiserver.bugs import Bugs as ServerBugs
 from kubeproof.impl.client.bugs import Bugs as ClientBugs
 from kubeproof.impl.client.controller import Controller
+from kubeproof.impl.client.requests import Object
 from kubeproof.impl.client.view import Index, Key
 from kubeproof.impl.controllers import volume_protection
 from kubeproof.impl.controllers.bugs import AS_RELEASED
@@ -345,7 +346,17 @@ class _Reader:
 @lru_cache(1 << 18)
 def _select(items: Items, query: Select) -> Items:
     selected = tuple([item for item in items if query.value in _compute_index_values(item, query.index)])
-    return selected if query.arguments is None else _derive(selected, query.function, query.arguments)
+    if query.function is None:
+        return selected
+    if query.is_projection:
+        return tuple(filter(None, [_project(item, query.function, query.arguments) for item in selected]))
+    return _derive(selected, query.function, query.arguments)
+
+
+@cache
+def _project(item: Item, function: Callable[..., Object | None], arguments: Item) -> Item | None:
+    part = function(item.value, *arguments.value["value"])
+    return None if part is None else Item.intern(part)
 
 
 @lru_cache(1 << 16)

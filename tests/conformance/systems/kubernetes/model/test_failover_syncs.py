@@ -53,6 +53,9 @@ def list_transitions(**settings: Any) -> list[object]:
             {"replicasets": (27, 129), "scheduler": (6, 21)},
         ),
         ({"workload": "orphan-deletion", "fault": "pause"}, {"replicasets": (41, 54), "scheduler": (6, 12)}),
+        ({"workload": "job", "replicas": 2, "deletions": 1, "fault": "none", "delays": 0}, {}),
+        ({"workload": "statefulset", "fault": "pause"}, {}),
+        ({"workload": "disruption-budget", "fault": "none", "delays": 0}, {}),
     ],
 )
 def test_narrow_responses_save_syncs_and_change_no_transition(
@@ -62,6 +65,7 @@ def test_narrow_responses_save_syncs_and_change_no_transition(
     few = runs.copy()
     runs.clear()
     monkeypatch.setattr(components._Session, "derive", View.derive)
+    monkeypatch.setattr(components._Session, "project", View.project)
     monkeypatch.setattr(reductions, "drop_terminating_count", lambda release: release)
     monkeypatch.setattr(syncs, "Aliases", lambda **_: Aliases(keeps_order=True))
     assert list_transitions(**settings) == transitions
