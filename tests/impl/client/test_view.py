@@ -36,3 +36,16 @@ def test_an_index_is_the_same_as_a_search() -> None:
         for index in INDEXES if step > 100 else ():  # an index is made when it is first used
             for under in {under for each in seen.values() for under in index(each)} | {"nothing"}:
                 assert view.select(PODS, index, under) == [seen[each] for each in sorted(seen) if under in index(seen[each])]
+
+
+def test_a_step_can_ask_for_less_than_the_objects() -> None:
+    view = View()
+    for name, node in (("c", "node-1"), ("a", "node-1"), ("b", "node-1"), ("d", "")):
+        value = {"metadata": {"name": name}, "spec": {"nodeName": node}}
+        view.put(PODS, key_of(value), value)
+
+    def keep_metadata(value: Object, omitted: str) -> Object | None:
+        return None if value["metadata"]["name"] == omitted else value["metadata"]
+
+    assert view.derive(PODS, by_node, "node-1", len) == 3
+    assert view.project(PODS, by_node, "node-1", keep_metadata, "b") == [{"name": "a"}, {"name": "c"}]

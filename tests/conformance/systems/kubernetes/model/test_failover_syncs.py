@@ -53,9 +53,15 @@ def list_transitions(**settings: Any) -> list[object]:
             {"replicasets": (27, 129), "scheduler": (6, 21)},
         ),
         ({"workload": "orphan-deletion", "fault": "pause"}, {"replicasets": (41, 54), "scheduler": (6, 12)}),
-        ({"workload": "job", "replicas": 2, "deletions": 1, "fault": "none", "delays": 0}, {}),
-        ({"workload": "statefulset", "fault": "pause"}, {}),
-        ({"workload": "disruption-budget", "fault": "none", "delays": 0}, {}),
+        (
+            {"workload": "job", "replicas": 2, "deletions": 1, "fault": "none", "delays": 0},
+            {"jobs": (73, 87), "scheduler": (7, 10)},
+        ),
+        ({"workload": "statefulset", "fault": "pause"}, {"statefulsets": (56, 74), "scheduler": (2, 4)}),
+        (
+            {"workload": "disruption-budget", "fault": "none", "delays": 0},
+            {"poddisruptionbudgets": (13, 23), "replicasets": (5, 12), "scheduler": (4, 8)},
+        ),
     ],
 )
 def test_narrow_responses_save_syncs_and_change_no_transition(
