@@ -6,6 +6,9 @@ node of the tree is a query, each edge a response, and each leaf a result.
 
 A later call walks the tree by putting the same queries to the new state. If it reaches a leaf, the function does not run at
 all. Otherwise the function runs and extends the tree.
+
+The less a response tells, the more states share a path. So controllers ask for counts or for parts of objects where these are
+enough (`View.derive`, `View.project`).
 """
 
 from __future__ import annotations
