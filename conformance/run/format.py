@@ -134,7 +134,7 @@ class CheckedTrace(NamedTuple):
 
     A property for which the trace lacks data is outside the claim. `remarks` are what users should know, whatever the verdict is.
     `details` are added to those of the result. For a folder, `files` are those that the format has recognised; the result names
-    all others as skipped.
+    all others as skipped. `choices` are the remarks that limit what `holds` says, so a sum of several results keeps them.
     """
 
     events: int
@@ -143,6 +143,7 @@ class CheckedTrace(NamedTuple):
     remarks: Sequence[str] = ()
     details: CheckDetails = CheckDetails()
     files: Sequence[str] = ()
+    choices: Sequence[str] = ()
 
     @property
     def findings(self) -> list[TraceFinding]:

@@ -86,9 +86,9 @@ def _describe_run(trace: Trace, run: Run, properties: Sequence[Property]) -> Che
         return CheckedTrace(trace.length, Account(gaps=[Gap(GapKind.UNCHECKED, reason)]), details=details)
     account = Account([FOLLOWS])
     account.extend(account_for_properties(trace.spec, properties, filter(None, counts)))
-    remarks = describe_explanation(trace.spec.name, actions, assumed, len(trace.logs))
-    remarks += describe_choices(trace, run, filter(None, counts))
-    return CheckedTrace(trace.length, account, sum(astuple(assumed)), remarks, details)
+    choices = [*describe_choices(trace, run, filter(None, counts))]
+    remarks = [*describe_explanation(trace.spec.name, actions, assumed, len(trace.logs)), *choices]
+    return CheckedTrace(trace.length, account, sum(astuple(assumed)), remarks, details, choices=choices)
 
 
 def describe_explanation(specification: str, actions: dict[str, int], assumed: RunAssumptions, logs: int = 1) -> list[str]:

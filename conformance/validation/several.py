@@ -38,12 +38,14 @@ def sum_up(results: Mapping[str, CheckedTrace], remarks: Iterable[str] = ()) -> 
     actions = {f"{name}.{action}": count for name in results for action, count in (results[name].details.actions or {}).items()}
     counts = {name: own for result in results.values() for name, own in (result.details.specifications or {}).items()}
     details = replace(rejected, spec=ALL, actions=actions, specifications=counts or UNSET, accepted=UNSET)
+    choices = [choice for result in results.values() for choice in result.choices]
+    remarks = [*choices, *remarks]
     if followed := [name for name, verdict in decide(account).properties.items() if verdict is Verdict.HOLDS]:
         remarks = [f"the trace follows {', '.join(followed)}", *remarks]
     events = max(result.events for result in results.values())
     assumptions = sum(result.assumptions for result in results.values())
     files = sorted({file for result in results.values() for file in result.files})
-    return CheckedTrace(events, account, assumptions, [*remarks], details, files)
+    return CheckedTrace(events, account, assumptions, remarks, details, files, choices)
 
 
 def _account_for(name: str, result: CheckedTrace) -> Account:

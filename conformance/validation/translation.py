@@ -50,7 +50,8 @@ def check_translation(translation: Translation, check_log: CheckLog) -> CheckedT
     for result in results:
         account.extend(result.account)
     account.checked = list(dict.fromkeys(account.checked))
-    total = CheckedTrace(translation.events, account, translation.assumptions, translation.remarks, files=translation.files)
+    choices = [*dict.fromkeys([*translation.remarks, *(choice for result in results for choice in result.choices)])]
+    total = CheckedTrace(translation.events, account, translation.assumptions, choices, files=translation.files, choices=choices)
     if not results:
         return total
     if failed := next((result for result in results if not result.account.checked), None):

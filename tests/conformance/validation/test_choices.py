@@ -5,10 +5,14 @@ import re
 
 import pytest
 
+from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.validation.checking import check_logs
+from kubeproof.conformance.validation.events import Event
 from kubeproof.conformance.validation.explanation import elements
 from kubeproof.conformance.validation.formats.itf import read_itf
 from kubeproof.conformance.validation.formats.ndjson import read_ndjson
+from kubeproof.conformance.validation.translation import Translation, check_translation
 from kubeproof.spec import Specification, exists, forall
 from tests.conformance.validation.specs import Index, Node, Role, Term, barrier
 from tests.conformance.validation.test_checking import check
@@ -63,6 +67,12 @@ def test_each_chosen_symbol_is_named():
     assert "has chosen trusts, which a header can give under `initial`: trusts(a, b) = true" in message
     assert re.search(r"has chosen deputy, [^;]*: deputy\(a\) = b", message)
     assert re.search(r"has chosen the initial awake, [^;]*: awake\(a\) = true", message)
+
+
+def test_a_translation_names_each_choice_of_the_check_once():
+    log = [Event("log", 1, "call", {"n": "a", "m": "b"})]
+    checked = check_translation(Translation(2, [log, log]), lambda own: check_logs(journal, [own], Limits()))
+    assert sum("has chosen deputy" in remark for remark in checked.remarks) == 1
 
 
 def test_a_given_symbol_is_not_named():

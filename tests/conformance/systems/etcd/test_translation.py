@@ -86,14 +86,31 @@ HISTORIES = {
 }
 
 
+def write_run(path, events):
+    header = {"kubeproof": "run", "version": 1, "system": "etcd", "source": "test"}
+    path.write_text("".join(json.dumps(line) + "\n" for line in (header, *events)))
+    return path
+
+
 @pytest.mark.parametrize("history", HISTORIES)
 def test_a_run_is_decided_by_its_revisions_and_times(tmp_path, history):
     name, verdict, events = HISTORIES[history]
-    header = {"kubeproof": "run", "version": 1, "system": "etcd", "source": "test"}
-    path = tmp_path / "run.ndjson"
-    path.write_text("".join(json.dumps(line) + "\n" for line in (header, *events)))
-    result = check(name, path)
+    result = check(name, write_run(tmp_path / "run.ndjson", events))
     assert result.verdict == verdict, result.message
+
+
+@pytest.mark.parametrize(
+    ("history", "says"),
+    [
+        ("watcher that falls behind", "taken as streams that end and resume: 1"),
+        ("grant that times out", "without a response that later responses show: 1"),
+    ],
+)
+def test_a_choice_is_named_also_among_all_specifications(tmp_path, history, says):
+    name, _, events = HISTORIES[history]
+    path = write_run(tmp_path / "run.ndjson", events)
+    assert says in check(name, path).message
+    assert says in check("all", path).message
 
 
 def write_answers(path, *exchanges):
