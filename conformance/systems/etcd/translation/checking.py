@@ -82,6 +82,8 @@ def _translate_watches(recording: Recording, limits: Limits) -> Translation:
     watches = Watches(recording, store)
     log = watches.make_log()
     remarks = _describe_inferred(store)
+    if log:
+        remarks.append("a watch is checked up to its last response, so later events may be missing")
     if watches.resumptions:
         remarks.append(f"watchers that fall behind, taken as streams that end and resume: {watches.resumptions:,}")
     if log and not recording.is_sequential:

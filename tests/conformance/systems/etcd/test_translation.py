@@ -73,6 +73,7 @@ HISTORIES = {
     "timeout that nothing shows": ("mvcc", "unknown", [*LOST_PUT, *put(3)]),
     "revision without a request": ("mvcc", "violated", [WATCH, *put(2), deliver(2), deliver(3), *put(4)]),
     "watcher that falls behind": ("watch", "holds", [WATCH, *put(2), deliver(2), *put(3), *put(4), deliver(3, 4)]),
+    "event that is missing at the end": ("watch", "holds", [WATCH, *put(2), deliver(2), *put(3)]),
     "event that is skipped": ("watch", "violated", [WATCH, *put(2), deliver(2), *put(3), *put(4), *put(5), deliver(4, 5)]),
     "events in the wrong order": ("watch", "violated", [WATCH, *put(2), *put(3), *put(4), deliver(3, 2, 4)]),
     "keepalive during a revocation": ("lease", "holds", [*GRANT, KEEP, REVOKE, end(0, at(1)), end(1, at(1, ID=7, TTL=2))]),
@@ -103,6 +104,7 @@ def test_a_run_is_decided_by_its_revisions_and_times(tmp_path, history):
     ("history", "says"),
     [
         ("watcher that falls behind", "taken as streams that end and resume: 1"),
+        ("event that is missing at the end", "later events may be missing"),
         ("grant that times out", "without a response that later responses show: 1"),
     ],
 )
