@@ -98,12 +98,13 @@ def _translate_leases(recording: Recording, limits: Limits) -> Translation:
         "grants and revocations without a response that later responses show": leases.inferred,
         "responses that are not checked, as their lease is granted or revoked meanwhile": leases.unordered,
         "identifiers that are granted again, taken as new leases": leases.regranted,
+        "leases that are taken to have expired, as the Run has no time_ms": leases.untimed,
     }
     remarks = [f"{what}: {count:,}" for what, count in counts.items() if count]
     log = leases.make_log()
     if log and not recording.has_one_member:
         remarks.append("no recording has the terms, so one member is taken to lead throughout")
-    return Translation(0, [log], leases.gaps, remarks, leases.inferred)
+    return Translation(0, [log], leases.gaps, remarks, leases.inferred + leases.untimed)
 
 
 def _describe_inferred(store: Transactions) -> list[str]:

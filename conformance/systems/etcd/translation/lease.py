@@ -70,7 +70,10 @@ class Leases:
         self.inferred = 0
         """The number of grants and revocations that only later responses show."""
         self.regranted = 0
-        self._times = recording.times if any(recording.times.values()) else {}
+        self.untimed = 0
+        """The number of expiries in a Run without times."""
+        self._times = recording.times
+        self._has_clock = any(self._times.values())
         self._steps: list[Event] = []
         self._initial: dict[str, dict[str, Any]] = {"ttl": {}, "lease_of": {}, "passes": {}, "ticks": {}}
         self._name = ""
@@ -152,17 +155,24 @@ class Leases:
         return found
 
     def _explain_end(self, statement: _Statement) -> None:
-        """End a lease by a revocation without a response, or by expiry. In a recording without times, none expires."""
+        """End a lease by a revocation without a response, or by expiry. Only in a Run can a lease expire."""
         if self._use_unanswered(Kind.REVOKED, statement):
             self._revoke(statement, "revoke")
         elif self._times:
             passage = f"until line {statement.place[1]}, for {self._name}"
-            seconds = Fraction(self._times[statement.end] + 1 - self._times[self._renewed], 1000)  # Times are rounded down.
+            seconds = self._measure_wait(statement)
             self._initial["passes"][passage] = seconds
             self._initial["ticks"][passage] = {"leader": seconds}
             self._add(statement, "time_passes", p=passage)
             self._add(statement, "propose_expired", x=self._name, **LEADER)
             self._revoke(statement, "revoke_expired")
+
+    def _measure_wait(self, statement: _Statement) -> Fraction:
+        """Return the seconds since the last renewal. In a Run without times, they are enough."""
+        if self._has_clock:
+            return Fraction(self._times[statement.end] + 1 - self._times[self._renewed], 1000)  # Times are rounded down.
+        self.untimed += 1
+        return Fraction(self._initial["ttl"][self._name] + 1)
 
     def _grant(self, lease: int, statement: _Statement) -> None:
         if self._is_revoked:

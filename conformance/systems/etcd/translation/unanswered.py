@@ -22,7 +22,7 @@ class Unanswered:
         self._records = records
         self._is_shared = recording.begin.is_shared
         self._requests = [op for op in recording.operations if op.end == NEVER and (op.request.txn or op.request.lease_revoke)]
-        last_ms = max(recording.times.values(), default=0)
+        last_ms = max(recording.times.values(), default=0) or NEVER  # Without times, any lease may have expired.
         self._expiring = {lease for lease, lives in recording.renewals.items() if any(until <= last_ms for _, until in lives)}
         keys = {step.put.key for op in recording.operations for step in _list_steps(op) if step.put}
         watches = [watch for watch in recording.watches if watch.responses and not watch.request.omitted]

@@ -56,6 +56,7 @@ def deliver(*revisions):
 WATCH = {"action": "watch_request", "actor": "watcher-0", "args": {"req": {"create_request": {"key": "a", "start_revision": 1}}}}
 GRANT = [call(0, "LeaseGrant", ID=7, TTL=2), end(0, at(1, ID=7, TTL=2))]
 LOST_PUT = [call(0, "Put", key="a", value="2"), end(0, TIMEOUT)]
+LEASED_PUT = [call(0, "Put", key="a", value="2", lease=7), end(0, at(2))]
 READ_PAST = call(1, "Range", key="a", revision=2)
 COMPACT = [call(0, "Compact", revision=3), end(0, at(3))]
 KEEP = call(1, "LeaseKeepAlive", ID=7)
@@ -82,6 +83,8 @@ HISTORIES = {
     "grant that times out": ("lease", "holds", [GRANT[0], end(0, TIMEOUT), KEEP, end(1, at(1, ID=7, TTL=2))]),
     "lease that expires in time": ("lease", "holds", [*GRANT, KEEP, end(1, at(1, ID=7)) | {"time_ms": 2100}]),
     "lease that expires early": ("lease", "violated", [*GRANT, KEEP, end(1, at(1, ID=7)) | {"time_ms": 1900}]),
+    "expiry without times": ("lease", "holds", [*GRANT, KEEP, end(1, at(1, ID=7))]),
+    "deletion by an expiry without times": ("mvcc", "unknown", [*GRANT, *LEASED_PUT, call(1, "Range", key="a"), end(1, at(3))]),
     "other time to live": ("lease", "violated", [*GRANT, KEEP, end(1, at(1, ID=7, TTL=3))]),
     "no lease": ("lease", "unknown", put(2)),
 }
@@ -105,6 +108,7 @@ def test_a_run_is_decided_by_its_revisions_and_times(tmp_path, history):
     [
         ("watcher that falls behind", "taken as streams that end and resume: 1"),
         ("event that is missing at the end", "later events may be missing"),
+        ("expiry without times", "as the Run has no time_ms: 1"),
         ("grant that times out", "without a response that later responses show: 1"),
     ],
 )
