@@ -83,7 +83,9 @@ def _report_shared_identities(translation: Translation, shared: Sequence[SharedI
 
 
 def _name_clients(first: Actor, second: Actor) -> str:
-    return f"two credentials of {first}" if str(first) == str(second) else f"{first} and {second}"
+    if str(first) != str(second):
+        return f"{first} and {second}"
+    return f"two credentials of {first}" if first.server == second.server else f"clients of two API servers, both {first},"
 
 
 def _count_others(cases: Sized) -> str:

@@ -22,7 +22,7 @@ class SharedIdentity(NamedTuple):
     client: Actor
     other: Actor
     is_in_turns: bool
-    """The client had written that identity, too, and its lease from then has not run out."""
+    """They look like two processes, and the client's own last lease under that identity has not run out."""
 
 
 def find_shared_identities(sequence: WriteSequence, actors: Sequence[Actor]) -> Iterator[SharedIdentity]:
@@ -36,9 +36,11 @@ def find_shared_identities(sequence: WriteSequence, actors: Sequence[Actor]) -> 
             continue
         client = actors[write.request.actor]._replace(token="")
         other = writers.get(write.holder, client)
+        has_returned = now_ms < expiries.get((write.holder, client), 0)
         if _look_different(client, other):
-            is_in_turns = now_ms < expiries.get((write.holder, client), 0)
-            yield SharedIdentity(sequence.lease, write.holder, write.place, client, other, is_in_turns)
+            yield SharedIdentity(sequence.lease, write.holder, write.place, client, other, has_returned)
+        elif has_returned and client.server != other.server:  # A load balancer does that to one process, too.
+            yield SharedIdentity(sequence.lease, write.holder, write.place, client, other, is_in_turns=False)
         writers[write.holder] = client
         expiries[write.holder, client] = now_ms + write.duration_ms
 

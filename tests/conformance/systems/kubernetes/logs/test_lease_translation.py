@@ -1,5 +1,6 @@
 """`check --spec election` on logs of Kubernetes: right elections hold, and the guards reject wrong writes at their line."""
 
+import json
 import re
 
 import pytest
@@ -141,6 +142,17 @@ def test_two_clients_under_one_identity_are_named(differs, clients, verdict, say
         logs.audit[-1]["sourceIPs"] = [f"192.0.2.{client if differs == 'address' else 9}"]
     result = check_logs(logs, tmp_path)
     assert (result.verdict, says in result.message) == (verdict, True), result.message
+
+
+def test_clients_of_two_servers_under_one_identity_are_named(tmp_path):
+    logs = Logs()
+    for _ in range(6):
+        logs.lease("user", LEASE, "a", 30)
+        logs.audit[-1] |= {"sourceIPs": ["127.0.0.1"], "userAgent": "elector/leader-election"}
+    for server in range(2):
+        (tmp_path / f"audit-{server}.log").write_text("".join(json.dumps(line) + "\n" for line in logs.audit[server::2]))
+    result = check(tmp_path)
+    assert (result.verdict, "clients of two API servers" in result.message) == (Verdict.HOLDS, True), result.message
 
 
 @pytest.mark.parametrize(
