@@ -57,12 +57,12 @@ def state_receptiveness(steps: Sequence[Conditions]) -> tuple[tuple[Variable, ..
         mentioned = free_variables(conjunction(*step.given.values())) - frozenset(step.shared)
         for parameter in step.parameters:
             if parameter in mentioned:
-                chosen.setdefault((parameter.name, parameter.sort), Variable(parameter.name, parameter.domain))
+                chosen.setdefault((parameter.name, parameter.domain), Variable(parameter.name, parameter.domain))
     calls = []
     joins = []
     for step in steps:
         values: dict[Variable, Any] = {
-            own: chosen[own.name, own.sort] for own in step.parameters if (own.name, own.sort) in chosen
+            own: chosen[own.name, own.domain] for own in step.parameters if (own.name, own.domain) in chosen
         }
         values |= dict(zip(step.shared, shared, strict=True))
         witnesses = tuple(parameter for parameter in step.parameters if parameter not in values)

@@ -27,10 +27,12 @@ from kubeproof.models.logic import (
     those,
 )
 from kubeproof.models.logic.definitions import Majority
+from kubeproof.models.logic.formulas import Variable
 from kubeproof.models.logic.lassos import find_lasso
 from kubeproof.models.logic.links import Link
 from kubeproof.models.logic.obligations import all_names
 from kubeproof.models.logic.prover import Prover, Task
+from kubeproof.models.logic.receptiveness import Conditions, state_receptiveness
 from kubeproof.models.logic.satisfiable import run
 from kubeproof.models.logic.specification import Axiom
 from kubeproof.models.logic.tla.instance import choose_instance
@@ -196,6 +198,12 @@ def test_a_link_inherits_definitions_and_keeps_integers_apart():
         build_link(lower_domain=Real)
     with pytest.raises(LanguageError, match="k of count is an integer"):
         build_link(joint_domain=Real)
+
+
+def test_a_real_input_of_a_link_is_no_integer_of_the_same_name():
+    inputs = [Variable("k", Integer), Variable("k", Real)]
+    variables, _ = state_receptiveness([Conditions((k,), (), TRUE, {"positive": k > 0}, {"large": k >= 1}) for k in inputs])
+    assert [variable.domain for variable in variables] == [Integer, Real]
 
 
 def test_tla_has_sets_and_strings():
