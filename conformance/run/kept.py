@@ -71,6 +71,7 @@ class Entry(Generic[T]):
         # A name from a user's file may have a lone surrogate, which JSON cannot hold.
         with suppress(OSError, InvalidInput, UnicodeEncodeError):
             packed = zlib.compress(msgspec.json.encode(Kept(f"{datetime.now(UTC):%Y-%m-%dT%H:%M:%SZ}", value)))
+            path.parent.mkdir(0o700, parents=True, exist_ok=True)  # A Run has the confidential fields that an invariant reads.
             with write_atomically(str(path)) as file:
                 file.write(_compute_checksum(path, packed) + packed)
             _evict(path.parent)

@@ -189,6 +189,11 @@ def test_the_entries_that_were_used_longest_ago_are_removed(cache, monkeypatch):
     assert [entry.recall() is not None for entry in entries] == [True, False, True]
 
 
+def test_no_other_user_can_read_the_entries(cache):
+    Entry("search", int).keep(1)
+    assert cache.stat().st_mode & 0o077 == 0
+
+
 def test_a_cache_that_cannot_be_written_is_no_error(tmp_path):
     (tmp_path / "cache").touch()
     Entry("search", int).keep(1)
