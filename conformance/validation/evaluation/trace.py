@@ -212,6 +212,7 @@ class _Resolver:
         self.gap: int | None = None
         self._symbols = {symbol.name: symbol for symbol in spec.symbols}
         self._mutable = frozenset(symbol for symbol in spec.symbols if not symbol.rigid and not symbol.ghost)
+        self._defined = spec.list_defined_symbols()
         self._record: Header | Event = self.origin
         self._sets: dict[tuple[Sort, Majority], Header | Event] = {}
         """Each set that stands for a quorum, with the first line that has it."""
@@ -400,6 +401,8 @@ class _Resolver:
         if len(prefix) == len(symbol.sorts):
             if isinstance(symbol, Function):
                 value = self._read_element(symbol.name, symbol.domain, value)
+                if symbol in self._defined and value != symbol.name:
+                    raise ValueError(f"{symbol.name}: expected {symbol.name}, as it is a value of an enumeration, got {value}")
             elif not isinstance(value, bool):
                 raise ValueError(f"{symbol.name}: expected true or false, got {_show(value)}")
             if facts.values.setdefault((symbol, prefix), value) != value:

@@ -140,6 +140,8 @@ def test_too_many_majorities_are_unknown(monkeypatch):
     [
         (quota, {"state": {"role": {"a": "leeder"}}}, "log0:2: state.role: expected one of .* did you mean leader"),
         (quota, {"sorts": {"role": ["learner"]}}, "log0:2: sorts.role: expected one of "),
+        (quota, {"initial": {"leader": "follower"}}, "log0:2: initial.leader: expected leader, as it is a value of an"),
+        (quota, {"state": {"leader": "follower"}}, "log0:2: state.leader: expected leader"),
         (quota, event("grant", amount=0.5), "log0:2: args.amount: expected an integer, got 0.5"),
         (quota, event("win", q=[["a"]]), "log0:2: args.q: expected a string or an integer as node"),
         (board, {"initial": {"deciders": ["a"]}}, "log0:2: expected a majority of the 5 node, got {a}"),
