@@ -150,6 +150,14 @@ PARTS = (
         "service-account-controller tokens-controller",
     ),
     Part(
+        "cleaner of legacy tokens",
+        "controllers/legacy_tokens.py",
+        "",
+        NO_CRASH,
+        "tests/conformance/systems/kubernetes/explain/probed/legacy-tokens.*",
+        "legacy-service-account-token-cleaner",
+    ),
+    Part(
         "root certificates, aggregated roles",
         "controllers",
         "",

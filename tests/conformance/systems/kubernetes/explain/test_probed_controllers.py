@@ -37,7 +37,6 @@ def list_deviations(calls):
         "binder/recycling",
         "binder/resizing",
         "binder/restored-bindings",
-        "binder/unconfirmed-host-path",
         "disruption/old-versions",
         "disruption/stale-disruptions",
         "endpoints/automatic-hints",
@@ -101,6 +100,13 @@ def test_a_second_attachment_after_a_failed_detachment_is_a_gap():
     account = explain_writes(read_calls("attachments/moving"), Settings(2, 2, is_complete=True))
     [creation] = [deviation for deviation in account.deviations if deviation.request.startswith("POST")]
     assert "detachment" in creation.gap.reason
+
+
+def test_the_creation_of_a_host_path_is_repeated_after_a_lost_response():
+    calls = read_calls("binder/unconfirmed-host-path")
+    assert sum(call.method == "POST" for call in calls if call.sender) == 2
+    # The binder waits for ten seconds, which is as long as a cache may usually lag.
+    assert explain_writes(calls, Settings(20, 20, is_complete=True)).deviations == []
 
 
 def find_deviation(calls, call):
