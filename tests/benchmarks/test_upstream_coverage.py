@@ -130,5 +130,8 @@ def test_no_rule_accuses_the_release(name):
 def test_two_pods_of_one_ordinal_leave_the_rules_unchecked():
     if not shutil.which("kube-controller-manager") or read_minor(("kube-controller-manager",)) != 34:
         pytest.skip("needs kube-controller-manager 1.34")
-    name = "statefulset/twin-ordinals"
-    assert "same ordinal" in run_probe(parse_probe(name, load_probes()[name])).unchecked_rules["ordinals_are_complete"]
+    document = load_probes()["statefulset/twin-ordinals"]
+    creation, _, twin = document["steps"]
+    twin["create"]["metadata"] |= {"name": "web-01", "finalizers": ["example.com/hold"]}  # Otherwise it would go at once.
+    record = run_probe(parse_probe("twins", document | {"steps": [creation, twin]}))
+    assert "same ordinal" in record.unchecked_rules["ordinals_are_complete"]
