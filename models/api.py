@@ -150,7 +150,7 @@ def update(do: Action, v: Version, w: Version, read: Version) -> None:
 
 @api.action
 def update_unconditionally(do: Action, v: Version, w: Version, read: Version) -> None:
-    """A PUT without a resource version replaces whatever is there."""
+    """A PUT without a resource version, or with "0", replaces whatever is there."""
     do.require(~versioned(name(v)), "version_is_optional")
     do.require(written(read), "was_read")
     do.require(~deletes(v), "updates")
@@ -318,7 +318,7 @@ def nothing_after_removal(v: Version, w: Version) -> Formula:
 @api.invariant(source=f"{CONCEPTS}, resource versions")
 def no_lost_update(v: Version, w: Version, x: Version) -> Formula:
     """No other client writes an object between the version that an update has named and the update, unless the update removes
-    the object with its last finalizer, or creates it again after a deletion."""
+    the object with its last finalizer, or creates it again after a deletion. The resourceVersion "0" names no version."""
     return (over(v, w) & written(x) & (w < x) & (x < v)) >> (name(x) != name(v))
 
 

@@ -642,7 +642,8 @@ def read_returns_acknowledged_write(g: Read, r: Revision, q: Request) -> Formula
 )
 def outdated_write_changes_nothing(m: Member, n: Member, r: Revision, q: Request, x: Revision, p: Request) -> Formula:
     """No member applies a write to an object that was written since the resourceVersion that the write names. The exceptions
-    are `last_finalizer_removes_successor` and `update_creates_deleted_object`; a DELETE has none."""
+    are `last_finalizer_removes_successor` and `update_creates_deleted_object`; a DELETE has none. The resourceVersion "0" names
+    no version."""
     is_outdated = stored(n, x, p) & (key(p) == key(q)) & (revision_0 < version(q)) & (version(q) < x) & (x < r)
     return (stored(m, r, q) & is_outdated) >> is_exception(q)
 
@@ -653,8 +654,8 @@ def outdated_write_changes_nothing(m: Member, n: Member, r: Revision, q: Request
 def finalizer_keeps_its_object(m: Member, r: Revision, q: Request) -> Formula:
     """A member removes an object only if it has no finalizer, or has a deletionTimestamp and the request drops its finalizers.
     In the exceptions `last_finalizer_removes_successor` and `deletion_ignores_new_finalizer`, an earlier version was like that.
-    In `background_deletion_drops_finalizer`, a DELETE with the propagationPolicy Background drops `orphan` and
-    `foregroundDeletion`."""
+    In `background_deletion_drops_finalizer`, a DELETE drops `orphan` and `foregroundDeletion`, if it has the propagationPolicy
+    Background or orphanDependents false, or deletes an Event."""
     checked = ite(overtaken(q), decided_on(q), base(q))
     return (stored(m, r, q) & deletes(q)) >> may_remove(q, content_at(checked))
 

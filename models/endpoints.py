@@ -54,6 +54,11 @@ class Version(Element, ordered=True):
 After = Callable[[Any], Any]
 
 OWN_SLICES = Hypothesis("own_slices", "only the EndpointSlice controller writes or deletes the slices that it manages")
+NO_OTHER_SLICES = Hypothesis(
+    "no_other_slices",
+    "the EndpointSlice controller manages all slices of the Service; those of a user, and those that mirror an Endpoints object,"
+    " may list any pod as ready",
+)
 SLICES = Hypothesis(
     "slices_observed",
     "a sync starts from the stored slices; the controller's tracker ensures that only for writes whose responses arrive",
@@ -80,7 +85,7 @@ endpoints = Specification(
     "The EndpointSlices of a Service list only pods that it has selected, and in the end all that run, with their readiness.",
     (Pod, Slice, Revision, Version),
     universes=({"pod": 1, "slice": 2, "revision": 3, "version": 2}, {"pod": 2, "slice": 2, "revision": 4, "version": 3}),
-    hypotheses=(ATOMIC_WRITES, ONE_WRITER, LISTS, OWN_SLICES, SLICES, FINAL_PHASES),
+    hypotheses=(ATOMIC_WRITES, ONE_WRITER, LISTS, OWN_SLICES, NO_OTHER_SLICES, SLICES, FINAL_PHASES),
     release=Release(
         "Kubernetes",
         unmet=(

@@ -61,6 +61,7 @@ ownership = Specification(
         unmet=(
             "An owner is looked up shortly before a reference is written, so one that is orphaning meanwhile can get an object.",
             "A controller's deletion names no version, so it can remove an object that the controller has just lost.",
+            "The CronJob and EndpointSlice controllers delete an object also after it has lost its reference to their owner.",
             (
                 "The garbage collector orphans only the objects in its graph. One that it has not observed yet, or whose kind it"
                 " has not discovered yet, is collected after its owner (kubernetes#26120)."
@@ -81,6 +82,12 @@ CHECK = Hypothesis(
 VERSION = Hypothesis(
     "versioned_deletions",
     "a controller's deletion names the version of the object; in Kubernetes only the garbage collector's does",
+    unmet=True,
+)
+BY_REFERENCE = Hypothesis(
+    "deletions_by_reference",
+    "a controller finds what it deletes by the ownerReference; a CronJob replaces the Jobs in its status.active, and the"
+    " EndpointSlice controller deletes by labels, whoever controls the object",
     unmet=True,
 )
 GRAPH = Hypothesis(
@@ -368,7 +375,7 @@ def one_controller(o: Object, v: Object, w: Object) -> Formula:
     return (controls(o, v) & controls(o, w)) >> (v == w)
 
 
-@ownership.invariant(source="kubernetes#138818", assumes=(VERSION,))
+@ownership.invariant(source="kubernetes#138818", assumes=(VERSION, BY_REFERENCE))
 def controllers_delete_their_own(o: Object, w: Object) -> Formula:
     """A controller deletes only objects that it controls at that time."""
     return deleted_by(o, w) >> owner(o, w)

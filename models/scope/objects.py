@@ -16,6 +16,7 @@ TABLES: dict[str, Table] = {
                 "ownerReferences: blockOwnerDeletion"
             ),
             Irrelevant("It only decides whether a controller adopts or releases the object, as it may at any time."): "labels",
+            ownership.BY_REFERENCE: "labels",
             UNREAD: "annotations",
         },
         "meta.v1.DeleteOptions": {
@@ -47,6 +48,7 @@ TABLES: dict[str, Table] = {
         "discovery.v1.EndpointSlice": {
             MODELLED: "addressType endpoints: addresses targetRef endpoints.conditions: ready",
             endpoints.OWN_SLICES: "metadata: labels annotations ownerReferences finalizers deletionTimestamp",
+            endpoints.NO_OTHER_SLICES: "metadata: labels",
             endpoints.PORTS: "ports",
             TRAFFIC: "endpoints: hostname nodeName zone hints deprecatedTopology endpoints.conditions: serving terminating",
         },
