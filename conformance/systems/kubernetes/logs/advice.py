@@ -32,7 +32,8 @@ _ADVICE = {
     "bind_to_existing_node": "Kubernetes allows this: a binding is not validated. The pod is deleted by the garbage collector.",
     "no_evict_healthy": (
         "Kubernetes allows this: a controller manager takes its own pause for a failure of the nodes. "
-        "Find the cause of the pause, or raise --node-monitor-grace-period."
+        "Find the cause of the pause, or raise --node-monitor-grace-period. "
+        "It also ignores the renewals of a node whose clock was set back."
     ),
     "quota_never_exceeded": (
         "Kubernetes allows this while a quota is computed: a recount can erase a fresh reservation. "

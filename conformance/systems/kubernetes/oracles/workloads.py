@@ -215,8 +215,7 @@ def _select_start(objects: Objects, job: Object, write: Write) -> Excerpt:
     listed = {*_list_successes(job)}
     pods = [_fail_if_deleted(pod, listed) for pod in objects.list_unsettled_pods(uid(job))]
     active = [uid(pod) for pod in pods if is_active(pod) and uid(pod) not in listed]
-    tracked = {uid(pod) for pod in pods if at(pod, "status", "phase") == "Succeeded" and TRACKING in finalizers(pod)}
-    successes = sorted(listed | tracked)
+    successes = sorted(_find_uncounted(job, pods))
     parts = len(active), len(successes), _count_successes(job)
     (running, done, counted), (parallelism, completions) = shorten(parts, [_get_parallelism(job), job["spec"]["completions"]])
     kept = {*active[:running], *successes[:done]}
@@ -247,10 +246,8 @@ def _select_accounting(objects: Objects, job: Object, write: Write) -> Excerpt |
     if not pods:
         return None
     # Such a pod loses its finalizer while it runs, so that it is not counted as failed (job_controller.go, deleteJobPods).
-    is_stopped = job["spec"].get("suspend") or (
-        not _is_listed_or_failed(write.value, listed) and _exceeds_parallelism(objects, job)
-    )
-    caveat = "it deletes no pods, as a suspension or a lower parallelism does" if is_stopped else ""
+    is_stopped = job["spec"].get("suspend") or (not _is_listed_or_failed(write.value, listed) and _has_surplus(objects, job))
+    caveat = "it deletes no pods, as a suspension, a lower parallelism or an extra success does" if is_stopped else ""
     return Excerpt(past, write._replace(new=write.new and _fail_if_deleted(write.new, listed)), caveat, job)
 
 
@@ -258,8 +255,20 @@ def _is_listed_or_failed(pod: Object, listed: set[str]) -> bool:
     return uid(pod) in listed or at(pod, "status", "phase") == "Failed"
 
 
-def _exceeds_parallelism(objects: Objects, job: Object) -> bool:
-    return sum(map(is_active, objects.list_unsettled_pods(uid(job)))) > _get_parallelism(job)
+def _has_surplus(objects: Objects, job: Object) -> bool:
+    """Whether more pods are active than the parallelism or the missing successes allow (job_controller.go, manageJob).
+
+    The latter takes a broken hypothesis, such as a counted pod that gets its finalizer back, or a creation that is rejected.
+    """
+    pods = objects.list_unsettled_pods(uid(job))
+    missing: int = job["spec"]["completions"] - _count_successes(job) - len(_find_uncounted(job, pods))
+    return sum(map(is_active, pods)) > max(0, min(_get_parallelism(job), missing))
+
+
+def _find_uncounted(job: Object, pods: Sequence[Object]) -> set[str]:
+    """Return the UIDs of the successes that a Job lists, or has yet to list."""
+    tracked = {uid(pod) for pod in pods if at(pod, "status", "phase") == "Succeeded" and TRACKING in finalizers(pod)}
+    return tracked | {*_list_successes(job)}
 
 
 def _get_parallelism(job: Object) -> int:

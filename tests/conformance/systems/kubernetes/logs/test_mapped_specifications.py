@@ -17,6 +17,7 @@ from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.logs.specifications.registry import NOT_SHOWN, OF_VERSIONS, OF_WRITES
+from kubeproof.conformance.systems.kubernetes.rules.jobs import TRACKING
 from kubeproof.models import catalogue
 from tests.recorded import TESTDATA, needs_recordings
 
@@ -72,6 +73,23 @@ def test_a_node_may_fall_silent_for_half_the_default_grace_period(check):
     last = {"line": 22, "copy_after": 26, "replace": {"T12:22:35": "T12:23:12", '"643"': '"685"'}}
     result = check("nodes", "lost-node", first, last, {"line": 29, "end": True})
     assert (result.verdict, count(result, "nodes").accepted) == (Verdict.HOLDS, 1)
+
+
+@pytest.mark.parametrize(("time", "outside", "rejected"), [("2026-12-30T12:22:25", 0, 1), ("2036-12-30T12:22:25", 1, 0)])
+def test_renewals_after_a_clock_was_set_back_are_outside_the_claim(check, time, outside, rejected):
+    earlier = {"line": 20, "set": {"responseObject.spec.renewTime": f"{time}.000000Z"}}
+    renewed = {"lines": [27, 28], "replace": {"node-2": "node-1"}}
+    result = check("nodes", "lost-node", earlier, renewed, {"line": 29, "end": True})
+    assert (count(result, "nodes").outside, count(result, "nodes").rejected) == (outside, rejected)
+    assert ("later_renewals" in result.message) == bool(outside)
+
+
+@pytest.mark.parametrize(("finalizers", "verdict"), [([TRACKING], Verdict.HOLDS), ([], Verdict.VIOLATED)])
+def test_a_job_may_stop_a_pod_if_a_counted_success_gets_its_finalizer_back(check, finalizers, verdict):
+    fields = {"responseObject.metadata.resourceVersion": "510", "responseObject.metadata.finalizers": finalizers}
+    restored = {"line": 8, "copy_after": 12, "set": fields, "replace": {"T12:13:48": "T12:13:58"}}
+    stopped = {"line": 17, "replace": {"Failed": "Pending"}, "end": True}
+    assert check("job", "tasks", restored, {"lines": [13, 16], "drop": True}, stopped).verdict is verdict
 
 
 def test_a_forced_deletion_is_outside_the_claim(check):

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from fractions import Fraction
 from functools import partial
 from math import ceil
-from typing import Any
+from typing import Any, NamedTuple
 
 from kubeproof.conformance.run.findings import Excuse
 from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import CLOCKS_DIFFER_S
@@ -59,6 +59,14 @@ def _is_unreachable(version: Version | None) -> bool:
     return is_unknown or any((each.key, each.effect) == (UNREACHABLE, "NoExecute") for each in node.spec.taints or ())
 
 
+class _Renewal(NamedTuple):
+    """It `is_set_back` if an earlier version of the Lease had a renewTime that was as late."""
+
+    write: Request
+    duration_s: int
+    is_set_back: bool
+
+
 class _Heartbeats(Rule):
     """A renewal that the logs lack can only make a node seem more silent."""
 
@@ -67,8 +75,10 @@ class _Heartbeats(Rule):
     def __init__(self, score: Score, shared: Shared) -> None:
         super().__init__(shared)
         self._judge = Judge(score, self.history)
-        self._renewals: defaultdict[str, deque[tuple[Request, int]]] = defaultdict(partial(deque, maxlen=2))
-        """By node, the last two renewals, each with its duration."""
+        self._renewals: defaultdict[str, deque[_Renewal]] = defaultdict(partial(deque, maxlen=2))
+        """By node, the last two renewals."""
+        self._latest_times: dict[str, str] = {}
+        """By node, the latest renewTime so far. The controller remembers it for as long as the node exists."""
         self._unreachable: dict[Life, float] = {}
         """When each node was last seen as unreachable. Its taint may follow from a cache that still has that."""
 
@@ -76,8 +86,8 @@ class _Heartbeats(Rule):
         life = version.life
         write = version.write
         if type(version.object) is Lease:
-            if write is not None and life.name.startswith(IN_NODE_LEASES) and _is_later(version.object, known):
-                self._renewals[life.name].append((write, version.object.spec.lease_duration_seconds or 0))
+            if life.name.startswith(IN_NODE_LEASES):
+                self._take_lease(version, version.object, known)
             return
         if _is_unreachable(known):
             self._unreachable[life] = self.clocks.now
@@ -90,15 +100,25 @@ class _Heartbeats(Rule):
         self._unreachable.pop(life, None)
         if life.resource == "leases":
             self._renewals.pop(life.name, None)
+        else:
+            self._latest_times.pop(IN_NODE_LEASES + life.name[1:], None)
 
     def end(self) -> None:
         self._judge.conclude()
+
+    def _take_lease(self, version: Version, lease: Lease, known: Version | None) -> None:
+        name = version.life.name
+        time = lease.spec.renew_time or ""
+        latest = self._latest_times.get(name, "")
+        self._latest_times[name] = max(latest, time)
+        if version.write is not None and _is_later(lease, known):
+            self._renewals[name].append(_Renewal(version.write, lease.spec.lease_duration_seconds or 0, time <= latest))
 
     def _check(self, version: Version, write: Request) -> None:
         renewals = self._renewals.get(IN_NODE_LEASES + version.life.name[1:], deque())
         if len(renewals) < 2:
             return
-        (first, duration_s), (last, _) = renewals
+        (first, duration_s, is_set_back), (last, _, _) = renewals
         grace_s = min(duration_s, SHORT_GRACE_S)
         if grace_s <= 0:
             return
@@ -112,7 +132,8 @@ class _Heartbeats(Rule):
                 return write.ended - first.began + self.clocks.compute_margin(first.clock, write.clock) < grace_s
 
             excuse = partial(self._find_former_leader, write)
-            self._judge.suspect(error, Suspicion(write.place, version.life, what, evidence, is_proven, find_excuse=excuse))
+            suspicion = Suspicion(write.place, version.life, what, evidence, is_proven, find_excuse=excuse)
+            self._judge.suspect(error, suspicion._replace(hypothesis="later_renewals") if is_set_back else suspicion)
 
     def _find_former_leader(self, write: Request) -> Excuse[Any] | None:
         """Excuse the write of a leader that was paused until it had lost its Lease, and has taken that time for silence."""
