@@ -553,12 +553,21 @@ def schedules_are_kept(write: Write, history: History) -> Check:
     return any(results) or results[-1]
 
 
+def _find_listing_cron_job(job: Object, history: History) -> str:
+    """Return the UID of the CronJob that lists a Job as active, or "". It replaces the Job even if that has lost its owner."""
+    for objects in history.iter_recent_states("cronjobs"):
+        for cron_job in objects.all("cronjobs", namespace(job)):
+            if any(active.get("uid") == uid(job) for active in items(cron_job, "status", "active")):
+                return uid(cron_job)
+    return ""
+
+
 @on("jobs", by=CRON_JOB_CONTROLLER, when=DELETES, reads="cronjobs", source=CRON_PAGE + "#jobs-history-limits")
 def running_jobs_stay(write: Write, history: History) -> Check:
     """A CronJob deletes a Job only to replace its own, or the oldest of more finished ones than its history may have.
     Otherwise work or results are lost."""
     job = write.value
-    owner = controller(write.value)
+    owner = controller(job) or _find_listing_cron_job(job, history)
     specs = [cron_job["spec"] for cron_job in history.list_cached_versions("cronjobs", owner)]
     replaces = any(spec.get("concurrencyPolicy") == "Replace" for spec in specs)
     if replaces and not all(map(_is_finished, history.list_cached_versions("jobs", uid(job)))):

@@ -119,3 +119,11 @@ def ended(name, phase, age_s):
 def test_a_converged_job_has_its_pods_and_reports_them(cluster, spec, status, pods, violated):
     cluster.put(changed(JOB, spec=spec, status=status), *pods)
     assert [*cluster.converge()] == violated
+
+
+@pytest.mark.parametrize("is_listed", [False, True])
+def test_a_cron_job_replaces_a_listed_job_that_has_lost_its_owner(cluster, is_listed):
+    job = make("Job", "released", status={})
+    active = [{"uid": job["metadata"]["uid"]}] if is_listed else []
+    cluster.put(changed(CRON_JOB, spec={"concurrencyPolicy": "Replace"}, status={"active": active}), job)
+    assert ("running_jobs_stay" in cluster.write(CRON_JOB_CONTROLLER, job, None)) != is_listed
