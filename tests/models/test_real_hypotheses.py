@@ -24,14 +24,18 @@ pytestmark = [pytest.mark.slow, pytest.mark.xdist_group("processes")]
 
 CONTROLLERS = (
     "job,replicaset,deployment,statefulset,disruption,garbagecollector,persistentvolume-binder,nodelifecycle,"
-    "taint-eviction-controller"
+    "taint-eviction-controller,cronjob,resourcequota,endpointslice,endpointslicemirroring"
 )
 PODS = "/api/v1/namespaces/default/pods"
 MAPS = "/api/v1/namespaces/default/configmaps"
 CLAIMS = "/api/v1/namespaces/default/persistentvolumeclaims"
 VOLUMES = "/api/v1/persistentvolumes"
 NODES = "/api/v1/nodes"
+EVENTS = "/api/v1/namespaces/default/events"
+SERVICES = "/api/v1/namespaces/default/services"
+SLICES = "/apis/discovery.k8s.io/v1/namespaces/default/endpointslices"
 JOBS = "/apis/batch/v1/namespaces/default/jobs"
+CRON_JOBS = "/apis/batch/v1/namespaces/default/cronjobs"
 APPS = "/apis/apps/v1/namespaces/default"
 BUDGETS = "/apis/policy/v1/namespaces/default/poddisruptionbudgets"
 LEASES = "/apis/coordination.k8s.io/v1/namespaces/kube-node-lease/leases"
@@ -128,7 +132,8 @@ def client():
         require_executables()
     except InvalidInput as missing:
         pytest.skip(str(missing))
-    flags = {"disable-admission-plugins": "TaintNodesByCondition,StorageObjectInUseProtection,DefaultTolerationSeconds"}
+    plugins = "TaintNodesByCondition,StorageObjectInUseProtection,DefaultTolerationSeconds"
+    flags = {"disable-admission-plugins": plugins, "event-ttl": "20s"}
     with start_control_plane(1, Limits(), flags) as plane, ExitStack() as stack:
         config = plane.guard.folder / "kubeconfig"
         servers = {"real": f"https://{LOOPBACK}:{plane.client.pool.port}"}
@@ -143,6 +148,77 @@ def client():
 @pytest.fixture
 def cluster(client: Client, request: pytest.FixtureRequest) -> Cluster:
     return Cluster(client, request.node.name.removeprefix("test_").replace("_", "-"))
+
+
+# ---- api and end_to_end
+
+
+def test_version_zero(cluster: Cluster) -> None:
+    read = cluster.create(MAPS)
+    cluster.patch(f"{MAPS}/{cluster.name}", data={"lost": "update"})
+    read["metadata"]["resourceVersion"] = "0"
+    assert "data" not in cluster.client.require("PUT", f"{MAPS}/{cluster.name}", read)
+
+
+def test_orphan_dependents_false(cluster: Cluster) -> None:
+    cluster.create(MAPS, metadata={"finalizers": ["orphan"]})
+    cluster.client.require("DELETE", f"{MAPS}/{cluster.name}", {"orphanDependents": False})
+    assert cluster.get(MAPS) is None
+
+
+def test_events_ignore_the_policy(cluster: Cluster) -> None:
+    cluster.create(EVENTS, metadata={"finalizers": ["orphan"]}, involvedObject={"namespace": "default"})
+    cluster.client.send("DELETE", f"{EVENTS}/{cluster.name}", {"propagationPolicy": "Orphan"})
+    assert cluster.get(EVENTS) is None
+
+
+def test_only_api_servers_write(cluster: Cluster) -> None:
+    cluster.create(EVENTS, metadata={"finalizers": KEPT}, involvedObject={"namespace": "default"})
+    wait(lambda: cluster.get(EVENTS) is None)
+
+
+# ---- admission
+
+
+def limit_pods(cluster: Cluster, count: int) -> tuple[str, str]:
+    """Create a namespace with a quota, and return the paths of its quotas and its pods."""
+    cluster.create("/api/v1/namespaces")
+    namespace = f"/api/v1/namespaces/{cluster.name}"
+    quotas = f"{namespace}/resourcequotas"
+    cluster.create(f"{namespace}/serviceaccounts", metadata={"name": "default"})
+    cluster.create(quotas, spec={"hard": {"pods": str(count)}})
+    wait(lambda: at(cluster.get(quotas), "status", "used"))
+    return quotas, f"{namespace}/pods"
+
+
+def test_quota_comes_first(cluster: Cluster) -> None:
+    quotas, pods = limit_pods(cluster, 2)
+    for suffix in ("-a", "-b"):
+        cluster.create(pods, suffix, spec=BOUND)
+    cluster.patch(f"{quotas}/{cluster.name}", spec={"hard": {"pods": "1"}})
+    wait(lambda: cluster.get(quotas)["status"] == {"hard": {"pods": "1"}, "used": {"pods": "2"}})
+
+
+def test_usage_is_admitted(cluster: Cluster) -> None:
+    quotas, pods = limit_pods(cluster, 1)
+    status = f"{pods}/{name(cluster.create(pods, '-revived', spec=BOUND))}/status"
+    cluster.patch(status, status={"phase": "Failed"})
+    wait(lambda: cluster.get(quotas)["status"]["used"] == {"pods": "0"})
+    wait(lambda: cluster.client.send("POST", pods, {"metadata": {"name": cluster.name}, "spec": BOUND}).code == 201)
+    assert cluster.patch(status, status={"phase": "Running"})["status"]["phase"] == "Running"
+
+
+def test_records_left_alone(cluster: Cluster) -> None:
+    address = cluster.create(SERVICES, spec={"ports": [{"port": 80}]})["spec"]["clusterIP"]
+    second = {"metadata": {"name": f"{cluster.name}-second"}, "spec": {"ports": [{"port": 80}], "clusterIP": address}}
+
+    def is_shared() -> bool:
+        # The repair loop may restore the record in between.
+        cluster.client.send("DELETE", f"/apis/networking.k8s.io/v1/ipaddresses/{address}")
+        cluster.client.send("POST", SERVICES, second)
+        return at(cluster.get(SERVICES, "-second"), "spec", "clusterIP") == address
+
+    wait(is_shared)
 
 
 # ---- job
@@ -198,6 +274,33 @@ def test_own_pods_of_a_job(cluster: Cluster) -> None:
     assert wait_until_complete(cluster) == 1
 
 
+def test_returned_finalizer(cluster: Cluster) -> None:
+    cluster.create_job(completions=2, parallelism=1)
+    (first,) = cluster.wait_for_pods(1)
+    cluster.set_status(first, "Succeeded")
+    wait(lambda: at(cluster.get(JOBS), "status", "succeeded"))
+    cluster.patch(f"{PODS}/{name(first)}", metadata={"finalizers": first["metadata"]["finalizers"]})
+    wait(lambda: at(cluster.get(JOBS), "status", "succeeded") == 2)
+    assert [pod["status"]["phase"] for pod in cluster.list(PODS)].count("Succeeded") == 1
+
+
+def test_fixed_job_counts(cluster: Cluster) -> None:
+    cluster.create_job(completionMode="Indexed")
+    cluster.wait_for_pods(1)
+    succeed_all(cluster)
+    wait_until_complete(cluster)
+    cluster.patch(f"{JOBS}/{cluster.name}", spec={"completions": 3, "parallelism": 3})
+    assert wait_until_complete(cluster) == 1
+
+
+def test_no_indexes(cluster: Cluster) -> None:
+    cluster.create_job(completions=2, parallelism=2, completionMode="Indexed")
+    cluster.set_status(max(cluster.wait_for_pods(2), key=name), "Succeeded")
+    wait(lambda: at(cluster.get(JOBS), "status", "succeeded"))
+    cluster.patch(f"{JOBS}/{cluster.name}", spec={"completions": 1, "parallelism": 1})
+    wait(lambda: not at(cluster.get(JOBS), "status", "succeeded"))
+
+
 # ---- other workloads
 
 
@@ -206,6 +309,31 @@ def test_own_pods_of_a_stateful_set(cluster: Cluster) -> None:
     cluster.create(PODS, "-01", spec=BOUND)
     cluster.create_workload("statefulsets", replicas=2)
     wait(lambda: all(at(cluster.get(PODS, suffix), "metadata", "ownerReferences") for suffix in ("-1", "-01")))
+
+
+def test_removed_revision_label(cluster: Cluster) -> None:
+    cluster.create_workload("statefulsets", replicas=1)
+    (pod,) = cluster.wait_for_pods(1)
+    cluster.set_status(pod, "Running", now())
+    cluster.patch(f"{PODS}/{name(pod)}", metadata={"labels": {"controller-revision-hash": None}})
+    wait(lambda: is_deleted(cluster.get(PODS, "-0")))
+
+
+def test_adopted_ordinal(cluster: Cluster) -> None:
+    cluster.set_status(cluster.create(PODS, "-5", spec=BOUND), "Running", now())
+    cluster.create_workload("statefulsets", replicas=0)
+    wait(lambda: is_deleted(cluster.get(PODS, "-5")))
+
+
+def test_fixed_surge(cluster: Cluster) -> None:
+    path = f"{APPS}/deployments"
+    cluster.create_workload("deployments", replicas=2, strategy={"rollingUpdate": {"maxSurge": 2, "maxUnavailable": 0}})
+    cluster.wait_for_pods(2)
+    cluster.patch(f"{path}/{cluster.name}", spec={"template": {"metadata": {"annotations": {"version": "2"}}}})
+    cluster.wait_for_pods(4)
+    lowered = cluster.patch(f"{path}/{cluster.name}", spec={"strategy": {"rollingUpdate": {"maxSurge": 1}}})
+    wait(lambda: cluster.get(path)["status"]["observedGeneration"] >= lowered["metadata"]["generation"])
+    assert [each["spec"]["replicas"] for each in cluster.list(f"{APPS}/replicasets")] == [2, 2]
 
 
 def test_own_replica_sets(cluster: Cluster) -> None:
@@ -276,6 +404,46 @@ def test_no_owner_after_deletion(cluster: Cluster) -> None:
     assert [*map(name, cluster.list(MAPS))] == [name(owner)]
 
 
+def test_deletions_by_reference_of_a_job(cluster: Cluster) -> None:
+    template = {"metadata": {"labels": cluster.labels}, "spec": {"template": {"spec": {**BOUND, "restartPolicy": "Never"}}}}
+    cluster.create(CRON_JOBS, spec={"schedule": "@every 5s", "concurrencyPolicy": "Replace", "jobTemplate": template})
+    released = []
+
+    def release() -> bool:
+        # The Job may be replaced at any time.
+        for job in at(cluster.get(CRON_JOBS), "status", "active") or ():
+            change = {"metadata": {"uid": job["uid"], "ownerReferences": None}}
+            cluster.client.send("PATCH", f"{JOBS}/{job['name']}", change, MERGE_PATCH)
+        released.extend(uid(job) for job in cluster.list(JOBS) if not at(job, "metadata", "ownerReferences"))
+        return bool(released)
+
+    wait(release)
+    wait(lambda: released[0] not in map(uid, cluster.list(JOBS)))
+    cluster.client.require("DELETE", f"{CRON_JOBS}/{cluster.name}")
+
+
+def test_deletions_by_reference_of_a_slice(cluster: Cluster) -> None:
+    cluster.create(SERVICES, spec={"selector": cluster.labels, "ports": [{"port": 80}]})
+    wait(lambda: cluster.list(SLICES))
+    path = f"{SLICES}/{name(cluster.list(SLICES)[0])}"
+    cluster.patch(path, metadata={"ownerReferences": None})
+    cluster.patch(f"{SERVICES}/{cluster.name}", metadata={"labels": {"changed": "true"}})
+    wait(lambda: cluster.client.find(path) is None)
+
+
+# ---- endpoints
+
+
+def test_no_other_slices(cluster: Cluster) -> None:
+    pod = cluster.create(PODS, spec=BOUND)
+    cluster.create(SERVICES, spec={"ports": [{"port": 80}]})
+    address = {"ip": "192.0.2.1", "targetRef": {"kind": "Pod", "namespace": "default", "name": name(pod), "uid": uid(pod)}}
+    cluster.create("/api/v1/namespaces/default/endpoints", subsets=[{"addresses": [address], "ports": [{"port": 80}]}])
+    wait(lambda: cluster.list(SLICES))
+    (endpoint,) = cluster.list(SLICES)[0]["endpoints"]
+    assert (endpoint["targetRef"]["uid"], endpoint["conditions"]["ready"]) == (uid(pod), True)
+
+
 # ---- volume_binding
 
 
@@ -344,6 +512,22 @@ def test_fixed_resources(cluster: Cluster) -> None:
         spec={"containers": [{**cluster.get(PODS, "-a")["spec"]["containers"][0], **request("1")[0]}]},
     )
     assert resized["spec"]["containers"][0]["resources"] == {"requests": {"cpu": "1"}}
+
+
+def test_shrunk_node(cluster: Cluster) -> None:
+    cluster.create_node()
+    cluster.schedule("", containers=request("1"))
+    shrunk = cluster.patch(f"{NODES}/{cluster.name}/status", status={"allocatable": {"cpu": "500m"}})
+    assert shrunk["status"]["allocatable"]["cpu"] == "500m"
+
+
+def test_relabelled_pod(cluster: Cluster) -> None:
+    cluster.create_node()
+    term = {"labelSelector": {"matchLabels": {"repelled": "true"}}, "topologyKey": "topology.kubernetes.io/zone"}
+    for suffix in ("-a", "-b"):
+        cluster.schedule(suffix, affinity={"podAntiAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": [term]}})
+    relabelled = cluster.patch(f"{PODS}/{cluster.name}-a", metadata={"labels": {"repelled": "true"}})
+    assert relabelled["spec"]["nodeName"] == cluster.get(PODS, "-b")["spec"]["nodeName"]
 
 
 def test_fixed_labels(cluster: Cluster) -> None:
