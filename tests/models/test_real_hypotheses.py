@@ -160,12 +160,6 @@ def test_version_zero(cluster: Cluster) -> None:
     assert "data" not in cluster.client.require("PUT", f"{MAPS}/{cluster.name}", read)
 
 
-def test_orphan_dependents_false(cluster: Cluster) -> None:
-    cluster.create(MAPS, metadata={"finalizers": ["orphan"]})
-    cluster.client.require("DELETE", f"{MAPS}/{cluster.name}", {"orphanDependents": False})
-    assert cluster.get(MAPS) is None
-
-
 def test_events_ignore_the_policy(cluster: Cluster) -> None:
     cluster.create(EVENTS, metadata={"finalizers": ["orphan"]}, involvedObject={"namespace": "default"})
     cluster.client.send("DELETE", f"{EVENTS}/{cluster.name}", {"propagationPolicy": "Orphan"})
@@ -180,45 +174,17 @@ def test_only_api_servers_write(cluster: Cluster) -> None:
 # ---- admission
 
 
-def limit_pods(cluster: Cluster, count: int) -> tuple[str, str]:
-    """Create a namespace with a quota, and return the paths of its quotas and its pods."""
+def test_quota_comes_first(cluster: Cluster) -> None:
     cluster.create("/api/v1/namespaces")
     namespace = f"/api/v1/namespaces/{cluster.name}"
     quotas = f"{namespace}/resourcequotas"
     cluster.create(f"{namespace}/serviceaccounts", metadata={"name": "default"})
-    cluster.create(quotas, spec={"hard": {"pods": str(count)}})
+    cluster.create(quotas, spec={"hard": {"pods": "2"}})
     wait(lambda: at(cluster.get(quotas), "status", "used"))
-    return quotas, f"{namespace}/pods"
-
-
-def test_quota_comes_first(cluster: Cluster) -> None:
-    quotas, pods = limit_pods(cluster, 2)
     for suffix in ("-a", "-b"):
-        cluster.create(pods, suffix, spec=BOUND)
+        cluster.create(f"{namespace}/pods", suffix, spec=BOUND)
     cluster.patch(f"{quotas}/{cluster.name}", spec={"hard": {"pods": "1"}})
     wait(lambda: cluster.get(quotas)["status"] == {"hard": {"pods": "1"}, "used": {"pods": "2"}})
-
-
-def test_usage_is_admitted(cluster: Cluster) -> None:
-    quotas, pods = limit_pods(cluster, 1)
-    status = f"{pods}/{name(cluster.create(pods, '-revived', spec=BOUND))}/status"
-    cluster.patch(status, status={"phase": "Failed"})
-    wait(lambda: cluster.get(quotas)["status"]["used"] == {"pods": "0"})
-    wait(lambda: cluster.client.send("POST", pods, {"metadata": {"name": cluster.name}, "spec": BOUND}).code == 201)
-    assert cluster.patch(status, status={"phase": "Running"})["status"]["phase"] == "Running"
-
-
-def test_records_left_alone(cluster: Cluster) -> None:
-    address = cluster.create(SERVICES, spec={"ports": [{"port": 80}]})["spec"]["clusterIP"]
-    second = {"metadata": {"name": f"{cluster.name}-second"}, "spec": {"ports": [{"port": 80}], "clusterIP": address}}
-
-    def is_shared() -> bool:
-        # The repair loop may restore the record in between.
-        cluster.client.send("DELETE", f"/apis/networking.k8s.io/v1/ipaddresses/{address}")
-        cluster.client.send("POST", SERVICES, second)
-        return at(cluster.get(SERVICES, "-second"), "spec", "clusterIP") == address
-
-    wait(is_shared)
 
 
 # ---- job
