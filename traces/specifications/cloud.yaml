@@ -25,9 +25,8 @@ guards:
     file: *log
     changes: [{line: 13, replace: {10.244.1.0: 10.244.7.0}}]
 unseen:
-  - names: [request_balancer, create_balancer, lose_request, "delete_balancer.*", remove_finalizer.balancer_is_deleted,
-            register.instance_exists]
-    because: No log of Kubernetes shows the calls to the cloud, or its state.
+  - names: [create_balancer, lose_request, "delete_balancer.*", remove_finalizer.balancer_is_deleted, register.instance_exists]
+    because: No log of Kubernetes shows when the cloud applies a call, or its state.
   - names: [stop, start.no_late_request, remove_finalizer.leads, assign_range.leads]
     because: No log shows when a controller stops. The specification election has its Lease.
   - names: [observe_deletion, write_range.requested, delete_node.uid_precondition]

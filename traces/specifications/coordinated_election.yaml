@@ -21,7 +21,7 @@ guards:
     changes: [{line: 4, replace: {4aa1ece6: 5bb2fdf7}, end: true}]
   renew_unanswered.is_holder: *usurped
 unseen:
-  - names: [time_passes, stop, acknowledge, read, time_out, miss_ping, renew.runs, renew.not_expired, release.work_has_stopped]
+  - names: [time_passes, stop, time_out, miss_ping, renew.runs, renew.not_expired, release.work_has_stopped]
     because: No log shows what a candidate does between its requests, or for how long the API server waits for it.
   - names: [renew.no_preferred_holder]
     because: A renewal in spite of it is one whose response was lost, as far as a log shows.

@@ -48,7 +48,7 @@ guards:
       - {line: 12, drop: true}
       - {lines: [13, 19], where: {objectRef.name: a}, unset: [responseObject.spec.nodeName]}
 unseen:
-  - names: [restart, reboot, observe.exists, "run.*"]
+  - names: [restart, observe.exists, "run.*"]
     because: No log shows what a kubelet remembers, or a container that runs without its pod.
   - names: [remove_unbound.not_bound]
     because: To remove a bound pod at once is a forced deletion, which a hypothesis excludes.

@@ -35,7 +35,7 @@ guards:
     changes:
       - {line: 11, unset: [args.resp.TTL], end: true}
 unseen:
-  - names: [demote, "become_leader.*", "promote.*", "*.is_leader", "*.is_primary", "*.no_newer_leader", "*.leadership_is_ensured",
+  - names: ["become_leader.*", "promote.*", "*.is_leader", "*.is_primary", "*.no_newer_leader", "*.leadership_is_ensured",
       ensure_leadership.quorum_confirms, revoke_expired.proposed_in_own_term]
     because: Any member forwards a request, and no response says which leader has served it. One is taken to lead throughout.
   - names: [forget, "apply_grant.*", "apply_revoke.*", "*.applied_grants", "*.applied_revocations"]
@@ -48,5 +48,5 @@ unseen:
     because: A clock may be as slow as it likes, so no real time shows that a lease has expired by it.
   - names: [ask.new_request, ensure_leadership.asked, ensure_leadership.once]
     because: A keepalive is recorded as one request with one response.
-  - names: [take_lock, stop_work]
-    because: No request says that its key is a lock, or when its client works.
+  - names: [stop_work]
+    because: No request says when its client works.

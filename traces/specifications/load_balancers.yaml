@@ -14,7 +14,7 @@ guards:
       - {line: 13, unset: [responseObject.metadata.deletionTimestamp, responseObject.metadata.deletionGracePeriodSeconds]}
       - {line: 14, drop: true}
 unseen:
-  - names: [update_backends, fail, start_ensure.cached_nodes, complete_ensure.is_awaited, delete_balancer.worker_is_free]
-    because: No log of Kubernetes shows the calls to the cloud, or the backends of a load balancer.
+  - names: [start_ensure.cached_nodes, complete_ensure.is_awaited, delete_balancer.worker_is_free]
+    because: No log of Kubernetes shows which nodes a call to the cloud names, or when the cloud applies it.
   - names: [observe_nodes, restart, observe_service.has_event]
     because: They change only the queues and the caches of the controller.

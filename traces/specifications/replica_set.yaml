@@ -16,7 +16,7 @@ guards:
       - {where: {responseObject.kind: ReplicaSet}, set: {requestObject.spec.replicas: 3, responseObject.spec.replicas: 3}}
       - {line: 33, replace: {"13:09.": "13:19."}}  # no write is in flight at the end
 unseen:
-  - names: [done, enqueue, expire, reject, reject_deletion, "observe*", "*.queued", delete_surplus.sees_pod]
+  - names: [done, enqueue, expire, "observe*", "*.queued", delete_surplus.sees_pod]
     because: No log shows the cache, the queue or the expectations of a controller.
   - names: [start, stop, create.leads]
     because: A write does not say since when its sender has led. It is explained as that of a leader which has just started.
