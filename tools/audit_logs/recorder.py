@@ -6,6 +6,7 @@ import gzip
 import json
 import re
 import time
+from base64 import b64encode
 from pathlib import Path
 from typing import BinaryIO
 
@@ -27,6 +28,8 @@ REST_S = 2.5
 REST_MAX_S = 30
 NAMESPACE_DELAY_S = 6
 """The namespace controller begins five seconds after a deletion."""
+SIGNED_TOKEN = re.compile(rb"ZXlK[A-Za-z0-9+/=]{100,}")
+"""A JSON Web Token in base64."""
 
 
 class Recorder:
@@ -60,7 +63,7 @@ class Recorder:
             if isinstance(step, Request) or step.rests:
                 lines += self._wait_for_rest(scenario)
         lines += self._wait_for_rest(scenario)
-        path.write_bytes(gzip.compress(b"".join(lines), mtime=0))
+        path.write_bytes(gzip.compress(conceal_tokens(b"".join(lines)), mtime=0))
         print(f"recorded  {path.name}: {len(lines)} events of Kubernetes {self._cluster.version}", flush=True)
         self._clear(namespace, scenario)
 
@@ -106,6 +109,13 @@ class Recorder:
         self._wait_for_rest(scenario)
         self._cluster.remove_machines()
         self._wait_for_rest(scenario)
+
+
+def conceal_tokens(log: bytes) -> bytes:
+    """Replace the signed tokens in Secrets, so that no credential ships. Equal ones stay equal."""
+    for number, token in enumerate(dict.fromkeys(SIGNED_TOKEN.findall(log)), 1):
+        log = log.replace(token, b64encode(f"token-{number}".encode()))
+    return log
 
 
 def _fill_in(request: Request, namespace: PlanNamespace) -> Request:
