@@ -126,7 +126,7 @@ def _reconcile(
         value = yield from _update(value, migrate(value))
     if item.resource == PERSISTENT_VOLUMES:
         if recycling is Recycling.RUNNING:
-            return (yield from _continue_recycling(value, (yield from finish_recycling(value)), period))
+            return (yield from _await_recycler(bugs, view, value, period))
         return (yield from _sync_volume(bugs, view, value, period))
     if COMPLETED in _annotations(value):
         yield from _sync_bound(view, value)
@@ -319,12 +319,21 @@ def _recycle(view: View, volume: Object, period: float) -> Step:
     return (yield from _continue_recycling(latest, (yield from start_recycling(view, latest)), period))
 
 
+def _await_recycler(bugs: Bugs, view: View, volume: Object, period: float) -> Step:
+    """Leave a volume alone that a user has freed meanwhile. The release then writes an outdated version, which is rejected."""
+    recycling = yield from finish_recycling(volume)
+    if (volume["spec"].get("claimRef") or {}).get("uid") and volume["status"].get("phase") in ("Released", "Failed"):
+        return (yield from _continue_recycling(volume, recycling, period))
+    following = yield from _sync_volume(bugs, view, volume, period)
+    return Next(recycling, POLL_S) if recycling is Recycling.RUNNING else following
+
+
 def _continue_recycling(volume: Object, recycling: Recycling, period: float) -> Step:
     if recycling is Recycling.RUNNING:
         return Next(recycling, POLL_S)
     if recycling is Recycling.FAILED:
         yield from _set_volume_phase(volume, "Failed")
-    elif recycling is Recycling.SUCCEEDED and volume["spec"].get("claimRef"):
+    elif recycling is Recycling.SUCCEEDED:
         yield from _unbind(volume)
     return Next(None, period)
 

@@ -126,3 +126,19 @@ def test_a_recycled_volume_is_offered_again_only_after_its_pod_has_emptied_it(en
     cluster.pass_time(1)
     assert cluster.get(f"{VOLUMES}/disk")["status"]["phase"] == phase
     assert ("persistent-volume-binder", "DELETE", f"{PODS}/recycler-for-disk") in cluster.writes
+
+
+@pytest.mark.parametrize("ending", ["Succeeded", "Failed"])
+def test_a_volume_that_is_bound_anew_during_its_recycling_stays_bound(ending: str) -> None:
+    merging = {"Content-Type": "application/merge-patch+json"}
+    cluster = world(disk={"persistentVolumeReclaimPolicy": "Recycle"})
+    assert claim(cluster) == "disk"
+    cluster.do("DELETE", f"{CLAIMS}/c")
+    cluster.pass_time(30)
+    cluster.do("PATCH", f"{VOLUMES}/disk", {"spec": {"claimRef": None}}, **merging)
+    cluster.pass_time(1)
+    assert claim(cluster, "next") == "disk"
+    before = len(cluster.writes)
+    cluster.do("PATCH", f"{PODS}/recycler-for-disk/status", {"status": {"phase": ending}}, **merging)
+    cluster.pass_time(1)
+    assert cluster.writes[before:] == [("persistent-volume-binder", "DELETE", f"{PODS}/recycler-for-disk")]
