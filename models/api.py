@@ -57,8 +57,8 @@ api = Specification(
     ),
     release=Release(
         "Kubernetes",
-        unmet=(
-            "The store never loses a write here. A restore of etcd from a backup does, and can use resource versions again.",
+        caveats=(
+            "A restore of etcd from a backup breaks `durable_log`: it loses writes, and can use resource versions again.",
             "`removal_hits_what_was_read` excludes removals that another write overtakes, and the release has these. "
             "A deletion can then ignore a new finalizer, and a patch that removes the last finalizer can remove "
             "the next object of that name.",

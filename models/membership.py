@@ -32,7 +32,21 @@ from collections.abc import Mapping
 from typing import Any
 
 from kubeproof.models.hypotheses import DURABLE_LOG
-from kubeproof.models.logic import Action, Element, Formula, Real, Release, Specification, View, exists, forall, iff, ite, number
+from kubeproof.models.logic import (
+    Action,
+    Element,
+    Formula,
+    Hypothesis,
+    Real,
+    Release,
+    Specification,
+    View,
+    exists,
+    forall,
+    iff,
+    ite,
+    number,
+)
 from kubeproof.models.logic.specification import Script
 
 
@@ -72,6 +86,8 @@ class Version(Element, ordered=True):
     """A number of changes."""
 
 
+ORDERED_CHANGES = Hypothesis("ordered_changes", "no member applies a change of members after a snapshot that covers it")
+
 membership = Specification(
     "membership",
     "Raft stays safe during membership changes, made one at a time, which take effect at each member when it applies them.",
@@ -83,18 +99,18 @@ membership = Specification(
     ),
     release=Release(
         "etcd-io/raft",
-        unmet=(
+        caveats=(
             (
-                "A vote request waits until the member's state is stored. With `AsyncStorageWrites`, v3.7.0 does not wait, "
-                "and a leader can lack a committed entry."
+                "`AsyncStorageWrites`, which is off by default, breaks `durable_log`: v3.7.0 then sends a vote request before it"
+                " stores its state, and a leader can lack a committed entry."
             ),
             (
-                "A member applies changes in the order of its log. In v3.7.0 an application can apply an older change over "
-                "the configuration of a newer snapshot."
+                "v3.7.0 leaves `ordered_changes` to the application, which has to skip the entries that a snapshot covers. "
+                "Otherwise a member can panic, or get wrong voters."
             ),
         ),
     ),
-    hypotheses=(DURABLE_LOG,),
+    hypotheses=(DURABLE_LOG, ORDERED_CHANGES),
 )
 
 # ---- rigid symbols

@@ -69,6 +69,16 @@ SIMPLE_TRANSACTIONS = Hypothesis(
     "a transaction changes each key at most once, and has the same result when it is replayed, like Kubernetes' own",
     provable=True,
 )
+# The API server sends only simple transactions. Other clients need not, so what etcd promises them needs the next two.
+ONE_CHANGE = Hypothesis("one_change_per_key", "etcd rejects each transaction that changes a key twice", unmet=True)
+SAME_RESULTS = Hypothesis(
+    "same_results",
+    "a transaction that reads a compacted revision has the same result at each member, and when it is replayed",
+    unmet=True,
+)
+DELETIONS_KEPT = Hypothesis(
+    "deletions_kept", "a compaction keeps a deletion at its own revision, as it does since the fix of etcd#18089", unmet=True
+)
 
 mvcc = Specification(
     "mvcc",
@@ -89,6 +99,7 @@ mvcc = Specification(
                 "All members apply a transaction with the same result. In 3.4 to 3.6 they can diverge if it reads a compacted"
                 " revision (etcd#18667)."
             ),
+            "A compaction keeps a deletion at its own revision. Releases without the fix of etcd#18089 remove it.",
         ),
     ),
     hypotheses=(DURABLE_LOG, SIMPLE_TRANSACTIONS),
@@ -537,7 +548,7 @@ def one_is_kept(k: Key, p: Revision, q: Revision) -> Formula:
     return (keep(k, p) & keep(k, q)) >> (p == q)
 
 
-@mvcc.invariant(source="etcd#18089, etcd#19179")
+@mvcc.invariant(source="etcd#18089, etcd#19179", assumes=(ONE_CHANGE, DELETIONS_KEPT))
 def compaction_keeps_watch_history(r: Revision, k: Key) -> Formula:
     """All changes at the compact revision and later have their records, deletions too."""
     applied = (changed(r, k) & (compact_revision() <= r) & (r <= applied_revision())) >> record(r, k)
@@ -553,27 +564,27 @@ def revisions_are_total(r: Revision) -> Formula:
     return ((revision_0 < r) & (r <= last_revision())) >> exists(Key, lambda k: changed(r, k))
 
 
-@mvcc.step(source=GUARANTEES)
+@mvcc.step(source=GUARANTEES, assumes=(SAME_RESULTS,))
 def revisions_go_on(r: Revision, after: After) -> Formula:
     """The last revision never decreases, and no revision is skipped."""
     last = last_revision()
     return (last <= after(last)) & (((last < r) & (last < after(last))) >> (after(last) <= r))
 
 
-@mvcc.step(source=GUARANTEES)
+@mvcc.step(source=GUARANTEES, assumes=(SAME_RESULTS,))
 def committed_changes_stay(r: Revision, k: Key, after: After) -> Formula:
     """The changes of a revision are final once its transaction has finished, and none is added."""
     ended = r <= last_revision()
     return ended >> (iff(after(changed(r, k)), changed(r, k)) & (changed(r, k) >> same_contents(r, k, after)))
 
 
-@mvcc.step(source=DATA_MODEL)
+@mvcc.step(source=DATA_MODEL, assumes=(ONE_CHANGE,))
 def append_only(r: Revision, k: Key, after: After) -> Formula:
     """A record is never replaced: a revision changes a key at most once."""
     return (record(r, k) & after(record(r, k))) >> same_contents(r, k, after)
 
 
-@mvcc.invariant(source="etcd#17780")
+@mvcc.invariant(source="etcd#17780", assumes=(SAME_RESULTS,))
 def told_revision_never_falls(r: Revision) -> Formula:
     """After the log is replayed, the current revision is not below any that a response has carried."""
     known = told_revision(r) >> (r <= last_revision())
@@ -585,7 +596,7 @@ def last_told_is_past() -> Formula:
     return last_told() <= last_revision()
 
 
-@mvcc.step(source=GUARANTEES)
+@mvcc.step(source=GUARANTEES, assumes=(SAME_RESULTS,))
 def told_revisions_go_on(after: After) -> Formula:
     """A linearizable response carries no lower revision than an earlier one."""
     return last_told() <= after(last_told())
@@ -669,7 +680,7 @@ def read_sees_what_was_committed(r: Revision, k: Key, p: Revision, s: Revision) 
     return read_found(r, k, p) >> (past & (((p < s) & (s <= r)) >> ~changed(s, k)))
 
 
-@mvcc.invariant(source=GUARANTEES)
+@mvcc.invariant(source=GUARANTEES, assumes=(ONE_CHANGE,))
 def read_misses_nothing(r: Revision, k: Key, p: Revision, s: Revision) -> Formula:
     """If a read at a revision does not find a key, its latest change up to that revision is a deletion, or there is none."""
     deleted = changed(p, k) & tombstone(p, k) & (p <= r)
@@ -678,7 +689,11 @@ def read_misses_nothing(r: Revision, k: Key, p: Revision, s: Revision) -> Formul
     )
 
 
-@mvcc.corollary(using=("read_sees_what_was_committed", "read_misses_nothing", "changes_are_past"), source=GUARANTEES)
+@mvcc.corollary(
+    using=("read_sees_what_was_committed", "read_misses_nothing", "changes_are_past"),
+    source=GUARANTEES,
+    assumes=(ONE_CHANGE, SAME_RESULTS),
+)
 def read_at_revision_is_stable(r: Revision, k: Key, p: Revision, q: Revision) -> Formula:
     """Reads of a key at the same revision have the same result at any time, even if compacted in the meantime."""
     return read_found(r, k, p) >> ((read_found(r, k, q) >> (p == q)) & ~read_absent(r, k, q))

@@ -17,6 +17,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
+from kubeproof.models.api import NO_UNSAFE_DELETION
 from kubeproof.models.hypotheses import CURRENT_CACHES
 from kubeproof.models.logic import (
     ANY,
@@ -104,7 +105,6 @@ FIRST_TRY = Hypothesis(
 NO_LATE_OWNER = Hypothesis(
     "no_owner_after_deletion", "an object gets no new owner while a finalizer or a grace period delays its removal"
 )
-READABLE = Hypothesis("no_unsafe_deletions", "no owner is deleted as unreadable, which ignores its finalizers")
 COLLECTABLE = Hypothesis(
     "collectable_objects",
     "the garbage collector watches the kinds of all objects and owners, which excludes Events and kinds that are no longer"
@@ -363,7 +363,7 @@ def only_owned_are_collected(o: Object, after: After) -> Formula:
     return (~collected(o) & after(collected(o))) >> exists(Object, lambda w: owner(o, w))
 
 
-@ownership.invariant(source="Kubernetes, cascading deletion", assumes=(CHECK, GRAPH, READABLE))
+@ownership.invariant(source="Kubernetes, cascading deletion", assumes=(CHECK, GRAPH, NO_UNSAFE_DELETION))
 def orphans_survive(o: Object, w: Object) -> Formula:
     """No object lists an owner that was removed with Orphan as its last policy, so none is collected on its account."""
     return (owner(o, w) & orphaning(w)) >> ~removed(w)

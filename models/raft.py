@@ -92,10 +92,10 @@ raft = Specification(
     ),
     release=Release(
         "etcd-io/raft",
-        unmet=(
+        caveats=(
             (
-                "A member's state is stored before it sends a message. With `AsyncStorageWrites`, v3.7.0 sends a vote request"
-                " first, and two entries can be committed at one index."
+                "`AsyncStorageWrites`, which is off by default, breaks `durable_log`: v3.7.0 then sends a vote request before it"
+                " stores its state, and two entries can be committed at one index."
             ),
         ),
     ),

@@ -42,7 +42,7 @@ from kubeproof.models.logic import (
     those,
 )
 from kubeproof.models.logic.specification import Script
-from kubeproof.models.mvcc import GUARANTEES, Key, Revision, next_to
+from kubeproof.models.mvcc import DELETIONS_KEPT, GUARANTEES, ONE_CHANGE, Key, Revision, next_to
 
 
 class Member(Element):
@@ -86,6 +86,9 @@ watch = Specification(
 
 HISTORY = Hypothesis("final_revisions", "what a revision has changed never changes", like=("mvcc.committed_changes_stay",))
 FIFO = Hypothesis("ordered_streams", "a stream delivers what was sent in that order, up to its end")
+PROGRESS = Hypothesis(
+    "ordered_progress", "a progress notification keeps its place among the events, as since the fix of etcd#15220", unmet=True
+)
 KEPT = "compaction removes only what is older than the compact revision"
 """Users' specifications may import this for `assumes`."""
 After = Callable[[Any], Any]
@@ -522,31 +525,31 @@ def ordered(w: Watcher, i: Place, r: Revision, k: Key, s: Revision, x: Key, afte
     return (got(w, r, k) & arrives) >> (r < s)
 
 
-@watch.invariant(source=GUARANTEES, assumes=(HISTORY, FIFO))
+@watch.invariant(source=GUARANTEES, assumes=(HISTORY, FIFO, ONE_CHANGE))
 def unique(w: Watcher, i: Place, j: Place, r: Revision, k: Key) -> Formula:
     """No event arrives twice."""
     return (received(w, i) & carries(w, i, r, k) & received(w, j) & carries(w, j, r, k)) >> (i == j)
 
 
-@watch.invariant(source=GUARANTEES, assumes=(HISTORY, FIFO))
+@watch.invariant(source=GUARANTEES, assumes=(HISTORY, FIFO, DELETIONS_KEPT, PROGRESS))
 def resumable(w: Watcher, r: Revision, k: Key) -> Formula:
     """A client has received every event that it wants before the revision from which it resumes."""
     return (wanted(w, r, k) & (start_revision(w) <= r) & (r < next_revision(w))) >> got(w, r, k)
 
 
-@watch.invariant(source=GUARANTEES, assumes=(HISTORY, FIFO))
+@watch.invariant(source=GUARANTEES, assumes=(HISTORY, FIFO, DELETIONS_KEPT))
 def reliable(w: Watcher, r: Revision, k: Key, s: Revision, x: Key) -> Formula:
     """A client that receives an event has received all earlier ones, back to the start of the watch."""
     return (got(w, s, x) & wanted(w, r, k) & (start_revision(w) <= r) & (r <= s)) >> got(w, r, k)
 
 
-@watch.invariant(source=GUARANTEES, assumes=(HISTORY,))
+@watch.invariant(source=GUARANTEES, assumes=(HISTORY, DELETIONS_KEPT))
 def atomic(w: Watcher, i: Place, r: Revision, k: Key, x: Key) -> Formula:
     """All events of a revision are in one response."""
     return (carries(w, i, r, k) & wanted(w, r, x)) >> carries(w, i, r, x)
 
 
-@watch.invariant(source=GUARANTEES, assumes=(HISTORY, FIFO))
+@watch.invariant(source=GUARANTEES, assumes=(HISTORY, FIFO, DELETIONS_KEPT, PROGRESS))
 def bookmarkable(w: Watcher, p: Revision, r: Revision, k: Key) -> Formula:
     """When a client gets a progress notification, it has received all events up to its revision."""
     delivered = (wanted(w, r, k) & (start_revision(w) <= r) & (r <= p)) >> got(w, r, k)
@@ -658,7 +661,7 @@ live.leads_to(
         "receive_progress": lambda w, i: (w == it) & first_on_stream(w, i) & is_progress(i),
     },
     source=GUARANTEES,
-    assumes=(HISTORY, FIFO),
+    assumes=(HISTORY, FIFO, DELETIONS_KEPT),
     using=[
         *("removed_is_compacted", "one_group", "only_open_streams", "places_are_used_once", "progress_carries_nothing"),
         *("synced_misses_nothing", "sent_is_between", "nothing_is_lost_under_way"),

@@ -246,8 +246,10 @@ def compare_with_release(release: Release) -> Iterator[tuple[str, tuple[str, ...
         yield f"This specification describes {release.product} as released.", ()
     if release.unmet:
         yield "A release does not meet these assumptions:", release.unmet
-    elif not release.differs:
+    elif not (release.differs or release.caveats):
         yield "No assumption is known that a release does not meet.", ()
+    if release.caveats:
+        yield "Its properties have these limits:", release.caveats
 
 
 def describe_sort(sort: Sort) -> str:

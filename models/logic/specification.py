@@ -215,6 +215,8 @@ class Release:
     """What the specification does and the release does not. If there is nothing, it describes the product as released."""
     unmet: tuple[str, ...] = ()
     """The assumptions that the release does not meet, each with its consequence."""
+    caveats: tuple[str, ...] = ()
+    """Limits that make no hypothesis unmet: an option that is off by default, a user's mistake, or a stated exception."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -1,6 +1,7 @@
 """The fields for the specifications of owners, endpoints and service accounts (rows.py)."""
 
 from kubeproof.models import accounts, endpoints, ownership
+from kubeproof.models.api import NO_UNSAFE_DELETION
 from kubeproof.models.hypotheses import FINAL_PHASES
 from kubeproof.models.scope.defaults import TRAFFIC
 from kubeproof.models.scope.rows import DELAYS_REMOVAL, MODELLED, OTHERS_DELETE, POD, SERVICE, UNREAD, Irrelevant, Table
@@ -24,7 +25,7 @@ TABLES: dict[str, Table] = {
             ownership.VERSION: "preconditions",
             ownership.FIRST_TRY: "preconditions",
             ownership.NO_LATE_OWNER: "gracePeriodSeconds",
-            ownership.READABLE: "ignoreStoreReadErrorWithClusterBreakingPotential",
+            NO_UNSAFE_DELETION: "ignoreStoreReadErrorWithClusterBreakingPotential",
             Irrelevant("With it, nothing is deleted."): "dryRun",
             UNREAD: "kind apiVersion",
         },

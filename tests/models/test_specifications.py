@@ -139,7 +139,8 @@ def test_every_sentence_has_a_run_that_must_be_impossible(spec: Specification) -
 @every
 def test_says_whether_it_describes_a_release(spec: Specification) -> None:
     assert spec.release is not None
-    assert [each for each in (*spec.release.differs, *spec.release.unmet) if not each.endswith(".")] == []
+    sentences = (*spec.release.differs, *spec.release.unmet, *spec.release.caveats)
+    assert [each for each in sentences if not each.endswith(".")] == []
 
 
 @every

@@ -74,6 +74,7 @@ def index(specs: list[Specification]) -> Iterator[str]:
     yield (
         "The last two columns count what [real traces](../../traces/specifications/README.md) cover."
         " An action is covered if it occurs in the run that explains a recording of the real components."
+        " The kubelets and the cloud in these recordings are those of the reference."
         " A guard is covered if it alone rejects an edit of one. `kubeproof verify --shipped` checks both."
         " Of the others, [no trace can show](#what-real-traces-do-not-cover) those that are not *open*."
     )
@@ -159,7 +160,9 @@ def page(spec: Specification) -> Iterator[str]:
 def _as_released(spec: Specification) -> str:
     if spec.release is None or spec.release.differs:
         return "no"
-    return "yes, with unmet assumptions" if spec.release.unmet else "yes"
+    if spec.release.unmet:
+        return "yes, with unmet assumptions"
+    return "yes, with limits" if spec.release.caveats else "yes"
 
 
 def _promised(spec: Specification) -> list[Property]:

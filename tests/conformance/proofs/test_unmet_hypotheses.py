@@ -11,14 +11,13 @@ from kubeproof.conformance.cli.manual import read_page
 from kubeproof.conformance.proofs.chain import list_hypotheses, list_unmet
 from kubeproof.conformance.proofs.prove import select_targets
 from kubeproof.models import catalogue
-from kubeproof.models.scope.reads import READS
 from tests.commands import run
 
 WARNING = "no guarantee as released"
 PROPOSAL = f"{WARNING}: only with versioned_bindings, which a release can break by default"
 
 
-@pytest.mark.parametrize("name", READS)
+@pytest.mark.parametrize("name", catalogue.NAMES)
 def test_what_a_release_lacks_has_an_unmet_hypothesis(name: str) -> None:
     spec = catalogue.load(name)
     unmet = [
@@ -70,6 +69,8 @@ def test_verify_warns(tmp_path, monkeypatch: pytest.MonkeyPatch) -> None:
         ("help conditional_binding", True),
         ("help orphans_survive", True),
         ("help garbage_is_collected", True),
+        ("help bookmarkable", True),
+        ("help append_only", True),
         ("help pod_is_bound_at_most_once", False),
         ("spec end_to_end", False),
     ],
