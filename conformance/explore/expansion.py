@@ -12,6 +12,10 @@ from functools import partial
 from operator import ge
 from typing import Any, Protocol, runtime_checkable
 
+import numpy as np
+from numpy.typing import NDArray
+
+from kubeproof.conformance.explore.predicates import evaluate_predicate
 from kubeproof.conformance.explore.system import Costs, Local
 
 SOURCE_SHIFT = 32
@@ -92,7 +96,7 @@ class Expansion:
 
     def __init__(self, first: int = 0, covers: Covers | None = None) -> None:
         self._first = first
-        self._covers = covers
+        self.covers = covers
         self.states: list[Local] = []
         self.parents = array("i")
         self.edges = defaultdict[tuple[str, Costs], "array[int]"](partial(array, "q"))
@@ -102,11 +106,15 @@ class Expansion:
     def add(self, state: Local, parent: int) -> int:
         """Add a new state, and return its number, or that of a state which covers it."""
         number = self._first + len(self.states)
-        if self._covers is not None and (cover := self._covers.find_or_add(state, number)) != number:
+        if self.covers is not None and (cover := self.covers.find_or_add(state, number)) != number:
             return cover
         self.states.append(state)
         self.parents.append(parent)
         return number
+
+    def evaluate(self, id_: str, function: Callable[..., bool], start: int = 0) -> NDArray[np.bool_]:
+        """Return the result of a property's function for each state from this position on."""
+        return np.array(evaluate_predicate(id_, function, zip(self.states[start:])), np.bool_)
 
     def expand(self, list_moves: ListMoves, numbers: dict[Local, int], sources: Iterable[tuple[int, Local]]) -> None:
         """Take all moves of these numbered states. `numbers` has all known states, and gets the new ones."""

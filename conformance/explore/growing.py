@@ -6,6 +6,7 @@ calls as more local states and steps become known. The operations of the hash ta
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from typing import Any
 
 import numpy as np
@@ -70,6 +71,10 @@ class GrowingArray:
     def append(self, value: Any) -> None:
         """Add a number or a row at the end."""
         self._waiting.append(value)
+
+    def extend(self, values: Iterable[Any]) -> None:
+        """Add numbers or rows at the end."""
+        self._waiting += values
 
 
 class HashTable:

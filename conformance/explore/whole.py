@@ -4,23 +4,27 @@
 The compiled search (explorer.py) gains its speed by caching the steps of each component and combining them. With one component
 there is nothing to combine, so this search is faster, and it does not wait for the compiler. It visits the same states in the
 same levels, and compares whole states instead of hashes. It checks invariants, witnesses and `recoverable` properties.
+
+Once its levels are large, the search of a system that is `Columnar` continues on integers (column_expansion.py).
 """
 
 from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Iterator
+from itertools import islice
 from typing import Any, cast
 
 import numpy as np
 
+from kubeproof.conformance.explore.column_expansion import Columnar, ColumnExpansion
+from kubeproof.conformance.explore.columns import Columns
 from kubeproof.conformance.explore.expansion import SOURCE_SHIFT, Covers, Expansion, Reducible, Whole
 from kubeproof.conformance.explore.explorer import Statistics
 from kubeproof.conformance.explore.graph import Way, replay_states
 from kubeproof.conformance.explore.judge import Broken
 from kubeproof.conformance.explore.liveness import Lasso, NotReached
 from kubeproof.conformance.explore.plain import GlobalState, make_initial_state
-from kubeproof.conformance.explore.predicates import evaluate_predicate
 from kubeproof.conformance.explore.system import Local, Model, Property, Recoverable, Transition, list_budget_names
 from kubeproof.conformance.explore.whole_workers import Divisible, Workers
 from kubeproof.conformance.run.collector import pause_collector
@@ -28,8 +32,11 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.workers.processes import Processes, make_local_executor
 
 CHECK_EVERY = 256
+EDGES_AT_ONCE = 1 << 16
 PARALLEL_FROM = 10_000
 """The number of states from which workers are worth their start."""
+COLUMNS_FROM = 1000
+"""The size of a level from which the rest of a search repays loading numba, which takes as long as some thousand states."""
 
 
 class WholeExploration:
@@ -61,6 +68,7 @@ class WholeExploration:
         self._progress = progress
         self._processes = processes
         self._workers: Workers | None = None
+        self._found: Expansion | ColumnExpansion
         if skips_covered and isinstance(model.system, Reducible):
             self._list_moves = model.system.list_needed_moves
             self._found = Expansion(covers=Covers(model.system))
@@ -74,6 +82,7 @@ class WholeExploration:
     def run(self) -> None:
         """Explore all states and check all properties. Raises Broken for the first that does not hold, or LimitReached."""
         (first,) = self.model.system.initial()
+        assert isinstance(self._found, Expansion), "a search runs once"
         self._numbers[first] = self._found.add(first, 0)
         with pause_collector():
             try:
@@ -109,7 +118,7 @@ class WholeExploration:
     def taken_steps(self) -> Iterator[Transition]:
         """Yield each step that was taken. They are not kept, so the system computes them again."""
         system = self.model.system
-        for state in self._found.states[: self._expanded]:
+        for state in islice(self._found.states, self._expanded):
             for event in system.events(0, state):
                 if (step := system.step(0, state, event)) is not None and step.beyond is None:
                     yield 0, state, event, step
@@ -122,14 +131,13 @@ class WholeExploration:
         """Count the states that the last level has found, and check them."""
         statistics = self.statistics
         model = self.model
-        level = [(state,) for state in self._found.states[self._expanded :]]
-        statistics.levels.append(len(level))
+        statistics.levels.append(len(self._found.states) - self._expanded)
         statistics.distinct = len(self._found.states)
         statistics.depth = len(statistics.levels) - 1
 
         def find_first_state(wanted: Property, result: bool) -> int | None:
-            values = evaluate_predicate(wanted.id, wanted.holds, level)
-            return self._expanded + values.index(result) if result in values else None
+            matches = self._found.evaluate(wanted.id, wanted.holds, self._expanded) == result
+            return self._expanded + int(matches.argmax()) if matches.any() else None
 
         for situation in (*model.sometimes, *model.observable):
             if situation.id in self.witnessed:
@@ -152,25 +160,46 @@ class WholeExploration:
     def _expand_level(self) -> None:
         """Expand the states that the last level has found."""
         sources = range(self._expanded, len(self._found.states))
-        if self._workers is None and len(self._found.states) >= PARALLEL_FROM:
-            self._start_workers()
         self._limits.check()
-        for expanded in self._workers.expand(sources) if self._workers else self._expand_here(sources):
+        for expanded in self._expand(sources):
             self._expanded = expanded
             self._update_statistics()
             if expanded < sources.stop:
                 self._limits.check()
 
-    def _start_workers(self) -> None:
+    def _expand(self, sources: range) -> Iterator[int]:
+        """Expand the states with these numbers. After each batch, yield the number of the first state that is left."""
+        if isinstance(self._found, Expansion) and len(sources) >= COLUMNS_FROM:
+            self._switch_to_columns(self._found)
+        found = self._found
+        if isinstance(found, ColumnExpansion):
+            return found.expand(sources)
+        if self._workers is None and len(found.states) >= PARALLEL_FROM:
+            self._start_workers(found)
+        return self._workers.expand(sources) if self._workers else self._expand_here(found, sources)
+
+    def _switch_to_columns(self, found: Expansion) -> None:
+        if not isinstance(self.model.system, Columnar):
+            return
+        columns = Columns(self._limits)
+        take_moves = self.model.system.make_column_steps(columns, is_reduced=found.covers is not None)
+        if take_moves is None:
+            return
+        if self._workers is not None:
+            self._workers.stop()
+            self._workers = None
+        self._found = ColumnExpansion(columns, take_moves, found, self._numbers)
+        self._numbers = {}
+
+    def _start_workers(self, found: Expansion) -> None:
         pool = make_local_executor(self._processes)
         if isinstance(pool, Processes) and isinstance(self.model.system, Divisible):
-            self._workers = Workers(pool, self.model.system, self._list_moves, self._found, self._numbers, self._limits)
+            self._workers = Workers(pool, self.model.system, self._list_moves, found, self._numbers, self._limits)
 
-    def _expand_here(self, sources: range) -> Iterator[int]:
-        """Expand the states with these numbers. After each batch, yield the number of the first state that is left."""
+    def _expand_here(self, found: Expansion, sources: range) -> Iterator[int]:
         for start in sources[::CHECK_EVERY]:
             stop = min(start + CHECK_EVERY, sources.stop)
-            self._found.expand(self._list_moves, self._numbers, enumerate(self._found.states[start:stop], start))
+            found.expand(self._list_moves, self._numbers, enumerate(found.states[start:stop], start))
             yield stop
 
     def _update_statistics(self) -> None:
@@ -184,21 +213,23 @@ class WholeExploration:
 
     def _check_recoverable(self, wanted: Recoverable) -> None:
         """Raise NotReached if there is a state from which the goal is unreachable."""
-        allowed = [
-            edges for (_, costs), edges in self._found.edges.items() if {*wanted.without}.isdisjoint(list_budget_names(costs))
+        reaches = self._found.evaluate(wanted.id, wanted.goal)
+        is_due = self._found.evaluate(wanted.id, wanted.when)
+        # The edges are cut into parts, so that no array of their full length is needed.
+        parts = [
+            np.asarray(edges)[start : start + EDGES_AT_ONCE]
+            for (_, costs), edges in self._found.edges.items()
+            if {*wanted.without}.isdisjoint(list_budget_names(costs))
+            for start in range(0, len(edges), EDGES_AT_ONCE)
         ]
-        pairs = np.concatenate([np.empty(0, np.int64), *map(np.asarray, allowed)])
-        source = (pairs >> SOURCE_SHIFT).astype(np.intc)
-        target = pairs.astype(np.intc)
-        states = [(state,) for state in self._found.states]
-        reaches = np.array(evaluate_predicate(wanted.id, wanted.goal, states))
-        is_due = np.array(evaluate_predicate(wanted.id, wanted.when, states))
         # This is a backward search from the goal. An edge is discarded once its source is known to reach the goal.
-        while (is_next := reaches[target] & ~reaches[source]).any():
-            reaches[source[is_next]] = True
-            is_open = ~reaches[source]
-            source = source[is_open]
-            target = target[is_open]
+        known = 0
+        while (count := int(np.count_nonzero(reaches))) > known:
+            known = count
+            for index in reversed(range(len(parts))):
+                source = parts[index] >> SOURCE_SHIFT
+                reaches[source[reaches[parts[index].astype(np.intc)]]] = True
+                parts[index] = parts[index][~reaches[source]]
         if (stuck := is_due & ~reaches).any():
             raise NotReached(wanted, Lasso(self.find_path_to(int(np.argmax(stuck))), []))
         self.applies[wanted.id] = bool(is_due.any())

@@ -33,7 +33,7 @@ class DelayCarrier:
         self._syncs = syncs
         self._lag = lag
         self._has_scalings = has_scalings
-        self._pruned = cache(self._prune)
+        self._pruned = cache(self.prune)
 
     def carry(
         self, delays: Delays, effect: Effect, outcome: Outcome, kept: Delay | None = None, has_begun: bool = False
@@ -48,13 +48,13 @@ class DelayCarrier:
         automorphism = None
         beyond = None
         if is_touched or kept or has_begun or outcome.removals:
-            items = scopes.select_for_workloads(outcome.items) if _are_caches(delays) else outcome.items
+            items = scopes.select_for_workloads(outcome.items) if are_caches(delays) else outcome.items
             delays, beyond = self._pruned(delays, items)
         if outcome.same and delays:
             delays, automorphism = states.canonicalize_delays(delays, outcome.same)
         return delays, (renaming, automorphism), beyond
 
-    def _prune(self, delays: Delays, items: Items) -> tuple[Delays, str | None]:
+    def prune(self, delays: Delays, items: Items) -> tuple[Delays, str | None]:
         """Return the delays that can still change these objects, and the bound that they exceed, if any."""
         live = []
         beyond = None
@@ -92,6 +92,6 @@ class DelayCarrier:
 
 
 @cache
-def _are_caches(delays: Delays) -> bool:
+def are_caches(delays: Delays) -> bool:
     """Whether all delays are stale caches, which depend only on the objects that concern the workload controllers."""
     return all(delay.collection for delay in delays)

@@ -133,15 +133,16 @@ class Outcomes:
         self.apply = cache(self._apply)
         """Returns the outcome of an effect."""
         self._plain = cache(apply_difference)
-        self._named = cache(self._apply_to_named)
+        self._named = cache(self.apply_to_named)
         self._canonical = cache(self._canonicalize)
 
     def _apply(self, items: Items, effect: Effect) -> Outcome:
-        plain, named = _split_state(items)
+        plain, named = split_state(items)
         found = self._named(named, effect.named)
-        return Outcome(_join(self._plain(plain, effect.plain), found.items), found.renaming, found.same, found.removals)
+        return Outcome(join_state(self._plain(plain, effect.plain), found.items), found.renaming, found.same, found.removals)
 
-    def _apply_to_named(self, named: Items, difference: Difference) -> Outcome:
+    def apply_to_named(self, named: Items, difference: Difference) -> Outcome:
+        """Return the outcome of a change for the objects with tokens."""
         return self._canonical(apply_difference(named, difference))
 
     def _canonicalize(self, items: Items) -> Outcome:
@@ -177,13 +178,15 @@ def _split(items: Iterable[Item]) -> tuple[Items, Items]:
 
 
 @cache
-def _split_state(items: Items) -> tuple[Items, Items]:
+def split_state(items: Items) -> tuple[Items, Items]:
+    """Return the plain and the named objects of a state."""
     plain, named = _split(items)
     return intern_tuple(plain), intern_tuple(named)
 
 
 @cache
-def _join(plain: Items, named: Items) -> Items:
+def join_state(plain: Items, named: Items) -> Items:
+    """Return the objects of a state that has these two parts."""
     return intern_tuple(plain + named)
 
 

@@ -12,15 +12,16 @@ Kinds of fault can be mixed. They share the budget `faults`, so each fault of a 
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-from functools import cache
+from collections.abc import Callable, Iterator
+from functools import cache, partial
 from itertools import permutations
-from typing import Any, cast
+from typing import Any, NamedTuple, cast
 
 from msgspec.structs import replace
 
 from kubeproof.conformance.run.names import require_known
 from kubeproof.conformance.systems.kubernetes.model.failover.effects import NO_EFFECT, Effect, compute_effect
+from kubeproof.conformance.systems.kubernetes.model.failover.items import Items
 from kubeproof.conformance.systems.kubernetes.model.failover.state import (
     BACKUP,
     CURRENT,
@@ -28,6 +29,8 @@ from kubeproof.conformance.systems.kubernetes.model.failover.state import (
     NETWORK,
     REPLICA,
     Delay,
+    Delays,
+    Left,
     State,
     postpone,
     select_stored,
@@ -39,12 +42,13 @@ from kubeproof.conformance.systems.kubernetes.model.failover.steps import (
     NODE_FAULT,
     RESOLVES_TIMEOUTS,
     Move,
+    Plan,
     Steps,
     make_dropped_move,
     spend_budget,
     split_at_writes,
 )
-from kubeproof.conformance.systems.kubernetes.model.failover.syncs import MANAGER, SCHEDULER, Lost, Task
+from kubeproof.conformance.systems.kubernetes.model.failover.syncs import MANAGER, SCHEDULER, Lost, Sync, Task
 from kubeproof.conformance.systems.kubernetes.model.failover.workloads import NAME
 from kubeproof.conformance.systems.kubernetes.model.leadership import Leases, try_acquire
 from kubeproof.impl.client.bugs import Bugs as ClientBugs
@@ -89,6 +93,18 @@ def accepts_stale_list(bugs: ClientBugs, kind: str, masters: int) -> bool:
     return kind in (API_SERVER, MACHINE) and after_a_break(bugs) != NEWEST_STATE
 
 
+class Strike(NamedTuple):
+    """A fault that happens between syncs (`plan`), or within any sync that the delays in `blocking` allow.
+
+    `interrupt` returns what it makes of a sync that was run on some objects. `after` is the provisional next state.
+    """
+
+    plan: Plan
+    after: State
+    blocking: Delays
+    interrupt: Callable[[Items, Sync], list[Plan]]
+
+
 class Faults:
     """Makes the moves of these kinds of fault. Those of the kind NODE are made by `Steps`."""
 
@@ -101,6 +117,7 @@ class Faults:
         self._with_stale_list = {kind for kind in kinds if accepts_stale_list(steps.syncs.client_bugs, kind, masters)}
         self._masters = masters
         self._etcd = etcd
+        self._bind = cache(partial)  # Equal strikes need the same function.
 
     def generate_moves(self, state: State) -> list[Move]:
         """Return the faults that can happen in a state."""
@@ -108,18 +125,49 @@ class Faults:
             return self._over_budget
         return [replace(move, fault=kind) for kind in self._possible for move in self._generate_moves_of_kind(kind, state, after)]
 
+    def list_dropped(self, left: Left) -> list[Move]:
+        """Return the faults that are over these budgets."""
+        return [] if left.faults else self._over_budget
+
+    def list_strikes(self, state: State) -> tuple[Strike, ...] | None:
+        """Return the faults of a state without reading its objects, or None if one of them is more than a strike."""
+        if (after := spend_budget(state, FAULTS)) is None:
+            return ()
+        strikes = list[Strike]()
+        for kind in self._possible:
+            if kind in (API_SERVER, ETCD_LEADER):
+                strikes.append(self._plan_lost_response(kind, kind, after))
+            elif kind in (CRASH, PAUSE, PARTITION) and not self._may_start_stale_scheduler(after):
+                strikes += self._plan_takeovers(kind, state, after)
+            else:
+                return None
+        return tuple(strikes)
+
     def _generate_moves_of_kind(self, kind: str, state: State, after: State) -> Iterator[Move]:
         if kind == MACHINE:
             yield from self._lose_machine(state, after)
         elif kind == RESTORE:
             yield self._restore_backup(after)
         elif kind in (API_SERVER, ETCD_LEADER):
-            yield from self._lose_response(kind, kind, state, after)
+            yield from self._strike(state, self._plan_lost_response(kind, kind, after))
         else:
             yield from self._depose_leader(kind, state, after)
 
+    def _strike(self, state: State, strike: Strike) -> Iterator[Move]:
+        steps = self._steps
+        yield from steps.follow(state, strike.after, strike.plan)
+        for sync in steps.list_enabled_syncs(replace(state, delays=strike.blocking)):
+            for plan in strike.interrupt(state.items, sync):
+                yield from steps.follow(state, strike.after, plan)
+
     def _depose_leader(self, name: str, state: State, after: State) -> Iterator[Move]:
         """Yield the ways in which a leader loses its Lease, also between two of its writes."""
+        for strike in self._plan_takeovers(name, state, after):
+            yield from self._strike(state, strike)
+            if strike.plan.task.process == SCHEDULER and self._may_start_stale_scheduler(after):
+                yield from self._start_stale_scheduler(name, state, strike.after)
+
+    def _plan_takeovers(self, name: str, state: State, after: State) -> Iterator[Strike]:
         if not can_standby_take_over():
             return
         steps = self._steps
@@ -134,22 +182,17 @@ class Faults:
             if name == PAUSE:  # Only a paused leader survives the loss of its Lease.
                 former.add(process)
             deposed = replace(after, delays=delays, past=after.past._replace(former=tuple(sorted(former))))
-            yield steps.complete_move(Move(name, deposed, task, NO_EFFECT, costs=FAULTS))
-            for sync in steps.list_enabled_syncs(state):
-                if sync.task.process != process:
-                    continue
-                for effect, _ in split_at_writes(sync.effect)[1:]:
-                    yield steps.complete_move(Move(name, deposed, sync.task, effect, costs=FAULTS))
-            if process == SCHEDULER and not steps.syncs.release.has(Behaviour.SCHEDULER_STARTS_CONSISTENTLY):
-                yield from self._start_stale_scheduler(name, state, deposed)
+            yield Strike(Plan(name, task, NO_EFFECT, costs=FAULTS), deposed, state.delays, self._bind(_cut_short, name, process))
+
+    def _may_start_stale_scheduler(self, after: State) -> bool:
+        is_consistent = self._steps.syncs.release.has(Behaviour.SCHEDULER_STARTS_CONSISTENTLY)
+        return not is_consistent and self._masters > 1 and after.left.delays > 0
 
     def _start_stale_scheduler(self, name: str, state: State, deposed: State) -> Iterator[Move]:
         """Yield the takeovers in which the new scheduler lists from an API server that lacks the last binding of the old one.
 
         The model has no cache for the scheduler. So its next binding is decided in the state before, and is then in flight.
         """
-        if self._masters == 1 or not deposed.left.delays:
-            return
         bindings = [sync for sync in self._steps.list_enabled_syncs(state) if sync.task.process == SCHEDULER]
         for last, stale in permutations(bindings, 2):
             if last.task.name != stale.task.name:
@@ -157,27 +200,30 @@ class Faults:
                 delay = Delay(CURRENT, stale.task, "", requests)
                 yield self._steps.complete_move(Move(name, deposed, last.task, last.effect, begun=delay, costs=FAULTS))
 
-    def _lose_response(self, name: str, kind: str, state: State, after: State) -> Iterator[Move]:
-        """Yield the syncs of which one write gets no response: it was applied, or is lost, or will be applied."""
-        steps = self._steps
+    def _plan_lost_response(self, name: str, kind: str, after: State) -> Strike:
         after = replace(after, delays=tuple([self._reconnect(kind, delay) for delay in after.delays]))
-        yield steps.complete_move(Move(name, after, A_USER, NO_EFFECT, costs=FAULTS))
-        for sync in steps.list_enabled_syncs(after):
-            for number, exchange in enumerate(sync.effect.exchanges):
-                if not exchange.has_changed:
+        interrupt = self._bind(self._withhold_responses, name, may_delay=after.left.delays > 0)
+        return Strike(Plan(name, A_USER, NO_EFFECT, costs=FAULTS), after, after.delays, interrupt)
+
+    def _withhold_responses(self, name: str, items: Items, sync: Sync, *, may_delay: bool) -> list[Plan]:
+        """Return the ways in which one write of a sync gets no response: it was applied, or is lost, or will be applied."""
+        plans = []
+        for number, exchange in enumerate(sync.effect.exchanges):
+            if not exchange.has_changed:
+                continue
+            for is_applied in (True, False):
+                failed = self._steps.syncs.failed(items, sync, Lost(number, is_applied))
+                if RESOLVES_TIMEOUTS in self._steps.settings.fixes:
+                    plans.append(Plan(name, sync.task, failed.effect, sync.awaited, costs=FAULTS))
                     continue
-                for is_applied in (True, False):
-                    failed = steps.syncs.failed(state.items, sync, Lost(number, is_applied))
-                    move = Move(name, after, sync.task, failed.effect, costs=FAULTS)
-                    if RESOLVES_TIMEOUTS in steps.settings.fixes:
-                        yield from steps.branch_on_misses(state, move, sync.awaited)
-                        continue
-                    yield from steps.branch_on_misses(state, move, failed.awaited)
-                    if not is_applied and after.left.delays:
-                        request = postpone(exchange)
-                        if request.key in _find_later_changes(failed.effect, number):
-                            request = request.outdated
-                        yield steps.complete_move(replace(move, begun=Delay(NETWORK, sync.task, "", (request,))))
+                plans.append(Plan(name, sync.task, failed.effect, failed.awaited, costs=FAULTS))
+                if not is_applied and may_delay:
+                    request = postpone(exchange)
+                    if request.key in _find_later_changes(failed.effect, number):
+                        request = request.outdated
+                    delay = Delay(NETWORK, sync.task, "", (request,))
+                    plans.append(Plan(name, sync.task, failed.effect, begun=delay, costs=FAULTS))
+        return plans
 
     def _lose_machine(self, state: State, after: State) -> Iterator[Move]:
         """Yield the losses of a control-plane node, with its API server, its member of etcd, and perhaps a leader."""
@@ -192,7 +238,7 @@ class Faults:
             for move in moves:
                 yield replace(move, name=REPLACE, after=replace(move.after, marks=frozenset([OUTAGE])))
         else:
-            moves += self._lose_response(API_SERVER, MACHINE, state, after)
+            moves += self._strike(state, self._plan_lost_response(API_SERVER, MACHINE, after))
             yield from moves
 
     def _restore_backup(self, state: State) -> Move:
@@ -232,6 +278,13 @@ class Faults:
 def loses_quorum(masters: int, lost: int, etcd: str) -> bool:
     """Whether etcd has no majority without so many control-plane nodes."""
     return etcd == STACKED and masters - lost <= masters // 2
+
+
+def _cut_short(name: str, process: str, _items: Items, sync: Sync) -> list[Plan]:
+    """Return the ways in which the leader of a process stops between two writes of a sync."""
+    if sync.task.process != process:
+        return []
+    return [Plan(name, sync.task, effect, costs=FAULTS) for effect, _ in split_at_writes(sync.effect)[1:]]
 
 
 def _find_later_changes(effect: Effect, number: int) -> set[str]:

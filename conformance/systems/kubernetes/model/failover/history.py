@@ -16,6 +16,7 @@ from kubeproof.conformance.systems.kubernetes.model.failover.effects import Effe
 from kubeproof.conformance.systems.kubernetes.model.failover.items import BUDGETS, Item, Items, intern_value
 from kubeproof.conformance.systems.kubernetes.model.failover.state import Past, State
 from kubeproof.conformance.systems.kubernetes.model.failover.steps import Move
+from kubeproof.conformance.systems.kubernetes.model.failover.syncs import Task
 from kubeproof.conformance.systems.kubernetes.model.failover.users import EVICT, SCALE
 from kubeproof.conformance.systems.kubernetes.model.failover.workloads import Workload, select_collection
 from kubeproof.impl.controllers.pods import is_deleted, is_ready
@@ -30,11 +31,11 @@ class History:
 
     def __init__(self, workload: Workload) -> None:
         self._workload = workload
-        self._note = cache(self._note_writes)
+        self._note = cache(self.note_writes)
 
     def record(self, moves: list[Move]) -> list[Move]:
         """Return the moves with the past and the marks that their writes lead to."""
-        return [self._record(move) if move.name in _RECORDED or move.task.kind in COLLECTORS else move for move in moves]
+        return [self._record(move) if is_recorded(move.name, move.task) else move for move in moves]
 
     def _record(self, move: Move) -> Move:
         if move.effect is None:
@@ -43,7 +44,7 @@ class History:
         past, marks = self._note(move.name, move.task.kind, move.effect, after.items, after.past, after.marks)
         return replace(move, after=State(after.items, after.delays, after.left, past, marks))
 
-    def _note_writes(
+    def note_writes(
         self, name: str, kind: str, effect: Effect, items: Items, past: Past, marks: frozenset[str]
     ) -> tuple[Past, frozenset[str]]:
         """Return the past and the marks after a move of this name and kind of task, which has led to these objects."""
@@ -64,6 +65,11 @@ class History:
     def _has_dependents(self, owner: Item, items: Items) -> bool:
         is_workload = owner.collection == self._workload.resource.plural
         return is_workload and any(pod.owner == owner.uid for pod in select_collection(items, "pods"))
+
+
+def is_recorded(name: str, task: Task) -> bool:
+    """Whether a move of this name and task can leave a trace in the history."""
+    return name in _RECORDED or task.kind in COLLECTORS
 
 
 def _lacks_healthy_pods(items: Items) -> bool:

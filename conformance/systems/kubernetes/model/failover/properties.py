@@ -18,7 +18,13 @@ from math import inf
 from typing import NamedTuple
 
 from kubeproof.conformance.explore.system import Property, Recoverable
-from kubeproof.conformance.systems.kubernetes.model.failover.effects import BOUND_AGAIN, OVERWRITTEN, REPLACEMENT_DELETED
+from kubeproof.conformance.systems.kubernetes.model.failover import scopes
+from kubeproof.conformance.systems.kubernetes.model.failover.effects import (
+    BOUND_AGAIN,
+    OVERWRITTEN,
+    REPLACEMENT_DELETED,
+    split_state,
+)
 from kubeproof.conformance.systems.kubernetes.model.failover.faults import OUTAGE, RESTORE, STACKED, WRITES_LOST
 from kubeproof.conformance.systems.kubernetes.model.failover.given import PODS_PER_NODE_MAX
 from kubeproof.conformance.systems.kubernetes.model.failover.history import BUDGET_EXCEEDED, COLLECTED_AFTER_OWNER
@@ -140,15 +146,19 @@ def list_preventions(fault: str, faults: int, etcd: str) -> dict[str, str]:
     return PREVENTIONS | {"outage": outage}
 
 
-class Facts(NamedTuple):
-    """Facts that depend only on the objects of a state, and so are computed once for all states with these objects."""
+class NodeFacts(NamedTuple):
+    """Facts that depend only on the pods and containers of a state, and so are computed once for all states with these."""
 
     is_overcommitted: bool
     pod_runs_twice: bool
     name_runs_twice: bool
+
+
+class JobFacts(NamedTuple):
+    """Facts that depend only on the Jobs and pods of a state."""
+
     succeeded: int
     repeats_work: bool
-    has_converged: bool
 
 
 class Properties:
@@ -159,8 +169,12 @@ class Properties:
         self._fixes = fixes
         self._workload = steps.settings.workload
         self._replicas = steps.settings.replicas
-        self._facts = cache(self._compute_facts)
+        node_facts = cache(self._compute_node_facts)
+        self._facts = lambda items: node_facts(split_state(items)[1])
+        job_facts = cache(_compute_job_facts)
+        self._job_facts = lambda items: job_facts(scopes.select_for_workloads(items))
         self._has_surplus = cache(self._find_surplus)
+        self._has_converged = cache(self._check_convergence)
 
     def define_guarantees(self) -> tuple[Property, ...]:
         """Return the invariants. A restore that loses writes voids the guarantees about these writes."""
@@ -190,7 +204,7 @@ class Properties:
         """Return the applicable hazards, each as the property that it is absent. `may_stop` adds those of a total outage."""
         facts = self._facts
         absent: dict[str, Callable[[State], bool]] = {
-            "more_pods": lambda state: not self._has_surplus(state.items, state.past.sizes),
+            "more_pods": lambda state: not self._has_surplus(scopes.select_for_workloads(state.items), state.past.sizes),
             "two_leaders": lambda state: not state.past.former,
         }
         if self._workload.given.pods_per_node < PODS_PER_NODE_MAX:
@@ -199,7 +213,7 @@ class Properties:
             breaks = cache(_breaks_anti_affinity)
             absent["broken_anti_affinity"] = lambda state: not breaks(state.items)
         if isinstance(self._workload, Job):
-            absent["miscounted_job"] = lambda state: facts(state.items).succeeded <= state.past.successes
+            absent["miscounted_job"] = lambda state: self._job_facts(state.items).succeeded <= state.past.successes
         if may_stop:
             absent["outage"] = lambda state: OUTAGE not in state.marks
             absent["lost_write"] = lambda state: WRITES_LOST not in state.marks
@@ -228,7 +242,7 @@ class Properties:
     def define_convergence(self, without: Iterable[str]) -> Recoverable:
         """Return the property that the workload can converge from every state."""
         sentence = "The workload can converge again, without further faults and without help from users."
-        return Recoverable(CONVERGES, sentence, lambda state: self._facts(state.items).has_converged, without=tuple(without))
+        return Recoverable(CONVERGES, sentence, lambda state: self._has_converged(state.items), without=tuple(without))
 
     def _define_workload_hazards(self) -> Iterator[tuple[str, Callable[[State], bool]]]:
         """Yield the hazards that only some workloads have, each with its condition."""
@@ -236,7 +250,7 @@ class Properties:
         if workload.resource == STATEFUL_SETS:
             yield "deleted_replacement", lambda state: REPLACEMENT_DELETED in state.marks
         if isinstance(workload, Job) and workload.make_job_spec(self._replicas)["completions"]:
-            yield "repeated_work", lambda state: self._facts(state.items).repeats_work
+            yield "repeated_work", lambda state: self._job_facts(state.items).repeats_work
         if workload.has_budget:
             yield "exceeded_budget", lambda state: BUDGET_EXCEEDED in state.marks
         match workload:
@@ -280,17 +294,17 @@ class Properties:
             return False
         return all(sync.task.kind != "cronjobs" for sync in self._steps.list_enabled_syncs(state))
 
-    def _compute_facts(self, items: Items) -> Facts:
+    def _compute_node_facts(self, items: Items) -> NodeFacts:
         running = list_running_containers(items)
         loads = Counter([pod.node for pod in select_collection(items, "pods") if pod.node and not has_ended(pod.value)])
-        return Facts(
+        return NodeFacts(
             is_overcommitted=max(loads.values(), default=0) > self._workload.given.pods_per_node,
             pod_runs_twice=_has_duplicates([containers.uid for containers in running]),
             name_runs_twice=_has_duplicates([containers.name for containers in running]),
-            succeeded=sum([job.value["status"].get("succeeded", 0) for job in select_collection(items, "jobs")]),
-            repeats_work=any(_has_all_completions(owner) for owner, _ in _count_active_pods(items) if owner.collection == "jobs"),
-            has_converged=self._workload.has_converged(items) and not select_collection(items, OUTAGES),
         )
+
+    def _check_convergence(self, items: Items) -> bool:
+        return not select_collection(items, OUTAGES) and self._workload.has_converged(items)
 
     def _find_surplus(self, items: Items, sizes: tuple[int, ...]) -> bool:
         if isinstance(self._workload, DaemonSet):
@@ -306,6 +320,13 @@ class Properties:
             if fields.image(owner.value["spec"]["template"]) == fields.image(wanted):
                 return int(owner.value["spec"]["replicas"])
         return max((self._replicas, *sizes))
+
+
+def _compute_job_facts(items: Items) -> JobFacts:
+    return JobFacts(
+        succeeded=sum([job.value["status"].get("succeeded", 0) for job in select_collection(items, "jobs")]),
+        repeats_work=any(_has_all_completions(owner) for owner, _ in _count_active_pods(items) if owner.collection == "jobs"),
+    )
 
 
 def _negate(condition: Callable[[State], bool]) -> Callable[[State], bool]:

@@ -6,13 +6,14 @@ budgets. Asynchrony is bounded too, by the budget `delays`. Each unit of it allo
 - A sync pauses before one of its writes (BEGIN). The remaining requests arrive one by one after other steps (ARRIVE).
 - A controller's cache misses a change. Later it syncs on that stale cache (STALE), or catches up (CATCH_UP).
 
-`Steps.generate_moves` enumerates these for a state. It gets the syncs from `syncs`, and applies them with `effects`.
+`Steps.generate_moves` enumerates these for a state. It makes a `Plan` of each from the syncs in `syncs`, and applies it with
+`effects`. `column_steps` calls the same functions for many states at once.
 """
 
 from __future__ import annotations
 
-from collections.abc import Hashable, Iterator, Sequence
-from functools import cache, lru_cache, partial
+from collections.abc import Container, Hashable, Sequence
+from functools import cache, partial
 from typing import NamedTuple
 
 from msgspec import Struct
@@ -33,6 +34,7 @@ from kubeproof.conformance.systems.kubernetes.model.failover.items import (
     Item,
     Items,
     Renaming,
+    intern_tuple,
     intern_value,
     make_clock,
 )
@@ -124,6 +126,34 @@ class Move(Struct, frozen=True, gc=False):
     change: Change | None = None
 
 
+class Plan(Struct, frozen=True, gc=False):
+    """What a move does, whatever state it starts in. Most fields are those of a `Move`.
+
+    - `awaited` has the collections in which the task cannot miss its own writes. With None, no cache can miss the move.
+    - `kept` has the remaining requests of the same sync. They follow the move's own writes, so these do not outdate them. The
+      same holds for requests that the move leaves in flight.
+    - With `is_repeatable`, the delay that it has used remains.
+    """
+
+    name: str
+    task: Task
+    effect: Effect
+    awaited: frozenset[str] | None = None
+    holder: str = CURRENT
+    begun: Delay | None = None
+    ended: Delay | None = None
+    kept: Delay | None = None
+    is_repeatable: bool = False
+    costs: str | None = None
+    fault: str | None = None
+
+
+Operations = tuple[tuple[str, str | None, Effect], ...]
+"""What users, the clock or the network of the nodes can do: the name, the budget, and the effect."""
+Caches = tuple[tuple[Task, str], ...]
+"""Caches that can become stale, each as a task and a collection."""
+
+
 class Settings(NamedTuple):
     """The parameters of the cluster and of the search.
 
@@ -156,12 +186,14 @@ class Steps:
         self._after_faults = outcomes(self.syncs.find_removals if settings.has_shortcuts else None, keeps_counted=False)
         # A restore brings back pods, and then it matters what their kubelets still know of them.
         self._before_faults = outcomes(None, keeps_counted=True) if BACKUP in settings.keepers else self._after_faults
-        self._delays = share(DelayCarrier, self.syncs, settings.lag, has_scalings=has_scalings)
+        self.carrier = share(DelayCarrier, self.syncs, settings.lag, has_scalings=has_scalings)
         self._has_garbage = isinstance(settings.workload, DeletedReplicaSet)
         self._unblocked = cache(self._select_unblocked)
-        self._operations = cache(self._list_operations)
-        self._user_requests = cache(self._send_user_requests)
-        self._user_operations = cache(self._charge_operations)
+        self._of_users = cache(self.list_user_operations)
+        self._of_environment = cache(self.list_environment_operations)
+        self._operations = cache(self._charge_all_operations)
+        self._caches = cache(self.list_caches)
+        self._sync_plans = cache(self.plan_sync)
         self._awaited = cache(self.syncs.find_awaited)
 
     def create_initial_objects(self) -> Items:
@@ -192,15 +224,16 @@ class Steps:
     def generate_moves(self, state: State) -> list[Move]:
         """Return all moves of a state, except for faults of the control plane."""
         if state.left.delays:
-            moves = [*self._generate_delayable_syncs(state)]
+            plans = [plan for sync in self.list_enabled_syncs(state) for plan in self._sync_plans(state.left, sync)]
+            moves = [move for plan in plans for move in self.follow(state, state, plan)]
         else:
             moves = self._list_atomic_syncs(state)
         for delay in state.delays:
-            moves += self._list_delay_moves(state, delay)
-        affordable, over_budget = self._user_operations(state.items, state.left)
-        for name, costs, effect, left in affordable:
-            move = Move(name, replace(state, left=left), A_USER, effect, costs=costs, fault=_OPERATION_FAULTS.get(name))
-            moves += self.branch_on_misses(state, move)
+            for plan in self.plan_delay_moves(state.items, delay):
+                moves += self.follow(state, replace(state, delays=end_delay(state.delays, plan)), plan)
+        affordable, over_budget = self._operations(state.items, state.left)
+        for plan, left in affordable:
+            moves += self.follow(state, replace(state, left=left), plan)
         moves += over_budget
         return moves
 
@@ -224,159 +257,170 @@ class Steps:
         """Return the fresh syncs of a state in which no delay can begin. Most moves are such, so this skips `complete_move`."""
         moves = []
         for (task, effect, _), outcome in self._list_unblocked(state):
-            delays, renamings, beyond = self._delays.carry(state.delays, effect, outcome)
+            delays, renamings, beyond = self.carrier.carry(state.delays, effect, outcome)
             past = state.past
             if effect.successes or past.former:
-                past = _update_past(past, effect.successes, 0)
+                past = update_past(past, effect.successes, 0)
             after = State(outcome.items, delays, state.left, past, effect.breaches)
             moves.append(Move(SYNC, after, task, effect, renamings, CURRENT, None, None, None, beyond, outcome.removals))
         return moves
 
-    def _generate_delayable_syncs(self, state: State) -> Iterator[Move]:
-        """Yield each fresh sync as a whole, with each cache that can miss it, and up to each of its writes."""
-        has_shortcuts = self.settings.has_shortcuts and self._choose_outcomes(state) is self._after_faults
-        for sync, _ in self._list_unblocked(state):
-            yield from self.branch_on_misses(state, Move(SYNC, state, sync.task, sync.effect), sync.awaited)
-            for effect, rest in split_at_writes(sync.effect):
-                if not (has_shortcuts and shortcuts.is_never_delayed(rest[0])):
-                    yield self.complete_move(Move(BEGIN, state, sync.task, effect, begun=Delay(CURRENT, sync.task, "", rest)))
+    def plan_sync(self, left: Left, sync: Sync) -> list[Plan]:
+        """Return a fresh sync as a whole and, if a delay can begin, up to each of its writes."""
+        plans = [Plan(SYNC, sync.task, sync.effect, sync.awaited)]
+        if not left.delays:
+            return plans
+        has_shortcuts = self.settings.has_shortcuts and self.choose_outcomes(left) is self._after_faults
+        for effect, rest in split_at_writes(sync.effect):
+            if not (has_shortcuts and shortcuts.is_never_delayed(rest[0])):
+                plans.append(Plan(BEGIN, sync.task, effect, begun=Delay(CURRENT, sync.task, "", rest)))
+        return plans
 
     def _list_unblocked(self, state: State) -> Sequence[tuple[Sync, Outcome]]:
-        return self._unblocked(state.items, self._choose_outcomes(state), _find_blocked(state.delays, state.past.idle))
+        return self._unblocked(state.items, self.choose_outcomes(state.left), find_blocked(state.delays, state.past.idle))
 
     def _select_unblocked(self, items: Items, outcomes: Outcomes, blocked: frozenset[Task | str]) -> list[tuple[Sync, Outcome]]:
         if not blocked:
             return [(sync, outcomes.apply(items, sync.effect)) for sync in self.syncs.list_fresh(items)]
         enabled = self._unblocked(items, outcomes, frozenset())
-        return [pair for pair in enabled if pair[0].task not in blocked and pair[0].task.kind not in blocked]
+        return [pair for pair in enabled if not is_blocked(pair[0].task, blocked)]
 
-    def _choose_outcomes(self, state: State) -> Outcomes:
-        return self._before_faults if state.left.faults else self._after_faults
+    def choose_outcomes(self, left: Left) -> Outcomes:
+        """Return what applies the effects of moves that leave these budgets."""
+        return self._before_faults if left.faults else self._after_faults
+
+    def follow(self, state: State, after: State, plan: Plan) -> list[Move]:
+        """Return the move of a plan, and a variant of it for each cache or backup that can miss its changes.
+
+        `after` is the provisional next state: it has paid for the plan, but still has the objects of `state`.
+        """
+        move = Move(
+            plan.name, after, plan.task, plan.effect, (), plan.holder, plan.begun, plan.ended, plan.costs, fault=plan.fault
+        )
+        moves = [self.complete_move(move, plan.kept)]
+        if after.left.delays:
+            for missing in self.list_missing(state, self._caches(scopes.select_for_workloads(state.items)), plan):
+                moves.append(self.complete_move(replace(move, begun=fill_delay(state.items, missing)), plan.kept))
+        return moves
 
     def complete_move(self, move: Move, kept: Delay | None = None) -> Move:
-        """Apply the effect of a move to its provisional `after`, and charge the budget for a delay that it starts.
-
-        `kept` has the remaining requests of the same sync. They follow the move's own writes, so these do not outdate them. The
-        same holds for requests that the move leaves in flight.
-        """
+        """Apply the effect of a move to its provisional `after`, and charge the budget for a delay that it starts."""
         state = move.after
         effect = move.effect
-        begun = move.begun
-        delays = state.delays
-        left = state.left
         past = state.past
         assert effect is not None
-        if begun is not None:
-            left = _decrement(left, DELAYS)
-            if begun.is_in_flight:
-                kept = begun
-            else:
-                delays = (*delays, begun)
-        outcome = self._choose_outcomes(state).apply(state.items, effect)
-        delays, renamings, beyond = self._delays.carry(delays, effect, outcome, kept, begun is not None)
+        left, delays, kept = begin_delay(state.left, kept, move.begun, state.delays)
+        outcome = self.choose_outcomes(left).apply(state.items, effect)
+        delays, renamings, beyond = self.carrier.carry(delays, effect, outcome, kept, move.begun is not None)
         if effect.successes or past.former:
-            past = _update_past(past, effect.successes, left.delays)
+            past = update_past(past, effect.successes, left.delays)
         after = State(outcome.items, delays, left, past, effect.breaches)
         return replace(move, after=after, renamings=renamings, beyond=beyond, removals=outcome.removals)
 
-    def branch_on_misses(
-        self, state: State, move: Move, awaited: frozenset[str] = frozenset(), kept: Delay | None = None
-    ) -> list[Move]:
-        """Return a move, and a variant of it for each cache or backup that can miss its changes."""
-        moves = [self.complete_move(move, kept)]
-        if move.after.left.delays:
-            for missed in self._generate_misses(state, move, awaited):
-                moves.append(self.complete_move(replace(move, begun=missed), kept))
-        return moves
+    def list_caches(self, items: Items) -> Caches:
+        """Return the caches that the controllers have for these objects."""
+        tasks = [Task(item.collection, item.name) for item in items if item.collection in OWNERS]
+        caches = [(task, collection) for task in tasks for collection in OWNERS[task.kind].collections]
+        if self._has_garbage and tasks:
+            caches.append((COLLECTOR_OF_OWNER, "pods"))
+        return intern_tuple(caches)
 
-    def _generate_misses(self, state: State, move: Move, awaited: frozenset[str]) -> Iterator[Delay]:
-        """Yield the caches and the backup that can keep the objects from before a move."""
-        assert move.effect is not None
+    def list_missing(self, state: State, caches: Caches, plan: Plan) -> list[Delay]:
+        """Return the caches and the backup that can keep the objects from before a move, still without these (`fill_delay`)."""
+        if (awaited := plan.awaited) is None:
+            return []
         holders = [CURRENT]
         if MANAGER in state.past.former and FENCING not in self.settings.fixes:
             holders.append(FORMER)
         if state.left.faults:
             holders += self.settings.keepers
-        if _finishes_job(move.effect):
+        if _finishes_job(plan.effect):
             awaited |= {"jobs"}
-        for task, collection, items in _find_affected_caches(state.items, move.effect, has_garbage=self._has_garbage):
+        missing = []
+        for task, collection in _select_affected(caches, plan.effect):
             for holder in holders:
                 # A controller with expectations cannot miss its own write, and each holder has at most one delay per task.
-                is_awaited = holder == move.holder and task == move.task and collection in awaited
+                is_awaited = holder == plan.holder and task == plan.task and collection in awaited
                 is_busy = any(delay.holder == holder and delay.task == task for delay in state.delays)
                 if holder != BACKUP and not is_awaited and not is_busy:
-                    yield Delay(holder, task, collection, items)
-        if BACKUP in holders and move.effect.exchanges and all(delay.holder != BACKUP for delay in state.delays):
-            yield Delay(BACKUP, A_USER, "", states.select_stored(state.items))
+                    missing.append(Delay(holder, task, collection, ()))
+        if BACKUP in holders and plan.effect.exchanges and all(delay.holder != BACKUP for delay in state.delays):
+            missing.append(Delay(BACKUP, A_USER, "", ()))
+        return missing
 
-    def _list_delay_moves(self, state: State, delay: Delay) -> list[Move]:
+    def plan_delay_moves(self, items: Items, delay: Delay) -> list[Plan]:
         """Return the moves that use a delay, or end it."""
-        holder, task, collection, items = delay
+        holder, task, collection, copies = delay
         is_in_flight = delay.is_in_flight
-        without_delay = State(state.items, _remove_delay(state.delays, delay), state.left, state.past)
-        moves = []
+        plans = []
         if is_in_flight:
-            effect = self.syncs.send(state.items, items[0])
+            effect = self.syncs.send(items, copies[0])
             rest = None
-            if items[1:] and effect.exchanges[0].served.code < 400:
-                rest = Delay(holder, task, collection, items[1:])
-            move = Move(ARRIVE, without_delay, task, effect, (), holder, None, delay)
-            moves += self.branch_on_misses(state, move, self._awaited(task.kind), rest)
+            if copies[1:] and effect.exchanges[0].served.code < 400:
+                rest = Delay(holder, task, collection, copies[1:])
+            plans.append(Plan(ARRIVE, task, effect, self._awaited(task.kind), holder, ended=delay, kept=rest))
         elif holder in (CURRENT, FORMER):
-            for sync in self.syncs.list_stale(state.items, task, collection, items):
+            for sync in self.syncs.list_stale(items, task, collection, copies):
                 # A delay is good for one sync, unless the controller fails to wait for its own writes.
-                is_kept = collection in sync.effect.collections and collection not in sync.awaited
-                move = Move(STALE, state if is_kept else without_delay, task, sync.effect, (), holder, None, delay)
-                moves += self.branch_on_misses(state, move, sync.awaited)
+                is_repeatable = collection in sync.effect.collections and collection not in sync.awaited
+                plans.append(Plan(STALE, task, sync.effect, sync.awaited, holder, ended=delay, is_repeatable=is_repeatable))
         if holder == FORMER or not is_in_flight:
-            name = EXIT if is_in_flight else CATCH_UP
-            moves.append(self.complete_move(Move(name, without_delay, task, NO_EFFECT, (), holder, None, delay)))
-        return moves
+            plans.append(Plan(EXIT if is_in_flight else CATCH_UP, task, NO_EFFECT, None, holder, ended=delay))
+        return plans
 
-    def _charge_operations(
-        self, items: Items, left: Left
-    ) -> tuple[tuple[tuple[str, str | None, Effect, Left], ...], tuple[Move, ...]]:
+    def _charge_all_operations(self, items: Items, left: Left) -> tuple[tuple[tuple[Plan, Left], ...], tuple[Move, ...]]:
+        operations = self._of_users(scopes.select_for_workloads(items)) + self._of_environment(select_environment(items))
+        return intern_value(self.charge_operations(operations, left))
+
+    def charge_operations(self, operations: Operations, left: Left) -> tuple[tuple[tuple[Plan, Left], ...], tuple[Move, ...]]:
         """Return the affordable operations, each with the budgets after it, and dropped moves for the others."""
         affordable = []
         over_budget = []
-        for name, budget, effect in self._operations(items):
+        for name, budget, effect in operations:
             costs = budget
             if budget == OUTAGES and self.settings.has_node_faults and not left.outages:
                 costs = FAULTS
+            plan = Plan(name, A_USER, effect, frozenset(), costs=costs, fault=_OPERATION_FAULTS.get(name))
             if costs is None or costs == UPDATES:
-                affordable.append((name, costs, effect, left))
+                affordable.append((plan, left))
             elif getattr(left, costs):
-                affordable.append((name, costs, effect, _decrement(left, costs)))
+                affordable.append((plan, _decrement(left, costs)))
             else:
-                over_budget.append(make_dropped_move(name, costs, _OPERATION_FAULTS.get(name)))
+                over_budget.append(make_dropped_move(name, costs, plan.fault))
         if not left.delays:
             over_budget.append(make_dropped_move(BEGIN, DELAYS))
-        return tuple(affordable), intern_value(tuple(over_budget))
+        return tuple(affordable), tuple(over_budget)
 
-    def _list_operations(self, items: Items) -> list[tuple[str, str | None, Effect]]:
-        """Return what users, the clock and the network of the nodes can do: the name, the budget, and the effect."""
-        operations = [*self._user_requests(scopes.select_for_workloads(items))]
-        clock = next(iter(select_collection(items, CLOCKS)), None)
-        if clock is not None and clock.value["minutes"] < SCHEDULED_TIMES:
-            operations.append((TICK, UPDATES, compute_effect((), ((clock, make_clock(clock.value["minutes"] + 1)),))))
-        if OUTAGES not in self.settings.allowed and not self.settings.has_node_faults:
-            return operations
-        for node in select_collection(items, "nodes"):
-            outage = _make_outage(node.name)
-            if outage in items:
-                operations.append((RECONNECT, None, compute_effect((), ((outage, None),))))
-            else:
-                operations.append((DISCONNECT, OUTAGES, compute_effect((), ((None, outage),))))
-        return operations
-
-    def _send_user_requests(self, items: Items) -> list[tuple[str, str | None, Effect]]:
+    def list_user_operations(self, items: Items) -> Operations:
+        """Return what users can do, for the objects that concern the workload controllers."""
         operations: list[tuple[str, str | None, Effect]] = []
         for name, costs, request in self.settings.workload.operate(items, self.settings.replicas):
             if costs == UPDATES or costs in self.settings.allowed:
                 effect = self.syncs.send(items, request)
                 if effect.changed:  # A budget may refuse an eviction.
                     operations.append((name, costs, effect))
-        return operations
+        return tuple(operations)
+
+    def list_environment_operations(self, items: Items) -> Operations:
+        """Return what the clock and the network of the nodes can do, for the objects of `select_environment`."""
+        operations: list[tuple[str, str | None, Effect]] = []
+        clock = next(iter(select_collection(items, CLOCKS)), None)
+        if clock is not None and clock.value["minutes"] < SCHEDULED_TIMES:
+            operations.append((TICK, UPDATES, compute_effect((), ((clock, make_clock(clock.value["minutes"] + 1)),))))
+        if OUTAGES not in self.settings.allowed and not self.settings.has_node_faults:
+            return tuple(operations)
+        for node in select_collection(items, "nodes"):
+            outage = _make_outage(node.name)
+            if outage in items:
+                operations.append((RECONNECT, None, compute_effect((), ((outage, None),))))
+            else:
+                operations.append((DISCONNECT, OUTAGES, compute_effect((), ((None, outage),))))
+        return tuple(operations)
+
+
+def select_environment(items: Items) -> Items:
+    """Return the clock, the nodes and their outages."""
+    return tuple([item for item in items if item.collection in (CLOCKS, "nodes", OUTAGES)])
 
 
 @cache
@@ -400,7 +444,7 @@ def _finishes_job(effect: Effect) -> bool:
 
 
 @cache
-def _find_blocked(delays: Delays, idle: Task | None) -> frozenset[Task | str]:
+def find_blocked(delays: Delays, idle: Task | None) -> frozenset[Task | str]:
     """Return the tasks, and the whole kinds of task, that have no fresh sync while the leaders have these delays."""
     blocked: set[Task | str] = {idle} if idle else set()
     for delay in delays:
@@ -415,8 +459,32 @@ def _find_blocked(delays: Delays, idle: Task | None) -> frozenset[Task | str]:
     return intern_value(frozenset(blocked))
 
 
-def _remove_delay(delays: Delays, delay: Delay) -> Delays:
-    position = delays.index(delay)
+def is_blocked(task: Task, blocked: Container[Hashable]) -> bool:
+    """Whether a task or its kind is in a result of `find_blocked`."""
+    return task in blocked or task.kind in blocked
+
+
+def begin_delay(left: Left, kept: Delay | None, begun: Delay | None, delays: Delays) -> tuple[Left, Delays, Delay | None]:
+    """Return the budgets once a delay has begun, the delays that the move's writes outdate, and the one that they do not."""
+    if begun is None:
+        return left, delays, kept
+    if begun.is_in_flight:
+        return _decrement(left, DELAYS), delays, begun
+    return _decrement(left, DELAYS), (*delays, begun), kept
+
+
+def fill_delay(items: Items, missing: Delay) -> Delay:
+    """Return a cache or a backup with what it has of these objects."""
+    holder, task, collection, _ = missing
+    copies = states.select_stored(items) if holder == BACKUP else select_relevant(items, task, collection)
+    return Delay(holder, task, collection, copies)
+
+
+def end_delay(delays: Delays, plan: Plan) -> Delays:
+    """Return the delays that remain after a plan has used one."""
+    if plan.is_repeatable:
+        return delays
+    position = delays.index(plan.ended)
     return delays[:position] + delays[position + 1 :]
 
 
@@ -437,7 +505,7 @@ def _decrement(left: Left, budget: str) -> Left:
 
 
 @cache
-def _update_past(past: Past, successes: int, delays_left: int) -> Past:
+def update_past(past: Past, successes: int, delays_left: int) -> Past:
     """Count containers that have succeeded. The kinds of the former leaders are forgotten once they can start no delay."""
     if past.former and not delays_left:
         past = past._replace(former=("leader",))
@@ -449,17 +517,9 @@ def _forget_machines(past: Past) -> Past:
     return past._replace(lost_machines=0)
 
 
-@lru_cache(1 << 16)
-def _find_affected_caches(items: Items, effect: Effect, *, has_garbage: bool) -> list[tuple[Task, str, Items]]:
-    """Return each cache that can miss an effect: its task, its collection, and its objects before the effect."""
+@cache
+def _select_affected(caches: Caches, effect: Effect) -> Caches:
+    """Return the caches that can miss an effect."""
     changes = [(exchange.before, exchange.served.after) for exchange in effect.exchanges if exchange.has_changed]
     changed = tuple([version for change in (*changes, *effect.outside) for version in change if version])
-    tasks = [Task(item.collection, item.name) for item in items if item.collection in OWNERS]
-    caches = [(task, collection) for task in tasks for collection in OWNERS[task.kind].collections]
-    if has_garbage and tasks:
-        caches.append((COLLECTOR_OF_OWNER, "pods"))
-    return [
-        (task, collection, select_relevant(items, task, collection))
-        for task, collection in caches
-        if select_relevant(changed, task, collection)
-    ]
+    return tuple([(task, collection) for task, collection in caches if select_relevant(changed, task, collection)])

@@ -137,9 +137,17 @@ class Syncs:
 
     def list_fresh(self, items: Items) -> tuple[Sync, ...]:
         """Return all syncs with a cache that is up to date."""
-        return self._of_tasks(_generate_workload_tasks, scopes.select_for_workloads(items)) + self._of_nodes(
+        return self.list_for_workloads(scopes.select_for_workloads(items)) + self.list_for_cluster(
             scopes.select_for_cluster(items)
         )
+
+    def list_for_workloads(self, scope: Items) -> tuple[Sync, ...]:
+        """Return the fresh syncs of the workload controllers, for the objects that concern them."""
+        return self._of_tasks(_generate_workload_tasks, scope)
+
+    def list_for_cluster(self, scope: Items) -> tuple[Sync, ...]:
+        """Return the fresh syncs of all other components, for the objects that concern them."""
+        return self._of_nodes(scope)
 
     def list_stale(self, items: Items, task: Task, collection: str, cached: Items) -> tuple[Sync, ...]:
         """Return the syncs of a task that has older states of its objects in one collection."""

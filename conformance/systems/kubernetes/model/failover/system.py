@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Hashable, Mapping, Sequence
 from functools import cached_property, partial
-from typing import Any, cast
+from typing import TYPE_CHECKING, Any, cast
 
 from kubeproof.conformance.explore.system import Event, Message, Model, Property, Step, System
 from kubeproof.conformance.run.configuration import convert
@@ -46,6 +46,10 @@ from kubeproof.impl.controllers.fixes import KNOWN_FIXES
 from kubeproof.impl.release import MIXED, Release
 from kubeproof.impl.scheduler.bugs import AS_RELEASED
 from kubeproof.impl.scheduler.bugs import KNOWN_BUGS as SCHEDULER_BUGS
+
+if TYPE_CHECKING:
+    from kubeproof.conformance.explore.column_expansion import TakeMoves
+    from kubeproof.conformance.explore.columns import Columns
 
 CACHE_BUGS = frozenset([name for name in SCHEDULER_BUGS if not getattr(AS_RELEASED, name)])
 """Bugs in what the scheduler remembers of events. Only the model with informers has such a memory."""
@@ -93,6 +97,15 @@ class Cluster:
         """Return the moves of a state that a reduced search needs."""
         moves = self.list_moves(state)
         return self._priorities.select_moves(state, moves) if self._priorities else moves
+
+    def make_column_steps(self, columns: Columns, *, is_reduced: bool) -> TakeMoves | None:
+        """Return the function that takes moves in columns. A work queue and priorities need all moves of one state together."""
+        if self._queue is not None or (is_reduced and self._priorities is not None):
+            return None
+        # It imports numpy, which stepping by hand does not need.
+        from kubeproof.conformance.systems.kubernetes.model.failover.column_steps import ColumnSteps
+
+        return ColumnSteps(columns, self.steps, self._faults, self._history).take_moves
 
     def get_locality(self, state: State) -> Items:
         """Return the objects of a state, by which its syncs are memoized."""

@@ -33,6 +33,7 @@ from kubeproof.conformance.systems.kubernetes.model.failover.steps import (
     FAULTS,
     RECONNECT,
     Move,
+    Plan,
 )
 from kubeproof.conformance.systems.kubernetes.model.failover.system import Cluster
 from kubeproof.conformance.systems.kubernetes.model.failover.users import DELETIONS
@@ -109,7 +110,7 @@ class UnboundedCluster:
             request = send("DELETE", PODS.path(DEFAULT, pod.name), {"gracePeriodSeconds": 0})
             effect = steps.syncs.send(state.items, intern_request(request.to_request()))
             if effect.changed:  # A finalizer may be all that keeps the pod.
-                yield from steps.branch_on_misses(state, Move(FORCE_DELETE, state, A_USER, effect, costs=DELETIONS))
+                yield from steps.follow(state, state, Plan(FORCE_DELETE, A_USER, effect, frozenset(), costs=DELETIONS))
 
     def generate_within_bounds(self, state: State) -> Iterator[tuple[Move, State]]:
         """Yield the moves that the budgets and the kinds of fault allow, each with the state that `list_moves` gives it."""

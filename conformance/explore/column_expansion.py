@@ -1,0 +1,183 @@
+"""Continues a large search of whole states (whole.py) on integers, for a system that can take its moves in columns (columns.py).
+
+A state is a row with an integer for each of its fields. States get the numbers and parents that they get in expansion.py, so all
+results are the same. Paths are decoded, and replayed by the system's ordinary moves.
+"""
+
+from __future__ import annotations
+
+from array import array
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from types import SimpleNamespace
+from typing import Any, NamedTuple, Protocol, runtime_checkable
+
+import numpy as np
+
+from kubeproof.conformance.explore.columns import NONE, Column, Columns, Mask, Rows
+from kubeproof.conformance.explore.compiled.compiling import force_machine_code
+from kubeproof.conformance.explore.expansion import SOURCE_SHIFT, Expansion
+from kubeproof.conformance.explore.growing import GrowingArray
+from kubeproof.conformance.explore.predicates import evaluate_predicate
+from kubeproof.conformance.explore.system import Local
+
+BATCH = 4096
+"""The number of states that are expanded at a time. The columns of many more would not fit into the processor's cache."""
+
+
+class Dropped(NamedTuple):
+    """Moves that are not taken: the position of the state, and the bound that the move would exceed."""
+
+    source: Column
+    bound: Column
+
+
+TakeMoves = Callable[..., tuple[Sequence[Column], Dropped]]
+"""Gets a column for each field of some states. Returns their moves in the order of `Whole.list_moves`, and those that it drops.
+
+The columns of the moves are the position of the state, the pair of `name` and `costs`, `beyond`, and each field of `after`.
+"""
+
+
+@runtime_checkable
+class Columnar(Protocol):
+    """A system whose states are Structs of msgspec, with the fields of the most distinct values first."""
+
+    def make_column_steps(self, columns: Columns, *, is_reduced: bool) -> TakeMoves | None:
+        """Return the function that takes moves in columns, or None if that is impossible with these settings."""
+
+
+class _UnreadField(BaseException):
+    """A property reads a field that it has not read before."""
+
+
+class _PartialState(SimpleNamespace):
+    def __getattr__(self, name: str) -> Any:
+        raise _UnreadField(name)
+
+
+@dataclass(frozen=True)
+class _Predicate:
+    """The function of a property, which gets only these fields of a state. So its result cannot depend on any other."""
+
+    id: str
+    function: Callable[..., bool]
+    fields: tuple[str, ...] = ()
+
+    def __call__(self, *values: Any) -> bool:
+        state: Any = _PartialState(**dict(zip(self.fields, values, strict=False)))
+        return evaluate_predicate(self.id, self.function, [(state,)])[0]
+
+
+class _States:
+    """A list of states that keeps a column for each field."""
+
+    def __init__(self, columns: Columns, kind: Any) -> None:
+        self._columns = columns
+        self.kind = kind
+        self._fields = {name: array("i") for name in kind.__struct_fields__}
+
+    def __len__(self) -> int:
+        return min(map(len, self._fields.values()))
+
+    def __getitem__(self, number: int) -> Local:
+        return self.kind(*[self._columns.values[field[number]] for field in self._fields.values()])  # type: ignore[no-any-return]
+
+    def __iter__(self) -> Iterator[Local]:
+        return map(self.__getitem__, range(len(self)))
+
+    def encode(self, states: Sequence[Local]) -> list[Column]:
+        return [self._columns.encode([getattr(state, name) for state in states]) for name in self._fields]
+
+    def read(self, start: int, stop: int) -> dict[str, Column]:
+        return {name: np.array(field[start:stop], np.int64) for name, field in self._fields.items()}
+
+    def extend(self, states: Sequence[Column]) -> None:
+        for field, column in zip(self._fields.values(), states, strict=True):
+            field.frombytes(column.astype(np.intc).tobytes())
+
+
+class ColumnExpansion:
+    """Takes over from an `Expansion` that has `found` some states with these `numbers`, and has the same attributes."""
+
+    def __init__(self, columns: Columns, take_moves: TakeMoves, found: Expansion, numbers: Mapping[Local, int]) -> None:
+        self._columns = columns
+        self._take_moves = take_moves
+        self._covers = found.covers
+        self.states = _States(columns, type(found.states[0]))
+        self.states.extend(self.states.encode(found.states))
+        self.parents = found.parents
+        self.edges = found.edges
+        self.dropped = found.dropped
+        self.ends = found.ends
+        self._predicates: dict[Callable[..., bool], _Predicate] = {}
+        self._rows = Rows()
+        # Covered states have rows, but no numbers of their own.
+        self._numbers = GrowingArray()
+        self._numbers.extend(numbers.values())
+        with force_machine_code():
+            self._rows.number(self.states.encode([*numbers])[::-1])
+
+    def expand(self, sources: range) -> Iterator[int]:
+        """Expand the states with these numbers. After each batch, yield the number of the first state that is left."""
+        for start in sources[::BATCH]:
+            stop = min(start + BATCH, sources.stop)
+            with force_machine_code():
+                self._expand_batch(start, stop)
+            yield stop
+
+    def evaluate(self, id_: str, function: Callable[..., bool], start: int = 0) -> Mask:
+        """Return the result of a property's function for each state from this number on."""
+        results = [np.empty(0, np.bool_)]
+        with force_machine_code():
+            for first in range(start, len(self.states), BATCH):
+                results.append(self._evaluate_batch(id_, function, self.states.read(first, first + BATCH)))
+        return np.concatenate(results)
+
+    def _evaluate_batch(self, id_: str, function: Callable[..., bool], states: dict[str, Column]) -> Mask:
+        """Call a function once for each distinct combination of the fields that it reads, which are learned by trying."""
+        nothing = np.full_like(next(iter(states.values())), NONE)
+        while True:
+            predicate = self._predicates.setdefault(function, _Predicate(id_, function))
+            try:
+                return self._columns.test(predicate, *[states[name] for name in predicate.fields] or [nothing])
+            except _UnreadField as unread:
+                (name,) = unread.args
+                if name not in states:
+                    raise AttributeError(f"{id_}: a state has no field {name}") from None
+                self._predicates[function] = _Predicate(id_, function, (*predicate.fields, name))
+
+    def _expand_batch(self, start: int, stop: int) -> None:
+        values = self._columns.values
+        (source, event, beyond, *after), dropped = self._take_moves(*self.states.read(start, stop).values())
+        has_move = np.zeros(stop - start, np.bool_)
+        has_move[source] = True
+        has_move[dropped.source] = True
+        self.ends += int(np.count_nonzero(~has_move))
+        is_taken = beyond == NONE
+        bounds, counts = np.unique(np.concatenate([dropped.bound, beyond[~is_taken]]), return_counts=True)
+        for bound, count in zip(bounds.tolist(), counts.tolist(), strict=True):
+            self.dropped[values[bound]] += count
+        source = source[is_taken] + start
+        event = event[is_taken]
+        edges = (source << SOURCE_SHIFT) + self._number([field[is_taken] for field in after], source)
+        for each in np.unique(event).tolist():
+            self.edges[values[each]].frombytes(edges[event == each].tobytes())
+
+    def _number(self, states: list[Column], parents: Column) -> Any:
+        """Return the number of each state, and add those that are new and not covered."""
+        rows, new = self._rows.number(states[::-1])
+        count = len(self.states)
+        if self._covers is None:
+            self._numbers.extend(range(count, count + len(new)))
+        else:
+            is_kept = []
+            for fields in self._columns.decode(*[field[new] for field in states]):
+                number = self._covers.find_or_add(self.states.kind(*fields), count)
+                self._numbers.append(number)
+                is_kept.append(number == count)
+                count += number == count
+            new = new[np.array(is_kept, np.bool_)]
+        self.parents.frombytes(parents[new].astype(np.intc).tobytes())
+        self.states.extend([field[new] for field in states])
+        return self._numbers.array[rows]

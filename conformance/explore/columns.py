@@ -1,0 +1,164 @@
+"""Calls pure Python functions on whole columns of values, and runs each only once for each distinct row of arguments.
+
+A *column* is an array of integers, each of which stands for a Python value. `Columns.apply(function, xs, ys)` is the column of
+`function(x, y)`, as with `map` and `functools.cache`. But the look-ups are one compiled loop, which takes nanoseconds for a row.
+The search in column_expansion.py uses this to take the moves of thousands of states at once.
+
+A *table* is a named tuple of equally long columns, like a relation in a database.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
+from itertools import chain
+from typing import Any, TypeVar
+
+import numpy as np
+from numpy.typing import NDArray
+
+from kubeproof.conformance.explore.compiled.hashing import number_pairs
+from kubeproof.conformance.explore.growing import GrowingArray, HashTable
+from kubeproof.conformance.run.limits import Limits
+
+Column = NDArray[np.int64]
+Mask = NDArray[np.bool_]
+Table = TypeVar("Table", bound=tuple[Column, ...])
+Pure = Callable[..., Any]
+"""A function whose result depends only on its arguments. It is also the key of its memo, so it must not be made for each call."""
+NONE = 0
+"""The integer that stands for None."""
+CHECK_EVERY = 256
+
+
+class _Pairs:
+    """Numbers pairs of integers."""
+
+    def __init__(self) -> None:
+        self._table = HashTable()
+        self._count = 0
+
+    def number(self, ones: Column, others: Column) -> tuple[Column, Column]:
+        table = self._table
+        numbers = np.empty_like(ones)
+        firsts = np.empty_like(ones)
+        known = self._count
+        row = 0
+        while row < len(ones):
+            table.reserve(self._count + 1)
+            row, self._count = number_pairs(table.keys, table.values, known, self._count, row, ones, others, numbers, firsts)
+        return numbers, firsts[: self._count - known]
+
+
+class Rows:
+    """Numbers the distinct rows of some columns from 0, in the order in which they appear."""
+
+    def __init__(self) -> None:
+        self._prefixes = defaultdict[int, _Pairs](_Pairs)
+
+    def number(self, columns: Sequence[Column]) -> tuple[Column, Column]:
+        """Return the number of each row, and the positions of the new ones. Columns with few values should come first."""
+        numbers = columns[0]
+        for length, column in enumerate(columns[1:] or columns):
+            numbers, firsts = self._prefixes[length].number(numbers, column)
+        return numbers, firsts
+
+
+class Columns:
+    """The values that integers stand for, and the memos of all functions. Equal values of one type have the same integer."""
+
+    def __init__(self, limits: Limits) -> None:
+        self._limits = limits
+        self.values: list[Any] = []
+        self._integers = defaultdict[type, dict[Hashable, int]](dict)
+        self._memos: dict[Hashable, tuple[Rows, list[GrowingArray]]] = {}
+        self._elements = GrowingArray(dtype=np.int64)
+        self._intern(None)
+
+    def encode(self, values: Iterable[Hashable]) -> Column:
+        """Return the column of these values."""
+        return np.array([self._intern(value) for value in values], np.int64)
+
+    def decode(self, *columns: Column) -> Iterator[tuple[Any, ...]]:
+        """Yield the values of each row. Raises LimitReached, since all slow work is done for such rows."""
+        get_value = self.values.__getitem__
+
+        def decode_part(start: int) -> Iterator[tuple[Any, ...]]:
+            self._limits.check()
+            return zip(*[map(get_value, column[start : start + CHECK_EVERY].tolist()) for column in columns], strict=True)
+
+        return chain.from_iterable(map(decode_part, range(0, len(columns[0]), CHECK_EVERY)))
+
+    def apply(self, function: Pure, *columns: Column) -> Column:
+        """Return the result of a function for each row."""
+        return self._look_up(function, columns, self._encode_values, 1)[0]
+
+    def unpack(self, function: Pure, *columns: Column, width: int) -> list[Column]:
+        """Return a column for each of the `width` results of a function."""
+        return self._look_up(function, columns, self._encode_tuples, width)
+
+    def test(self, function: Pure, *columns: Column) -> Mask:
+        """Return for each row whether the result of a function is true."""
+        return self._look_up(function, columns, _encode_truth, 1)[0].astype(np.bool_)
+
+    def expand(self, function: Pure, *columns: Column) -> tuple[Column, Column]:
+        """Join the sequences that a function returns. Return for each element the position of its row, and the elements."""
+        starts, lengths = self._look_up(function, columns, self._encode_sequences, 2)
+        rows = np.repeat(np.arange(len(starts), dtype=np.int64), lengths)
+        shifts = starts - (np.cumsum(lengths) - lengths)
+        return rows, self._elements.array[np.arange(len(rows)) + shifts[rows]]
+
+    def _look_up(
+        self, function: Pure, columns: Sequence[Column], encode: Callable[[Iterable[Any]], list[list[int]]], width: int
+    ) -> list[Column]:
+        if (function, encode) not in self._memos:
+            self._memos[function, encode] = Rows(), [GrowingArray(dtype=np.int64) for _ in range(width)]
+        rows, results = self._memos[function, encode]
+        numbers, firsts = rows.number(columns)
+        if len(firsts):
+            arguments = self.decode(*[column[firsts] for column in columns])
+            for known, new in zip(results, encode(function(*row) for row in arguments), strict=True):
+                known.extend(new)
+        return [known.array.take(numbers) for known in results]
+
+    def _encode_values(self, results: Iterable[Hashable]) -> list[list[int]]:
+        return [[*map(self._intern, results)]]
+
+    def _encode_tuples(self, results: Iterable[Sequence[Hashable]]) -> list[list[int]]:
+        return [[*map(self._intern, values)] for values in zip(*results, strict=True)]
+
+    def _encode_sequences(self, results: Iterable[Sequence[Hashable]]) -> list[list[int]]:
+        starts = []
+        lengths = []
+        start = len(self._elements)
+        for sequence in results:
+            self._elements.extend(map(self._intern, sequence))
+            starts.append(start)
+            lengths.append(len(sequence))
+            start += len(sequence)
+        return [starts, lengths]
+
+    def _intern(self, value: Hashable) -> int:
+        values = self.values
+        integer = self._integers[type(value)].setdefault(value, len(values))
+        if integer == len(values):
+            values.append(value)
+        return integer
+
+
+def _encode_truth(results: Iterable[object]) -> list[list[int]]:
+    return [[*map(bool, results)]]
+
+
+def select(table: Table, rows: Column | Mask) -> Table:
+    """Return the rows of a table that are at these positions, or for which a mask is true."""
+    return type(table)(*[column[rows] for column in table])
+
+
+def merge(*tables: Table) -> Table:
+    """Merge tables that are sorted by their first columns. Rows with the same key stay in the order of the arguments."""
+    filled = [table for table in tables if len(table[0])] or [tables[0]]
+    if len(filled) == 1:
+        return filled[0]
+    joined = type(tables[0])(*map(np.concatenate, zip(*filled, strict=True)))
+    return select(joined, np.argsort(joined[0], kind="stable"))

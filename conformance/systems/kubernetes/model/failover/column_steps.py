@@ -1,0 +1,321 @@
+"""Takes the moves of many states of the failover model at once, for a large search (explore/column_expansion.py).
+
+This module decides nothing. It passes the same values between the same functions as `steps`, `faults` and `delays` do for one
+state, but in columns of integers, so that Python runs only for arguments that are new. Each function gets the narrowest scope of
+objects that it needs. A new workload needs no change here, and neither does a new fault: it is a `Strike`, or else `Faults` makes
+its moves for one state at a time. Tests compare the two searches state by state.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Hashable, Sequence
+from operator import add
+from typing import NamedTuple
+
+import numpy as np
+from msgspec.structs import astuple, replace
+
+from kubeproof.conformance.explore.column_expansion import Dropped
+from kubeproof.conformance.explore.columns import NONE, Column, Columns, merge, select
+from kubeproof.conformance.systems.kubernetes.model.failover import scopes
+from kubeproof.conformance.systems.kubernetes.model.failover.delays import are_caches
+from kubeproof.conformance.systems.kubernetes.model.failover.effects import (
+    Difference,
+    Outcomes,
+    apply_difference,
+    join_state,
+    split_state,
+)
+from kubeproof.conformance.systems.kubernetes.model.failover.faults import Faults, Strike
+from kubeproof.conformance.systems.kubernetes.model.failover.history import History, is_recorded
+from kubeproof.conformance.systems.kubernetes.model.failover.items import Items, Renaming
+from kubeproof.conformance.systems.kubernetes.model.failover.state import (
+    Delay,
+    Delays,
+    Left,
+    Past,
+    State,
+    canonicalize_delays,
+    carry_over,
+)
+from kubeproof.conformance.systems.kubernetes.model.failover.steps import (
+    Caches,
+    Operations,
+    Plan,
+    Steps,
+    begin_delay,
+    end_delay,
+    fill_delay,
+    find_blocked,
+    is_blocked,
+    select_environment,
+    update_past,
+)
+from kubeproof.conformance.systems.kubernetes.model.failover.syncs import Sync
+
+
+class _States(NamedTuple):
+    """The states that are expanded, each with two scopes of its objects."""
+
+    items: Column
+    delays: Column
+    left: Column
+    past: Column
+    workloads: Column
+    cluster: Column
+
+
+class _Enabled(NamedTuple):
+    """Syncs, each with the position of its state and the objects that it was run on."""
+
+    source: Column
+    sync: Column
+    scope: Column
+
+
+class _Planned(NamedTuple):
+    """Plans, each with the position of its state and the provisional fields of the next one."""
+
+    source: Column
+    plan: Column
+    delays: Column
+    left: Column
+    past: Column
+
+
+class _Moves(NamedTuple):
+    """Complete moves, in the form of `TakeMoves`."""
+
+    source: Column
+    event: Column
+    beyond: Column
+    items: Column
+    delays: Column
+    left: Column
+    past: Column
+    marks: Column
+
+
+class ColumnSteps:
+    """The moves of a cluster without a work queue."""
+
+    def __init__(self, columns: Columns, steps: Steps, faults: Faults, history: History) -> None:
+        self._columns = columns
+        self._steps = steps
+        self._faults = faults
+        self._history = history
+
+    def take_moves(self, items: Column, delays: Column, left: Column, past: Column, _marks: Column) -> tuple[_Moves, Dropped]:
+        """Return the moves of some states in the order of `Cluster.list_moves`, and those that are over a budget."""
+        columns = self._columns
+        workloads = columns.apply(scopes.select_for_workloads, items)
+        states = _States(items, delays, left, past, workloads, self._filter(scopes.select_for_cluster, items))
+        of_users = columns.apply(self._steps.list_user_operations, workloads)
+        of_environment = columns.apply(self._steps.list_environment_operations, self._filter(select_environment, items))
+        operations = columns.apply(add, of_users, of_environment)
+        strikes = columns.apply(self._list_strikes, left, past, delays)
+        planned = merge(
+            self._plan_syncs(states),
+            self._plan_delay_moves(states),
+            self._plan_operations(states, operations),
+            self._plan_strikes(states, strikes),
+        )
+        moves = self._complete(states, self._branch_on_misses(states, planned))
+        other_faults = self._take_other_faults(states, np.flatnonzero(strikes == NONE))
+        return merge(moves, other_faults), Dropped(*columns.expand(self._list_exhausted_budgets, left, operations))
+
+    def _plan_syncs(self, states: _States) -> _Planned:
+        enabled = self._list_enabled_syncs(states)
+        rows, plan = self._columns.expand(self._steps.plan_sync, states.left[enabled.source], enabled.sync)
+        return _make_planned(states, enabled.source[rows], plan)
+
+    def _list_enabled_syncs(self, states: _States) -> _Enabled:
+        columns = self._columns
+        syncs = self._steps.syncs
+        parts = []
+        for list_syncs, scope in ((syncs.list_for_workloads, states.workloads), (syncs.list_for_cluster, states.cluster)):
+            source, sync = columns.expand(list_syncs, scope)
+            parts.append(_Enabled(source, sync, scope[source]))
+        fresh = merge(*parts)
+        blocked = columns.apply(_find_blocked, states.past, states.delays)
+        return select(fresh, ~columns.test(_is_blocked, blocked[fresh.source], fresh.sync))
+
+    def _plan_delay_moves(self, states: _States) -> _Planned:
+        columns = self._columns
+        source, delay = columns.expand(tuple, states.delays)
+        scope = self._narrow(states.items[source], columns.apply(_make_delays, delay))
+        rows, plan = columns.expand(self._steps.plan_delay_moves, scope, delay)
+        planned = _make_planned(states, source[rows], plan)
+        return planned._replace(delays=columns.apply(end_delay, planned.delays, plan))
+
+    def _plan_operations(self, states: _States, operations: Column) -> _Planned:
+        source, charged = self._columns.expand(self._list_affordable, states.left, operations)
+        plan, left = self._columns.unpack(tuple, charged, width=2)
+        return _make_planned(states, source, plan)._replace(left=left)
+
+    def _plan_strikes(self, states: _States, strikes: Column) -> _Planned:
+        columns = self._columns
+        source, strike = columns.expand(_list_or_nothing, strikes)
+        plan, delays, left, past, blocking, interrupt = columns.unpack(_unpack_strike, strike, width=6)
+        # Until the end, the source of a plan is the position of its strike.
+        between_syncs = _Planned(np.arange(len(strike), dtype=np.int64), plan, delays, left, past)
+        enabled = self._list_enabled_syncs(select(states, source)._replace(delays=blocking))
+        rows, plan = columns.expand(_interrupt, interrupt[enabled.source], enabled.sync, enabled.scope)
+        planned = merge(between_syncs, select(between_syncs, enabled.source[rows])._replace(plan=plan))
+        return planned._replace(source=source[planned.source])
+
+    def _take_other_faults(self, states: _States, sources: Column) -> _Moves:
+        found = []
+        rows = []
+        for source, fields in zip(sources.tolist(), self._columns.decode(*select(states, sources)[:4]), strict=True):
+            for move in self._history.record(self._faults.generate_moves(State(*fields))):
+                found.append(source)
+                rows.append(((move.name, move.costs), move.beyond, *astuple(move.after)))
+        width = len(_Moves._fields) - 1
+        return _Moves(np.array(found, np.int64), *[self._columns.encode([row[at] for row in rows]) for at in range(width)])
+
+    def _branch_on_misses(self, states: _States, planned: _Planned) -> _Planned:
+        """Follow each plan by a variant for each cache or backup that can miss its changes."""
+        columns = self._columns
+        positions = np.flatnonzero(columns.test(_may_delay, planned.left))
+        before = select(states, planned.source[positions])
+        caches = columns.apply(self._steps.list_caches, before.workloads)
+        rows, missing = columns.expand(
+            self._list_missing, before.left, before.past, caches, before.delays, planned.plan[positions]
+        )
+        scope = self._narrow(before.items[rows], columns.apply(_make_delays, missing))
+        positions = positions[rows]
+        plan = columns.apply(_begin, planned.plan[positions], columns.apply(fill_delay, scope, missing))
+        variants = select(planned, positions)._replace(plan=plan)
+        return _Planned(*[np.insert(column, positions + 1, new) for column, new in zip(planned, variants, strict=True)])
+
+    def _complete(self, states: _States, planned: _Planned) -> _Moves:
+        """Do what `Steps.complete_move` and `History.record` do."""
+        columns = self._columns
+        source, plan, delays, left, past = planned
+        event, plain_change, named_change, changed, marks, successes, begun, kept = columns.unpack(_unpack_plan, plan, width=8)
+        plain, named = columns.unpack(split_state, states.items, width=2)
+        outcomes = columns.apply(self._steps.choose_outcomes, left)
+        named, renaming, same, has_removals = columns.unpack(_apply_to_named, outcomes, named_change, named[source], width=4)
+        items = columns.apply(join_state, columns.apply(apply_difference, plain[source], plain_change), named)
+        left, delays, kept = columns.unpack(begin_delay, left, kept, begun, delays, width=3)
+
+        delays, is_touched = columns.unpack(_carry_over, kept, changed, renaming, delays, width=2)
+        is_new = (kept != NONE) | (begun != NONE)
+        rows = np.flatnonzero(is_new | columns.test(bool, is_touched) | columns.test(bool, has_removals))
+        beyond = np.full_like(source, NONE)
+        scope = self._narrow(items[rows], delays[rows])
+        delays[rows], beyond[rows] = columns.unpack(self._steps.carrier.prune, delays[rows], scope, width=2)
+        delays = columns.apply(_canonicalize, same, delays)
+
+        past = columns.apply(_update_past, left, past, successes)
+        rows = np.flatnonzero(columns.test(_is_recorded, plan))
+        past[rows], marks[rows] = columns.unpack(self._record, past[rows], plan[rows], items[rows], width=2)
+        return _Moves(source, event, beyond, items, delays, left, past, marks)
+
+    def _narrow(self, items: Column, delays: Column) -> Column:
+        """Return the objects that concern some delays: those of the workloads for caches, and the targets of requests."""
+        columns = self._columns
+        scope = items.copy()
+        rows = np.flatnonzero(columns.test(are_caches, delays))
+        scope[rows] = columns.apply(scopes.select_for_workloads, items[rows])
+        keys = columns.apply(_find_targets, delays)
+        rows = np.flatnonzero(keys != NONE)
+        scope[rows] = self._filter(_select_by_key, items[rows], keys[rows])
+        return scope
+
+    def _filter(self, function: Callable[..., Items], items: Column, *arguments: Column) -> Column:
+        """Apply a filter to the two parts of each state's objects, of which there are far fewer than of their combinations."""
+        columns = self._columns
+        parts = [columns.apply(function, part, *arguments) for part in columns.unpack(split_state, items, width=2)]
+        return columns.apply(add, *parts)
+
+    def _list_strikes(self, left: Left, past: Past, delays: Delays) -> tuple[Strike, ...] | None:
+        return self._faults.list_strikes(State((), delays, left, past))
+
+    def _list_affordable(self, left: Left, operations: Operations) -> Sequence[tuple[Plan, Left]]:
+        return self._steps.charge_operations(operations, left)[0]
+
+    def _list_exhausted_budgets(self, left: Left, operations: Operations) -> list[str | None]:
+        return [move.beyond for move in (*self._steps.charge_operations(operations, left)[1], *self._faults.list_dropped(left))]
+
+    def _list_missing(self, left: Left, past: Past, caches: Caches, delays: Delays, plan: Plan) -> list[Delay]:
+        return self._steps.list_missing(State((), delays, left, past), caches, plan)
+
+    def _record(self, past: Past, plan: Plan, items: Items) -> tuple[Past, frozenset[str]]:
+        return self._history.note_writes(plan.name, plan.task.kind, plan.effect, items, past, plan.effect.breaches)
+
+
+def _make_planned(states: _States, source: Column, plan: Column) -> _Planned:
+    return _Planned(source, plan, states.delays[source], states.left[source], states.past[source])
+
+
+def _find_blocked(past: Past, delays: Delays) -> Hashable:
+    return find_blocked(delays, past.idle)
+
+
+def _is_blocked(blocked: frozenset[Hashable], sync: Sync) -> bool:
+    return is_blocked(sync.task, blocked)
+
+
+def _make_delays(delay: Delay) -> Delays:
+    return (delay,)
+
+
+def _find_targets(delays: Delays) -> frozenset[str] | None:
+    """Return the keys of the objects that requests are for, or None if there is another kind of delay."""
+    if not delays or not all(delay.is_in_flight for delay in delays):
+        return None
+    return frozenset([request.key for delay in delays for request in delay.items])
+
+
+def _select_by_key(items: Items, keys: frozenset[str]) -> Items:
+    return tuple([item for item in items if item.key in keys])
+
+
+def _list_or_nothing(strikes: tuple[Strike, ...] | None) -> tuple[Strike, ...]:
+    return strikes or ()
+
+
+def _unpack_strike(strike: Strike) -> tuple[Hashable, ...]:
+    return strike.plan, strike.after.delays, strike.after.left, strike.after.past, strike.blocking, strike.interrupt
+
+
+def _interrupt(interrupt: Callable[[Items, Sync], list[Plan]], sync: Sync, items: Items) -> list[Plan]:
+    return interrupt(items, sync)
+
+
+def _may_delay(left: Left) -> bool:
+    return left.delays > 0
+
+
+def _begin(plan: Plan, delay: Delay) -> Plan:
+    return replace(plan, begun=delay)
+
+
+def _unpack_plan(plan: Plan) -> tuple[Hashable, ...]:
+    effect = plan.effect
+    event = plan.name, plan.costs
+    return event, effect.plain, effect.named, effect.changed, effect.breaches, effect.successes, plan.begun, plan.kept
+
+
+def _apply_to_named(outcomes: Outcomes, difference: Difference, named: Items) -> tuple[Hashable, ...]:
+    outcome = outcomes.apply_to_named(named, difference)
+    return outcome.items, outcome.renaming, outcome.same, bool(outcome.removals)
+
+
+def _carry_over(kept: Delay | None, changed: frozenset[str], renaming: Renaming, delays: Delays) -> tuple[Delays, bool]:
+    carried, _, is_touched = carry_over(delays, changed, kept, renaming)
+    return carried, is_touched
+
+
+def _canonicalize(automorphisms: tuple[Renaming, ...], delays: Delays) -> Delays:
+    return canonicalize_delays(delays, automorphisms)[0] if automorphisms and delays else delays
+
+
+def _update_past(left: Left, past: Past, successes: int) -> Past:
+    return update_past(past, successes, left.delays)
+
+
+def _is_recorded(plan: Plan) -> bool:
+    return is_recorded(plan.name, plan.task)

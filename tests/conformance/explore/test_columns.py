@@ -1,0 +1,68 @@
+"""Functions on columns give what they give row by row, and run once for each distinct row."""
+
+from __future__ import annotations
+
+from collections import Counter
+from random import Random
+from typing import NamedTuple
+
+import numpy as np
+import pytest
+
+from kubeproof.conformance.explore.columns import NONE, Column, Columns, merge
+from kubeproof.conformance.explore.compiled.compiling import force_machine_code
+from kubeproof.conformance.run.limits import Limits
+
+pytestmark = pytest.mark.long
+
+
+@pytest.mark.parametrize("seed", range(3))
+def test_results_are_those_of_plain_calls_also_while_the_tables_grow(seed):
+    random = Random(seed)
+    columns = Columns(Limits())
+    calls = Counter()
+
+    def divide(number, divisor, text):
+        calls[number, divisor, text] += 1
+        return number // divisor, text * (number % divisor)
+
+    def repeat(number, _divisor, text):
+        return [text] * (number % 3)
+
+    def decode(*results):
+        return [*columns.decode(*results)]
+
+    seen = set()
+    for size in (0, 1, 9000, 9000):
+        rows = [(random.randrange(900), random.randrange(1, 5), random.choice("abc")) for _ in range(size)]
+        seen.update(rows)
+        arguments = [columns.encode([row[at] for row in rows]) for at in range(3)]
+        with force_machine_code():
+            quotients = columns.unpack(divide, *arguments, width=2)
+            positions, texts = columns.expand(repeat, *arguments)
+            larger = columns.apply(max, *arguments[:2])
+            is_true = columns.test(bool, arguments[0])
+        assert decode(*quotients) == [(number // divisor, text * (number % divisor)) for number, divisor, text in rows]
+        repeated = [(position, (text,)) for position, row in enumerate(rows) for text in repeat(*row)]
+        assert [*zip(positions.tolist(), decode(texts), strict=True)] == repeated
+        assert decode(larger) == [(max(row[:2]),) for row in rows]
+        assert is_true.tolist() == [bool(row[0]) for row in rows]
+    assert calls == Counter(seen)
+
+
+def test_equal_values_of_different_types_stay_apart():
+    columns = Columns(Limits())
+    values = [None, 0, False, 1, True, 1]
+    column = columns.encode(values)
+    assert column[0] == NONE
+    assert len({*column.tolist()}) == 5
+    assert [type(value) for (value,) in columns.decode(column)] == [*map(type, values)]
+
+
+def test_a_merge_keeps_the_order_of_rows_with_the_same_key():
+    class Table(NamedTuple):
+        key: Column
+        value: Column
+
+    merged = merge(Table(np.array([0, 2, 2]), np.array([1, 4, 5])), Table(np.array([0, 1, 2]), np.array([2, 3, 6])))
+    assert merged.value.tolist() == [1, 2, 3, 4, 5, 6]
