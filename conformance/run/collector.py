@@ -68,5 +68,6 @@ def exempt_from_collector() -> Iterator[None]:
 
 def collect_exempted() -> None:
     """Free the cycles among the objects that `exempt_from_collector` has hidden."""
-    gc.unfreeze()
-    gc.collect()
+    if gc.get_freeze_count():
+        gc.unfreeze()
+        gc.collect()

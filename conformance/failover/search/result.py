@@ -7,8 +7,8 @@ states. So the sizes depend on the input, and not on the speed of the machine.
 from __future__ import annotations
 
 import time
-from collections.abc import Iterable, Sequence
-from contextlib import nullcontext
+from collections.abc import Iterable, Iterator, Sequence
+from contextlib import contextmanager, nullcontext
 from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import NamedTuple
@@ -19,6 +19,7 @@ from msgspec import UNSET
 from kubeproof.conformance.explore.explorer import Exploration
 from kubeproof.conformance.failover.search.planning import Search, SearchPlan, plan_searches
 from kubeproof.conformance.failover.search.reading import ClusterFiles, read_cluster
+from kubeproof.conformance.run.collector import collect_exempted, exempt_from_collector
 from kubeproof.conformance.run.decision import Account, decide, report_gap
 from kubeproof.conformance.run.details.exploration import ExplorationDetails, ExploredHazard, SearchBound, WorkloadSearch
 from kubeproof.conformance.run.findings import Finding
@@ -129,8 +130,8 @@ def explore_files(
     except LimitReached as limit:
         return report_gap(subject, "exploration", Gap(GapKind.LIMIT, f"{limit} while the files were read"))
     most = None if "replicas" in stated or limits.has_time_limit else STATES_MAX
-    # The sizes and the searches meet mostly the same objects. Under a limit of memory, each frees its own memos instead.
-    with nullcontext() if limits.has_memory_limit else Sharing().activate():
+    # Under a limit of memory, each search frees its own memos.
+    with nullcontext() if limits.has_memory_limit else _share_memos():
         done = _Searcher(name, forbidden, limits, how).run_all(plan.searches, most)
     account = _merge_accounts(plan, done)
     for invariant in expected.configured:
@@ -148,6 +149,14 @@ def explore_files(
     as_expected = scenario.expects(result.verdict, result.property) or (False if Path(name).suffix else None)
     expectation = ExplorationDetails(expected=scenario.expected, expected_property=scenario.property, as_expected=as_expected)
     return replace(result, seconds=time.perf_counter() - started, details=result.details | expectation)
+
+
+@contextmanager
+def _share_memos() -> Iterator[None]:
+    """Let the sizes and the searches, which meet mostly the same objects, share their memos. The next call frees these."""
+    collect_exempted()
+    with Sharing().activate(), exempt_from_collector():
+        yield
 
 
 def _warn_of_permanent_outages(done: Sequence[SearchResult], details: ExplorationDetails) -> str:
