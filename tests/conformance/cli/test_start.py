@@ -90,3 +90,10 @@ def test_a_damaged_cache_is_replaced(render, tmp_path, length):
 def test_a_page_needs_no_cache(render, monkeypatch):
     monkeypatch.setenv("XDG_CACHE_HOME", os.devnull)
     assert [render("a"), render("a")] == [("a", True)] * 2
+
+
+@pytest.mark.long
+def test_a_search_of_the_control_plane_loads_no_raft(tmp_path):
+    words = ["explore", "failover", "--set", "workload=replicaset", "fault=none", "deletions=0"]
+    done = subprocess.run([sys.executable, "-c", LIST_MODULES, *words], cwd=tmp_path, capture_output=True, text=True, check=True)
+    assert not {*done.stderr.split()} & {"kubeproof.impl.raft", "kubeproof.conformance.nodes.catalogue"}
