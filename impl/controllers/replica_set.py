@@ -82,7 +82,7 @@ def _reconcile(
     criteria = labels_of(spec["template"]), spec.get("minReadySeconds", 0), now
     observed = {"observedGeneration": replica_set["metadata"]["generation"]}
     if resource == REPLICA_SETS and view.release.has(Behaviour.TERMINATING_REPLICAS):
-        observed["terminatingReplicas"] = view.derive(*own, _count_terminating, selector)
+        observed = {"terminatingReplicas": view.derive(*own, _count_terminating, selector)} | observed
     census = view.derive(*own, _take_census_if_all_stay, selector, spec["replicas"], *criteria)
     orphans = [*filter(is_active, list_orphans(view, PODS, replica_set))]
     pods: list[Object] = []
