@@ -132,6 +132,13 @@ def test_an_endpoint_may_come_from_an_old_cache(check):
     assert check("endpoints", "slices", again, later, cache_lag_s=0.5).verdict is Verdict.VIOLATED
 
 
+@pytest.mark.parametrize(("is_deleted", "verdict"), [(True, Verdict.HOLDS), (False, Verdict.VIOLATED)])
+def test_a_pod_without_a_grace_period_is_terminating_for_a_moment(check, is_deleted, verdict):
+    """The response to the deletion of pod b is its removal. The controller has observed the version before that."""
+    at_once = {"set": {"responseObject.metadata.deletionGracePeriodSeconds": 0}} if is_deleted else {"drop": True}
+    assert check("endpoints", "slices", {"line": 21, **at_once}, {"lines": [23, 25], "drop": True}).verdict is verdict
+
+
 def test_a_pod_that_names_its_node_may_be_unknown_to_the_scheduler(check):
     small = {"where": {"responseObject.kind": "Node"}, "set": {"responseObject.status.allocatable.pods": "1"}}
     placed = {"line": 11, "set": {"responseObject.spec.nodeName": "node-1"}}, {"line": 12, "drop": True}

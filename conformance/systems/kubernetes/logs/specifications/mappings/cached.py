@@ -4,11 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import format_timestamp
 from kubeproof.conformance.systems.kubernetes.logs.facts.objects import describe_named_object
 from kubeproof.conformance.systems.kubernetes.logs.history.gaps import RecordedStore
 from kubeproof.conformance.systems.kubernetes.logs.history.tallies import LAG_S
 from kubeproof.conformance.systems.kubernetes.logs.specifications.caches import SET_LAG
-from kubeproof.conformance.systems.kubernetes.objects.fields import Object, uid
+from kubeproof.conformance.systems.kubernetes.objects.fields import Object, is_deleted, uid
 from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.objects.states import Key, Version, iter_version_chain, make_object_key
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
@@ -46,6 +47,8 @@ class Cached:
         first = None
         for first in self.iter_versions():
             yield first.write.new
+            if first.number > self._since and (marked := _mark_removed_pod(first.write)):
+                yield marked
         if first is None:
             yield None
         elif first.number > self._since and (first.write.old or self._store.is_creation(first)):
@@ -66,6 +69,14 @@ class Cached:
             return ""
         what = describe_named_object(self._kind, "/".join(self._key))
         return f"its cache may have had a version of {what} that the logs lack; {SET_LAG}"
+
+
+def _mark_removed_pod(write: Write) -> Object | None:
+    """Return the version that a deletion without a grace period stores before it removes a pod. No response has it."""
+    if write.kind != "pods" or write.new is not None or is_deleted(write.old):
+        return None
+    marks = {"deletionTimestamp": format_timestamp(write.time), "deletionGracePeriodSeconds": 0}
+    return write.value | {"metadata": write.value["metadata"] | marks}
 
 
 def add_doubt(decision: Decision, *read: Cached) -> Decision:
