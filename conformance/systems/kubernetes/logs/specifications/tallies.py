@@ -61,6 +61,11 @@ class _Tally(Tally):
     stalest: tuple[float, int] = (0.0, 0)
     """The greatest lag of a cache that an accepted write needs, and the place of that write."""
 
+    def list_latest(self, place: int) -> list[Suspect]:
+        """Return the suspects that were just added for a line. There are none if too many are kept already."""
+        latest = [*self.suspects[-1:], *self.doubtful[-1:], *self.mutated[-1:]]
+        return [suspect for suspect in latest if suspect.place == place]
+
 
 class _Tallies(Tallies):
     """Without a lag in the settings, an oracle may use every state that is remembered."""
@@ -98,8 +103,7 @@ class _Tallies(Tallies):
         super()._add_suspect(rule, violation, write, place, doubt)
         if write.new is None and not write.revision:
             tally = self._own[rule.id]
-            latest = [*tally.suspects[-1:], *tally.doubtful[-1:], *tally.mutated[-1:]]
-            self._removals[uid(write.value)] += [(tally, suspect) for suspect in latest if suspect.place == place]
+            self._removals[uid(write.value)] += [(tally, suspect) for suspect in tally.list_latest(place)]
 
     def _make_rule(self, oracle: WriteOracle) -> Rule:
         holds = partial(self._decide, oracle)
@@ -159,9 +163,9 @@ class _Tallies(Tallies):
         elif decision.caveat:
             tally.caveats[decision.caveat] += 1
         elif isinstance(check, Mismatch) and (doubt := self._reconsider(rule, write)) is not None:
-            if decision.hypothesis and len(tally.excluded) < MAX_SUSPECTED:
-                tally.excluded[place] = decision.hypothesis
             self._add_suspect(rule, check, write, place, doubt or decision.doubt)
+            if decision.hypothesis and tally.list_latest(place):
+                tally.excluded[place] = decision.hypothesis
         elif lacking := reading.doubt[0] if reading.doubt else reading.partial:
             tally.skipped[describe_missing(lacking)] += 1
         else:
