@@ -9,7 +9,7 @@ from msgspec import UNSET
 from msgspec.structs import replace
 
 from kubeproof.conformance.run.decision import Account, decide
-from kubeproof.conformance.run.details.check import CheckDetails
+from kubeproof.conformance.run.details.check import CheckDetails, SpecificationCounts
 from kubeproof.conformance.run.format import CheckedTrace, LogOptions, Recording
 from kubeproof.conformance.run.gaps import GapKind
 from kubeproof.conformance.run.limits import Limits
@@ -40,12 +40,20 @@ def sum_up(results: Mapping[str, CheckedTrace], remarks: Iterable[str] = ()) -> 
     details = replace(rejected, spec=ALL, actions=actions, specifications=counts or UNSET, accepted=UNSET)
     choices = [choice for result in results.values() for choice in result.choices]
     remarks = [*choices, *remarks]
-    if followed := [name for name, verdict in decide(account).properties.items() if verdict is Verdict.HOLDS]:
+    holding = [name for name, verdict in decide(account).properties.items() if verdict is Verdict.HOLDS]
+    if followed := [_qualify(name, counts.get(name)) for name in holding]:
         remarks = [f"the trace follows {', '.join(followed)}", *remarks]
     events = max(result.events for result in results.values())
     assumptions = sum(result.assumptions for result in results.values())
     files = sorted({file for result in results.values() for file in result.files})
     return CheckedTrace(events, account, assumptions, remarks, details, files, choices)
+
+
+def _qualify(name: str, counts: SpecificationCounts | None) -> str:
+    """Return the name of a specification that holds, and for how many writes if it has not decided all."""
+    if counts is None or not (counts.undecided or counts.outside):
+        return name
+    return f"{name} (in {counts.accepted:,} of {counts.accepted + counts.undecided + counts.outside:,} writes)"
 
 
 def _account_for(name: str, result: CheckedTrace) -> Account:

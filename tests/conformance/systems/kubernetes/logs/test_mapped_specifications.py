@@ -100,6 +100,12 @@ def test_a_forced_deletion_is_outside_the_claim(check):
     assert "no_forced_deletion" in result.message
 
 
+def test_all_says_where_a_specification_has_not_decided_each_write(check):
+    result = check("all", "slices", {"line": 23, "drop": True}, {"line": 25, "set": {"user.username": "admin", "userAgent": ""}})
+    accepted = count(result, "kubelets").accepted
+    assert f", kubelets (in {accepted} of {accepted + 1} writes), " in result.message
+
+
 def test_a_deletion_may_overlook_a_new_finalizer(check):
     finalized = {"line": 8, "set": {"responseObject.metadata.finalizers": ["example.com/keep"]}}
     changes = {"lines": [9, 13], "drop": True}, finalized
