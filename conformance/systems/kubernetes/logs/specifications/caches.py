@@ -28,6 +28,11 @@ MAX_STATES = 2000
 SET_LAG = "--cache-lag limits the age of caches"
 
 
+def describe_lacking_version(kind: str, key: Key) -> str:
+    """Say that a writer may have acted on a version of an object that is in no log."""
+    return f"its cache may have had a version of {describe_named_object(kind, '/'.join(key))} that the logs lack; {SET_LAG}"
+
+
 def adapt_oracle(oracle: Oracle) -> WriteOracle:
     """Return the oracle for logs that accepts a write if any state of the caches justifies it."""
     decide = partial(_decide, oracle)
@@ -125,8 +130,7 @@ class _Caches:
         else:
             is_known = self.store.is_creation(version) and self.store.is_known_since(kind, latest.key, version.number)
         if not is_known and not self._doubt:
-            what = describe_named_object(kind, "/".join(latest.key))
-            self._doubt = f"its cache may have had a version of {what} that the logs lack; {SET_LAG}"
+            self._doubt = describe_lacking_version(kind, latest.key)
 
 
 def _choose_lacking(missed: Sequence[Version]) -> Iterator[Sequence[Version]]:

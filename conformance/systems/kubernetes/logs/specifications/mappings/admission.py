@@ -163,9 +163,7 @@ def _decide_creation(checker: StepChecker, write: Write, history: History) -> De
 
 
 def _decide_finalization(checker: StepChecker, write: Write, history: History) -> Decision | None:
-    if not items(write.old, "spec", "finalizers") or items(write.old, "spec", "finalizers") == items(
-        write.new, "spec", "finalizers"
-    ):
+    if items(write.old, "spec", "finalizers") in ([], items(write.new, "spec", "finalizers")):
         return None
     left = _list_contents(name(write.value), history)
     since = at(write.old, "metadata", "deletionTimestamp")

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from functools import cache, partial
 
-from kubeproof.conformance.refinement.judge import StepChecker
 from kubeproof.conformance.systems.kubernetes.logs.facts.facts import ETCD, Listing, Request
 from kubeproof.conformance.systems.kubernetes.logs.facts.findings import ObjectName
 from kubeproof.conformance.systems.kubernetes.logs.history.history import Version
@@ -16,14 +15,12 @@ from kubeproof.conformance.systems.kubernetes.logs.specifications.mappings.chang
     STORED,
     Change,
     Changes,
-    describe_removal,
+    decide_removal,
 )
 from kubeproof.conformance.systems.kubernetes.logs.specifications.mappings.judge import Suspicion, name_sender
-from kubeproof.conformance.systems.kubernetes.logs.specifications.mappings.runs import Run, decide, list_if
+from kubeproof.conformance.systems.kubernetes.logs.specifications.mappings.runs import Run, list_if
 from kubeproof.conformance.systems.kubernetes.logs.specifications.oracle import VersionOracle, WriteOracle
-from kubeproof.conformance.systems.kubernetes.objects.history import History
-from kubeproof.conformance.systems.kubernetes.objects.writes import DELETES, REMOVES, Write
-from kubeproof.conformance.systems.kubernetes.oracles.deciding import Decision
+from kubeproof.conformance.systems.kubernetes.objects.writes import DELETES, REMOVES
 from kubeproof.conformance.systems.kubernetes.refinement.abstraction import Proposal, Tuples
 from kubeproof.models import api as spec
 
@@ -115,12 +112,7 @@ class _Requests(Changes):
             self.judge.suspect(error, Suspicion(request.place, ObjectName(resource), what, evidence, is_proven))
 
 
-def _decide_removal(checker: StepChecker, write: Write, history: History) -> Decision | None:
-    runs = [run for change in describe_removal(write, history) for run in _explain(change)]
-    return decide(checker, runs) if runs else None
-
-
 ORACLES = (
     VersionOracle("api", partial(_Requests, _explain), NEEDS),
-    WriteOracle("api", _decide_removal, NEEDS, changes=(DELETES, REMOVES), choices=changes.CHOICES),
+    WriteOracle("api", partial(decide_removal, _explain), NEEDS, changes=(DELETES, REMOVES), choices=changes.CHOICES),
 )

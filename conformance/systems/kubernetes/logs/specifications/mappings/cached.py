@@ -5,10 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import format_timestamp
-from kubeproof.conformance.systems.kubernetes.logs.facts.objects import describe_named_object
 from kubeproof.conformance.systems.kubernetes.logs.history.gaps import RecordedStore
 from kubeproof.conformance.systems.kubernetes.logs.history.tallies import LAG_S
-from kubeproof.conformance.systems.kubernetes.logs.specifications.caches import SET_LAG
+from kubeproof.conformance.systems.kubernetes.logs.specifications.caches import describe_lacking_version
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, is_deleted, uid
 from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.objects.states import Key, Version, iter_version_chain, make_object_key
@@ -67,8 +66,7 @@ class Cached:
         has_start = first.number <= self._since or self._store.is_creation(first)
         if has_start and self._store.is_known_since(self._kind, self._key, max(first.number, self._since)):
             return ""
-        what = describe_named_object(self._kind, "/".join(self._key))
-        return f"its cache may have had a version of {what} that the logs lack; {SET_LAG}"
+        return describe_lacking_version(self._kind, self._key)
 
 
 def _mark_removed_pod(write: Write) -> Object | None:

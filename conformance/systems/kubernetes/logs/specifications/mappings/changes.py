@@ -2,7 +2,7 @@
 
 Only versions tell which resourceVersion a write has replaced, and which name a creation has found taken: `Changes` follows these.
 Only the reconstructed writes tell which finalizers a removed object had, since most removals return no version:
-`describe_removal` takes those.
+`decide_removal` takes those.
 """
 
 from __future__ import annotations
@@ -13,6 +13,7 @@ from typing import ClassVar, NamedTuple
 
 import msgspec
 
+from kubeproof.conformance.refinement.judge import StepChecker
 from kubeproof.conformance.systems.kubernetes.logs.facts import facts
 from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import Window
 from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Outcome, Request, Sighting
@@ -24,12 +25,13 @@ from kubeproof.conformance.systems.kubernetes.logs.rules.bindings import get_log
 from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Rule, Shared
 from kubeproof.conformance.systems.kubernetes.logs.specifications.mappings.cached import Cached
 from kubeproof.conformance.systems.kubernetes.logs.specifications.mappings.judge import Judge, Suspicion, name_sender
-from kubeproof.conformance.systems.kubernetes.logs.specifications.mappings.runs import Run
+from kubeproof.conformance.systems.kubernetes.logs.specifications.mappings.runs import Run, decide
 from kubeproof.conformance.systems.kubernetes.logs.specifications.score import Score
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, finalizers, is_deleted, uid
 from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.objects.states import make_object_key
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
+from kubeproof.conformance.systems.kubernetes.oracles.deciding import Decision
 from kubeproof.conformance.systems.kubernetes.refinement.api import is_kept
 
 CREATE, PUT, PATCH, BIND, DELETE, FINALIZE = "creates", "updates", "changes", "binds", "deletes", "finalizes"
@@ -252,7 +254,15 @@ def _compare(value: str, stored: str) -> str:
     return SAME if value == stored else OTHER
 
 
-def describe_removal(write: Write, history: History) -> list[Change]:
+def decide_removal(
+    explain: Callable[[Change], Sequence[Run]], checker: StepChecker, write: Write, history: History
+) -> Decision | None:
+    """Return the decision about a write that removes an object, or None for any other."""
+    runs = [run for change in _describe_removal(write, history) for run in explain(change)]
+    return decide(checker, runs) if runs else None
+
+
+def _describe_removal(write: Write, history: History) -> list[Change]:
     """Return the changes as which an API server may have removed an object. There are none for any other write."""
     if write.new is not None or not write.request.method:
         return []

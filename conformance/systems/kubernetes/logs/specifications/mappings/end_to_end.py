@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Iterator
 from functools import cache, partial
 
-from kubeproof.conformance.refinement.judge import StepChecker
 from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Request
 from kubeproof.conformance.systems.kubernetes.logs.history.history import Version
 from kubeproof.conformance.systems.kubernetes.logs.specifications.mappings import changes
@@ -17,14 +16,12 @@ from kubeproof.conformance.systems.kubernetes.logs.specifications.mappings.chang
     Change,
     Changes,
     Content,
-    describe_removal,
+    decide_removal,
 )
 from kubeproof.conformance.systems.kubernetes.logs.specifications.mappings.judge import Suspicion, name_sender
-from kubeproof.conformance.systems.kubernetes.logs.specifications.mappings.runs import Run, decide, list_if
+from kubeproof.conformance.systems.kubernetes.logs.specifications.mappings.runs import Run, list_if
 from kubeproof.conformance.systems.kubernetes.logs.specifications.oracle import VersionOracle, WriteOracle
-from kubeproof.conformance.systems.kubernetes.objects.history import History
-from kubeproof.conformance.systems.kubernetes.objects.writes import DELETES, REMOVES, Write
-from kubeproof.conformance.systems.kubernetes.oracles.deciding import Decision
+from kubeproof.conformance.systems.kubernetes.objects.writes import DELETES, REMOVES
 from kubeproof.conformance.systems.kubernetes.refinement.abstraction import Proposal, Tuples
 from kubeproof.models import end_to_end as spec
 
@@ -121,12 +118,7 @@ class _Requests(Changes):
             self.judge.suspect(error, Suspicion(read.place, following.life, what, evidence, is_proven, shows_loss=True))
 
 
-def _decide_removal(checker: StepChecker, write: Write, history: History) -> Decision | None:
-    runs = [run for change in describe_removal(write, history) for run in _explain(change)]
-    return decide(checker, runs) if runs else None
-
-
 ORACLES = (
     VersionOracle("end_to_end", partial(_Requests, _explain), NEEDS, CHOICES),
-    WriteOracle("end_to_end", _decide_removal, NEEDS, changes=(DELETES, REMOVES), choices=changes.CHOICES),
+    WriteOracle("end_to_end", partial(decide_removal, _explain), NEEDS, changes=(DELETES, REMOVES), choices=changes.CHOICES),
 )
