@@ -92,6 +92,12 @@ def test_a_job_may_stop_a_pod_if_a_counted_success_gets_its_finalizer_back(check
     assert check("job", "tasks", restored, {"lines": [13, 16], "drop": True}, stopped).verdict is verdict
 
 
+def test_a_rejection_names_the_grace_period_that_it_assumes(check):
+    result = check("nodes", "lost-node", {"lines": [27, 28], "replace": {"node-2": "node-1"}}, {"line": 29, "end": True})
+    assert result.verdict is Verdict.VIOLATED
+    assert result.details.evidence[-1].what == "this is wrong unless --node-monitor-grace-period is less than 25 s"
+
+
 def test_a_forced_deletion_is_outside_the_claim(check):
     result = check(
         "kubelets", "slices", {"line": 23, "drop": True}, {"line": 25, "set": {"user.username": "admin", "userAgent": ""}}

@@ -127,6 +127,7 @@ class _Heartbeats(Rule):
         if error := self._judge.check(_explain(grace_s, first_age_s, last_age_s)):
             what = f"{write.sender} declares {version.what} unreachable {write.ended - last.began:.0f} s after a renewal"
             evidence = [(first.place, "it renews its Lease"), (last.place, "it renews its Lease again")]
+            evidence.append((write.place, f"this is wrong unless --node-monitor-grace-period is less than {grace_s} s"))
 
             def is_proven() -> bool:
                 return write.ended - first.began + self.clocks.compute_margin(first.clock, write.clock) < grace_s
