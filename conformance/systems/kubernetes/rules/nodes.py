@@ -42,6 +42,7 @@ from kubeproof.conformance.systems.kubernetes.rules.rule import (
     expect,
     on,
 )
+from kubeproof.impl.apiserver.addresses import normalize
 
 NODE_CONTROLLER = "node-controller"
 COLLECTOR = "pod-garbage-collector"
@@ -353,13 +354,13 @@ def ranges_are_disjoint(write: Write, history: History) -> Check:
     """A node gets a range of pod addresses that overlaps with that of no other node. Otherwise two pods get one address."""
     if not _assigns_range(write):
         return None
-    ranges = [ip_network(cidr, strict=False) for cidr in write.value["spec"]["podCIDRs"]]
+    ranges = [ip_network(normalize(cidr), strict=False) for cidr in write.value["spec"]["podCIDRs"]]
     # The allocator may not have observed yet that a user has assigned a range.
     assigned = filter(_assigns_range, history.list_recent_writes("nodes"))
     unobserved = {uid(other.value) for other in assigned if other.actor not in (NODE_CONTROLLER, KUBELET)}
     for node in history.before.all("nodes"):
         for cidr in items(node, "spec", "podCIDRs"):
-            if any(map(ip_network(cidr, strict=False).overlaps, ranges)) and uid(node) not in unobserved:
+            if any(map(ip_network(normalize(cidr), strict=False).overlaps, ranges)) and uid(node) not in unobserved:
                 return Mismatch("a range that no other node has", f"{cidr}, which node {name(node)} has")
     return True
 

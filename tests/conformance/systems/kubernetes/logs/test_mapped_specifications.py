@@ -180,6 +180,13 @@ def test_the_cloud_loses_only_the_instance_of_a_node_that_is_not_ready(check, st
     assert check("cloud", "ranges", reported, {"line": 16, "set": send_as("node-controller")}, later).verdict is verdict
 
 
+@pytest.mark.parametrize(("cidr", "overlaps"), [("010.001.0.0/16", 0), ("010.244.0.0/16", 1)])
+def test_a_range_may_have_leading_zeros(check, cidr, overlaps):
+    by_hand = {"lines": [3, 7], "where": {"responseObject.kind": "Node"}, "set": {"responseObject.spec.podCIDRs": [cidr]}}
+    later = {"line": 17, "replace": {"T12:32:07": "T12:32:17"}}
+    assert count(check("cloud", "ranges", by_hand, later), "cloud").outside == overlaps
+
+
 # ---- the logs of others
 
 

@@ -99,9 +99,10 @@ def test_a_renewal_postpones_the_end_of_the_grace_period(ago_s, is_kept):
 
 
 @pytest.mark.parametrize(("first", "is_kept"), [("alice", True), (nodes.NODE_CONTROLLER, False)])
-def test_the_allocator_knows_at_least_its_own_ranges(first, is_kept):
+@pytest.mark.parametrize("cidr", ["10.0.0.0/23", "010.0.0.0/23"])
+def test_the_allocator_knows_at_least_its_own_ranges(first, is_kept, cidr):
     history = history_of(node("a"), node("b"))
-    put(history, node("a", podCIDRs=["fd00:1::/64", "10.0.0.0/23"]), first, 1)
+    put(history, node("a", podCIDRs=["fd00:1::/64", cidr]), first, 1)
     write = put(history, node("b", podCIDRs=["10.0.1.0/24"]), nodes.NODE_CONTROLLER, 0)
     assert bool(nodes.ranges_are_disjoint.holds(write, history)) is is_kept
 

@@ -16,6 +16,7 @@ from kubeproof.conformance.systems.kubernetes.objects.writes import Write
 from kubeproof.conformance.systems.kubernetes.oracles.deciding import Decision
 from kubeproof.conformance.systems.kubernetes.refinement.abstraction import Proposal, Tuples
 from kubeproof.conformance.systems.kubernetes.rules.cloud import CLOUD_NODES, FINALIZER
+from kubeproof.impl.apiserver.addresses import normalize
 from kubeproof.models import cloud as spec
 
 NEEDS = "a range that a controller gives to a node, or a finalizer for a load balancer, with their bodies"
@@ -98,7 +99,7 @@ def _parse_ranges(node: Object | None) -> frozenset[IPv4Network | IPv6Network]:
 
 @lru_cache(1 << 14)
 def _parse_cidrs(*cidrs: str) -> frozenset[IPv4Network | IPv6Network]:
-    return frozenset(ip_network(cidr, strict=False) for cidr in cidrs)
+    return frozenset(ip_network(normalize(cidr), strict=False) for cidr in cidrs)
 
 
 ORACLES = (
