@@ -241,3 +241,10 @@ def test_a_paused_former_leader_excuses_a_healthy_node_that_is_declared_unreacha
 @pytest.mark.slow
 def test_a_simulated_kubelet_may_report_the_start_of_a_pod_that_is_deleted():
     assert check_recorded("kubernetes/kcm_zombie", "kubelets").verdict is Verdict.HOLDS
+
+
+@needs_recordings
+@pytest.mark.long
+def test_a_watch_shows_no_forced_deletion():
+    message = check_recorded("kubernetes/node_dead/watch-a1.ndjson.gz", "kubelets").message
+    assert "only an audit log tells whether its kubelet has removed a pod: 7 writes" in message

@@ -22,6 +22,7 @@ CHOICES = (
     "the containers of a pod have stopped, unless its kubelet reports that it stays running and ready while it is terminating"
 )
 FORCED = "a pod was removed without its kubelet, which the hypothesis no_forced_deletion excludes"
+NO_REMOVER = "only an audit log tells whether its kubelet has removed a pod"
 MIRROR = "kubernetes.io/config.mirror"
 _IDENTITIES: Tuples = {spec.identity: [("pod", "name"), ("predecessor", "name")]}
 
@@ -69,7 +70,7 @@ def _decide_removal(checker: StepChecker, write: Write, history: History) -> Dec
     # An API server needs no kubelet for a pod that has ended, and a finalizer keeps a pod beyond its kubelet's deletion.
     if any(each.request.method == "DELETE" for each in earlier) or has_ended(pod):
         return follow(checker, _explain("stop", "delete", "confirm", is_bound=True))
-    return Decision(caveat=FORCED)
+    return Decision(caveat=FORCED if write.actor else NO_REMOVER)
 
 
 def _is_running(pod: Object) -> bool:
