@@ -165,7 +165,8 @@ class Score:
             yield f"{_cite(place, files)}: {warning}"
 
     def _list_unchecked(self) -> Iterator[str]:
-        for lack, _ in self._skipped.most_common(1):
+        if self._skipped.total():
+            [(lack, _)] = self._skipped.most_common(1)
             yield f"{format_count(self._skipped.total(), 'write')} could not be checked: {lack}"
         for caveat, count in self._omitted.most_common():
             yield f"outside the claim of {self.specification.name}, since {caveat}: {format_count(count, 'write')}"

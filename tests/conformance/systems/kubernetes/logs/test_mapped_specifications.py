@@ -248,3 +248,9 @@ def test_a_simulated_kubelet_may_report_the_start_of_a_pod_that_is_deleted():
 def test_a_watch_shows_no_forced_deletion():
     message = check_recorded("kubernetes/node_dead/watch-a1.ndjson.gz", "kubelets").message
     assert "only an audit log tells whether its kubelet has removed a pod: 7 writes" in message
+
+
+@needs_recordings
+@pytest.mark.slow
+def test_lost_writes_are_no_reason_for_a_specification_without_writes():
+    assert "the logs lack a Job" in check_recorded("kubernetes/restore_bump", "job").message
