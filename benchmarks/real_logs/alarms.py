@@ -13,19 +13,22 @@ import msgspec
 from benchmarks.real_logs.cuts import POLICIES, draw_cut
 from benchmarks.real_logs.recording import SNAPSHOTS
 from kubeproof.conformance.check import check_file, check_merged
+from kubeproof.conformance.check.specification import check_against
 from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Result, Verdict
+from kubeproof.conformance.validation.several import ALL
 
 
 def check_recording(folder: Path, seed: int, cuts: int) -> Counter[Verdict]:
-    """Print the result of each form, and count the verdicts."""
+    """Print the results of each form, without and with `--spec all`, and count the verdicts."""
     verdicts: Counter[Verdict] = Counter()
     for form, paths in _list_forms(folder, Random(seed), cuts):
         names = [*map(str, paths)]
-        result = check_merged(names, None, Limits()) if len(names) > 1 else check_file(names[0], None, Limits())
-        verdicts[result.verdict] += 1
-        print(f"{result.verdict:9} {folder}: {form}: {_describe(result)}", flush=True)
+        plain = check_merged(names, None, Limits()) if len(names) > 1 else check_file(names[0], None, Limits())
+        for option, result in ("", plain), (" --spec all", check_against(ALL, names, None, Limits())):
+            verdicts[result.verdict] += 1
+            print(f"{result.verdict:9} {folder}: {form}{option}: {_describe(result)}", flush=True)
     return verdicts
 
 
@@ -47,7 +50,8 @@ def _describe(result: Result) -> str:
     if result.verdict is Verdict.INVALID:
         return result.message
     writes: Counter[str] = Counter()
-    for counts in (result.get_details(CheckDetails).writes or {}).values():
+    details = result.get_details(CheckDetails)
+    for counts in (details.writes or details.specifications or {}).values():
         writes.update(msgspec.structs.asdict(counts))
     summary = "writes: " + ", ".join(f"{count} {status}" for status, count in writes.items() if count)
     return summary if result else f"{summary}\n  {result.message}"
