@@ -33,7 +33,7 @@ from kubeproof.conformance.systems.kubernetes.refinement.availability import Ava
 from kubeproof.conformance.systems.kubernetes.refinement.job import TRACKING, Job
 from kubeproof.conformance.systems.kubernetes.refinement.replica_set import ReplicaSetWrites
 from kubeproof.conformance.systems.kubernetes.refinement.scripted.rolling_update import RollingUpdate
-from kubeproof.conformance.systems.kubernetes.refinement.stateful_set import REVISION_LABEL, StatefulSet
+from kubeproof.conformance.systems.kubernetes.refinement.stateful_set import REVISION_LABEL, StatefulSet, get_ordinal
 from kubeproof.conformance.systems.kubernetes.refinement.surge import Surge
 from kubeproof.conformance.systems.kubernetes.rules.replicas import compute_rollout_limits, get_spec_replicas
 
@@ -187,11 +187,23 @@ def _select_stateful_pod(objects: Objects, write: Write) -> Excerpt | None:
         return None
     revision = objects.get("controllerrevisions", labels(write.value).get(REVISION_LABEL, ""), namespace(write.value))
     past = [
-        *create_all("statefulsets", [stateful_set]),
+        *create_all("statefulsets", [_keep_ordinal(stateful_set, write.value)]),
         *create_all("controllerrevisions", filter(None, [revision])),
         *create_all("pods", filter(None, [write.old])),
     ]
     return Excerpt(past, write)
+
+
+def _keep_ordinal(stateful_set: Object, pod: Object) -> Object:
+    """Return a StatefulSet without the ordinals of other pods, so that the work does not grow with its replicas."""
+    suffix = get_ordinal(pod).rpartition("-")[2]
+    ordinal = int(suffix) if suffix.isdecimal() else -1
+    position = ordinal - (at(stateful_set, "spec", "ordinals", "start") or 0)
+    is_wanted = 0 <= position < get_spec_replicas(stateful_set)
+    strategy = stateful_set["spec"].get("updateStrategy") or {}
+    is_held_back = position < (at(strategy, "rollingUpdate", "partition") or 0)
+    strategy = strategy | {"rollingUpdate": {"partition": int(is_held_back)}}
+    return set_spec(stateful_set, replicas=int(is_wanted), ordinals={"start": ordinal}, updateStrategy=strategy)
 
 
 # ---- Jobs

@@ -84,7 +84,7 @@ class StatefulSet(StoreAbstraction):
 
     def list_fixed_elements(self) -> Elements:
         ordinals = [ordinal for stateful_set in self.list_versions("statefulsets") for ordinal in _list_ordinals(stateful_set)]
-        return {spec.Name: [*ordinals, *map(_get_ordinal, self.list_versions("pods"))]}
+        return {spec.Name: [*ordinals, *map(get_ordinal, self.list_versions("pods"))]}
 
     def compute_state(self) -> Tuples:
         return {
@@ -107,7 +107,7 @@ class StatefulSet(StoreAbstraction):
         pods = [*filter(_has_stateful_set, cache.pods)]
         return {
             spec.queued: [()],
-            spec.cached: [(uid(pod), _get_ordinal(pod)) for pod in pods],
+            spec.cached: [(uid(pod), get_ordinal(pod)) for pod in pods],
             spec.cached_failed: [uid(pod) for pod in pods if has_ended(pod)],
             spec.cached_claim: owner_names,
         }
@@ -148,7 +148,7 @@ class StatefulSet(StoreAbstraction):
             self._pods[pod] = write
         self._members = self._find_members()
         if is_member and write.creates:
-            ordinal = _get_ordinal(write.value)
+            ordinal = get_ordinal(write.value)
             if not self._cache:
                 yield "observe", {}
                 yield "observe_claim", {"i": ordinal}
@@ -167,7 +167,7 @@ class StatefulSet(StoreAbstraction):
             if pod in holders and ordinal not in self._members.wanted | self._stale_claims:
                 self._stale_claims.add(ordinal)
                 yield "give_claim_to_pod", {"p": pod, "i": ordinal}
-        held = {_get_ordinal(self._pods[pod].value) for pod in holders}
+        held = {get_ordinal(self._pods[pod].value) for pod in holders}
         for ordinal in sorted(self._stale_claims - held - {*self._members.stored.values()}):
             self._stale_claims.remove(ordinal)
             yield "collect_claim", {"i": ordinal}
@@ -192,7 +192,7 @@ class StatefulSet(StoreAbstraction):
         pods = self._pods.items()
         return Members(
             wanted={ordinal for stateful_set in stateful_sets for ordinal in _list_ordinals(stateful_set)},
-            stored={pod: _get_ordinal(write.value) for pod, write in pods if write.new},
+            stored={pod: get_ordinal(write.value) for pod, write in pods if write.new},
             outdated={pod for pod, write in pods if self._is_outdated(write.value)},
             ready={pod for pod, write in pods if has(write.value, "Ready")},
             failed={pod for pod, write in pods if has_ended(write.value)} | self._members.failed,
@@ -206,7 +206,7 @@ class StatefulSet(StoreAbstraction):
         stateful_set = self.last[controller(pod)].value
         strategy = stateful_set["spec"].get("updateStrategy") or {}
         partition = at(strategy, "rollingUpdate", "partition") or 0
-        if strategy.get("type") == "OnDelete" or _get_ordinal(pod) in _list_ordinals(stateful_set)[:partition]:
+        if strategy.get("type") == "OnDelete" or get_ordinal(pod) in _list_ordinals(stateful_set)[:partition]:
             return False
         revisions = [write.value for write in self.get_latest_writes("controllerrevisions").values()]
         templates = [
@@ -238,7 +238,8 @@ def _has_stateful_set(pod: Object) -> bool:
     return any(owner.get("controller") and owner["kind"] == "StatefulSet" for owner in owners(pod))
 
 
-def _get_ordinal(pod: Object) -> str:
+def get_ordinal(pod: Object) -> str:
+    """Return the name under which the peers of a pod know it."""
     return at(pod, "spec", "hostname") or name(pod)
 
 

@@ -151,6 +151,13 @@ def test_a_pod_without_a_grace_period_is_terminating_for_a_moment(check, is_dele
     assert check("endpoints", "slices", {"line": 21, **at_once}, {"lines": [23, 25], "drop": True}).verdict is verdict
 
 
+@pytest.mark.parametrize(("start", "verdict"), [(0, Verdict.HOLDS), (1, Verdict.VIOLATED)])
+def test_a_stateful_set_may_have_any_number_of_replicas(check, start, verdict):
+    fields = {"responseObject.spec.replicas": 2**31 - 1, "responseObject.spec.ordinals": {"start": start}}
+    huge = {"where": {"responseObject.kind": "StatefulSet"}, "set": fields}
+    assert check("stateful_set", "ordinals", huge, {"line": 14, "end": True}).verdict is verdict
+
+
 def test_a_pod_that_names_its_node_may_be_unknown_to_the_scheduler(check):
     small = {"where": {"responseObject.kind": "Node"}, "set": {"responseObject.status.allocatable.pods": "1"}}
     placed = {"line": 11, "set": {"responseObject.spec.nodeName": "node-1"}}, {"line": 12, "drop": True}
