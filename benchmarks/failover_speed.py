@@ -4,7 +4,7 @@
 
 - `table [PYTHON]` measures `--all`. With the interpreter of another installation, that one runs at the same time, on the same
   busy machine, and the tables and times are compared.
-- `workers` measures one large search in one process, and with two workers.
+- `integers` measures the largest search as it runs, on integers, and then in Python alone.
 - `job,pause` and the like explore these workloads and faults with 3 control-plane nodes, 3 nodes and 3 replicas, which takes up
   to minutes each; `all` stands for each fault of the four plain workloads.
 """
@@ -19,16 +19,17 @@ import sys
 import tempfile
 import time
 from itertools import product
+from math import inf
 from multiprocessing import get_context
 from pathlib import Path
 
-from kubeproof.conformance.explore.whole import WholeExploration
+from kubeproof.conformance.explore import whole
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.scenarios.scenario import load
 from kubeproof.conformance.systems.kubernetes.model.failover.faults import NAMES
 
 LARGE = ("replicaset", "deployment", "statefulset", "job")
-ONE_LARGE = "workload=deployment fault=pause nodes=3 replicas=3"
+LARGEST = "workload=deployment fault=node nodes=3 replicas=3"
 SMALL = ("", "replicas=2 fault=pause", "workload=job replicas=2 fault=pause", "workload=deployment replicas=2 fault=pause")
 
 
@@ -78,21 +79,26 @@ def measure_table(baselines: list[str]) -> None:
             print(f"ratio {seconds / baseline_s:.2f}, {'the same' if table == baseline_table else 'ANOTHER'} table")
 
 
-def measure_workers() -> None:
-    """Print the time of one large search by the number of its processes. Each search starts without memos."""
-    for processes in (1, 2):
-        child = get_context("fork").Process(target=_search, args=(processes,))
+def measure_integers() -> None:
+    """Print the cost of the largest search with and without integers. Each search starts without memos."""
+    for name, columns_from in (("on integers", whole.COLUMNS_FROM), ("in Python", inf)):
+        child = get_context("fork").Process(target=_search, args=(name, columns_from))
         child.start()
         child.join()
 
 
-def _search(processes: int) -> None:
-    start = time.perf_counter()
-    exploration = WholeExploration(load("failover", [*ONE_LARGE.split(), "release=mixed"]).model(), Limits(), processes=processes)
+def _search(name: str, columns_from: int) -> None:
+    whole.COLUMNS_FROM = columns_from
+    exploration = whole.WholeExploration(load("failover", LARGEST.split()).model(), Limits())
+    start = time.process_time()
     exploration.run()
-    used = resource.getrusage(resource.RUSAGE_CHILDREN)
-    cost = f"{time.process_time():.1f} s of processor time in the search, {used.ru_utime + used.ru_stime:.1f} s in its workers"
-    print(f"--jobs {processes}: {exploration.statistics.distinct:,} states, {cost}, {time.perf_counter() - start:.0f} s in all")
+    cost = (
+        f"{time.process_time() - start:.1f} s of processor time, {resource.getrusage(resource.RUSAGE_SELF).ru_maxrss >> 10:,} MB"
+    )
+    print(
+        f"{name}: {exploration.statistics.distinct:,} states, {exploration.statistics.generated:,} transitions, {cost}",
+        flush=True,
+    )
 
 
 def main(arguments: list[str]) -> None:
@@ -100,8 +106,8 @@ def main(arguments: list[str]) -> None:
     if arguments[:1] == ["table"]:
         measure_table(arguments[1:])
         return
-    if arguments == ["workers"]:
-        measure_workers()
+    if arguments == ["integers"]:
+        measure_integers()
         return
     pairs = product(LARGE, NAMES) if arguments == ["all"] else [each.split(",") for each in arguments]
     large = [f"workload={workload} fault={fault} nodes=3 replicas=3" for workload, fault in pairs]
