@@ -32,7 +32,7 @@ from kubeproof.conformance.systems.kubernetes.objects.sentences import format_ob
 from kubeproof.conformance.systems.kubernetes.shrinking.discovery import discover_owners
 from kubeproof.conformance.systems.kubernetes.shrinking.owners import UserWorkload, omit_names
 
-REPLICAS_MAX = 3
+REPLICAS_MAX = 5
 """A search grows up to this size, unless the user sets one."""
 FULL_REPLICAS_MAX = 8
 """With more replicas, a search for invariants would not get beyond its first steps."""

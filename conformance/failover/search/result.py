@@ -43,10 +43,12 @@ from kubeproof.conformance.systems.kubernetes.model.failover.sharing import Shar
 
 STATES_MAX = 150_000
 """The smallest size of a search stops here, unless the user sets `replicas` or a time limit."""
-SHARED_STATES = 60_000
+SHARED_STATES = 120_000
 """The larger sizes of all searches share so many states."""
 GROWTH = 8
 """One more replica multiplies the states by about so much."""
+STEPPED_REPLICAS_MAX = 3
+"""With more replicas, a state has too many moves to choose from by hand."""
 ASSUMED = (
     "users delete pods only in the searches that need it (--set deletions=1 adds that to all)",
     "containers never fail; the steps call the old and the new image app:1 and app:2",
@@ -100,7 +102,7 @@ def read_plan(
 
 
 def choose_scenario(name: str, scenario: Scenario, stated: Sequence[str], expected: Expectations) -> tuple[Scenario, str]:
-    """Return the first search of some files at its largest size, and a sentence on the others. Raises InvalidInput."""
+    """Return the first search of some files at a size for stepping by hand, and a sentence on the others. Raises InvalidInput."""
     _, plan = read_plan(name, scenario, stated, expected, Limits())
     if not plan.searches:
         raise InvalidInput(scenario.files[0], None, f"expected a workload that can be searched: {_explain_nothing(plan)}")
@@ -108,7 +110,8 @@ def choose_scenario(name: str, scenario: Scenario, stated: Sequence[str], expect
     note = ""
     if others and scenario.files:
         note = f"this is the {_name_search(first)}; for another, use --set workload={' or '.join(map(_select, others[:3]))}"
-    return first.scenarios[-1], note
+    smallest, *larger = first.scenarios
+    return [smallest, *[each for each in larger if each.size["replicas"] <= STEPPED_REPLICAS_MAX]][-1], note
 
 
 def _select(search: Search) -> str:

@@ -89,7 +89,7 @@ def test_budgets_and_autoscalers_add_searches_and_a_setting_selects_one(plan):
     objects = WEB, make_budget("web", maxUnavailable="25%"), make_autoscaler("web", 4, 9), make_workload("Job", "migrate")
     assert [search.activity for search in plan(*objects).searches] == ["rollout", "eviction", "scaling", "run"]
     [eviction] = plan(*objects, settings=["workload=web/eviction"]).searches
-    assert [scenario.given["budget"]["min_available"] for scenario in eviction.scenarios] == [1, 2]
+    assert [scenario.given["budget"]["min_available"] for scenario in eviction.scenarios] == [1, 2, 3]
     [scaling] = plan(*objects, settings=["workload=scaling"]).searches
     assert scaling.scenarios[0].given["sizes"] == [1, 2]
     with pytest.raises(InvalidInput, match="did you mean"):
@@ -109,6 +109,12 @@ def test_a_smaller_cluster_has_a_spare_domain_only_if_the_real_one_has(plan, zon
     cluster = "zones: {" + ", ".join(f"z{number}: {{control-plane: 1, workers: 2}}" for number in range(zones)) + "}"
     search, _ = plan(make_workload("Deployment", "web", 2, keep_apart("web", ZONE)), cluster=cluster).searches
     assert [scenario.size["nodes"] - scenario.size["replicas"] for scenario in search.scenarios] == [spare, spare]
+
+
+def test_a_search_may_grow_to_five_replicas_but_not_beyond_the_real_ones(plan):
+    searches = plan(make_workload("StatefulSet", "db", 9), make_workload("StatefulSet", "cache", 4)).searches
+    largest = {search.workload: search.scenarios[-1].size["replicas"] for search in searches}
+    assert largest == {"StatefulSet prod/db": 5, "StatefulSet prod/cache": 4}
 
 
 def test_what_cannot_be_searched_is_a_gap_and_what_is_idle_is_named(plan):

@@ -8,6 +8,7 @@ import pytest
 import kubeproof
 from kubeproof.conformance.failover.search import result as of_result
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.scenarios.scenario import load
 from tests import commands
 from tests.conformance.failover.search.files import ZONE, keep_apart, make_budget, make_workload, write_objects
 from tests.sampling import sample
@@ -227,3 +228,12 @@ def test_only_the_runs_of_the_reported_size_remain_and_nothing_else_is_deleted()
 def test_a_creation_has_two_pending_pods_where_a_rollout_has_one():
     found = explore(make_workload("Deployment", "web", 2, keep_apart("web")), fault="etcd-leader", workload="creation")
     assert "broken_anti_affinity" in found.hazards
+
+
+def test_stepping_by_hand_takes_at_most_three_replicas_unless_more_are_set():
+    files = [write_objects(Path("app.yaml"), make_workload("StatefulSet", "db", 9))]
+    for settings, stated, replicas in (([], [], 3), (["replicas=4"], ["replicas"], 4)):
+        scenario, _ = of_result.choose_scenario(
+            "failover", load("failover", settings, files=files), stated, of_result.Expectations()
+        )
+        assert scenario.size["replicas"] == replicas
