@@ -7,9 +7,10 @@ go.etcd.io/raft takes the steps of these histories, and its outcomes are written
 from __future__ import annotations
 
 import gzip
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from itertools import combinations
+from pathlib import Path
 from random import Random
 from typing import Any
 
@@ -22,7 +23,7 @@ from kubeproof.conformance.nodes.options import collect_all_options
 from kubeproof.conformance.nodes.outcome import Cause, Reached, encode_call
 from kubeproof.conformance.nodes.protocol import SENDS_MAX
 from kubeproof.conformance.nodes.random_walks import WalkingCluster
-from kubeproof.conformance.nodes.recorded_steps import INIT, Header, Step, digest
+from kubeproof.conformance.nodes.recorded_steps import INIT, Header, Step, digest, take_step
 from kubeproof.conformance.nodes.translation import convert_sent
 from kubeproof.conformance.scenarios.compare import make_compared_node
 from kubeproof.conformance.systems.raft.model.client import READ
@@ -62,6 +63,7 @@ class Walker:
     number: int
     state: system.Local
     history: list[tuple[Cause, set[object]]] = field(default_factory=list)
+    taken: list[system.Transition] = field(default_factory=list)
 
     def events(self) -> Iterator[system.Event]:
         """Yield the events of the member."""
@@ -69,15 +71,13 @@ class Walker:
 
     def take(self, cause: Cause) -> Sequence[system.Message] | None:
         """Take a step and return its messages, or None if the walk ends here."""
-        if isinstance(cause, system.Event):
-            step = self.members.step(self.number - 1, self.state, cause)
-        else:
-            step = self.members.receive(self.number - 1, self.state, cause)
+        step = take_step(self.members, self.number - 1, self.state, cause)
         if step is None or not isinstance(step.state, Running) or len(step.sends) > SENDS_MAX:
             return None
         assert isinstance(self.state, Running)
         sends = [message for message in step.sends if isinstance(message.body, Message)]
         self.history.append((cause, situations(self.state, cause, step.state)))
+        self.taken.append((self.number - 1, self.state, cause, step))
         self.state = step.state
         return sends
 
@@ -113,21 +113,20 @@ def situations(before: Running, cause: Cause, after: Running) -> set[object]:
     return {(kind, before.role, flags), *((kind, before.role, *each) for each in enumerate([*orders, *by_term]))}
 
 
-def walks(setup: Setup, random: Random) -> Iterator[Walker]:
-    """Yield the members at the ends of random walks."""
-    members = Members(setup)
-    for _ in range(WALKS):
-        walkers = [Walker(members, number, members.initial()[number - 1]) for number in setup.ids]
-        # With the usual weights, few leaders would last until they commit an entry.
-        rare = {name: random.choice((0.02, 0.1)) for name in (CAMPAIGN, RESTART, ELECTION_TIMEOUT, TRANSFER, FORGET_LEADER, READ)}
-        cluster = WalkingCluster(setup, walkers, random, rare)
-        partitioned = [random.choice((0, 0, *setup.ids)) for _ in range(0, LENGTH, PARTITION)]
-        for step in range(LENGTH):
-            number, cause = cluster.choose_step()
-            if (sends := walkers[number - 1].take(cause)) is None:
-                break
-            cluster.in_flight += [each for each in sends if partitioned[step // PARTITION] not in (number, each.to + 1)]
-        yield from walkers
+def walk(members: Members, random: Random, length: int) -> list[Walker]:
+    """Return the members at the end of a random walk."""
+    setup = members.setup
+    walkers = [Walker(members, number, members.initial()[number - 1]) for number in setup.ids]
+    # With the usual weights, few leaders would last until they commit an entry.
+    rare = {name: random.choice((0.02, 0.1)) for name in (CAMPAIGN, RESTART, ELECTION_TIMEOUT, TRANSFER, FORGET_LEADER, READ)}
+    cluster = WalkingCluster(setup, walkers, random, rare)
+    partitioned = [random.choice((0, 0, *setup.ids)) for _ in range(0, length, PARTITION)]
+    for step in range(length):
+        number, cause = cluster.choose_step()
+        if (sends := walkers[number - 1].take(cause)) is None:
+            break
+        cluster.in_flight += [each for each in sends if partitioned[step // PARTITION] not in (number, each.to + 1)]
+    return walkers
 
 
 def chosen(walkers: Sequence[Walker]) -> Iterator[tuple[int, list[Cause]]]:
@@ -160,21 +159,28 @@ def recorded(conversation: Conversation, number: int, causes: Sequence[Cause]) -
         )
 
 
+def record(path: Path, fields: dict[str, Any], histories: Iterable[tuple[int, Sequence[Cause]]]) -> None:
+    """Let members of the library take the steps of these histories, and write the outcomes."""
+    setup = Setup(**fields)
+    with make_compared_node("etcd-raft", setup, {**collect_all_options(setup), "keeps_states": False}) as child:
+        conversation = child.start_conversation()
+        try:
+            steps = [step for history in histories for step in recorded(conversation, *history)]
+        finally:
+            conversation.end()
+    text = json.Encoder().encode_lines([Header(conversation.greeting.name, fields), *steps])
+    path.write_bytes(gzip.compress(text, mtime=0))
+    print(f"{path.name}: {len(steps):,} steps", flush=True)
+
+
 def main() -> None:
     """Write a file for each setup."""
     for name, own in SETUPS.items():
         fields: dict[str, Any] = {**_USUAL, **own}
-        setup = Setup(**fields)
-        with make_compared_node("etcd-raft", setup, {**collect_all_options(setup), "keeps_states": False}) as child:
-            conversation = child.start_conversation()
-            try:
-                histories = chosen([*walks(setup, Random(name))])
-                steps = [step for history in histories for step in recorded(conversation, *history)]
-            finally:
-                conversation.end()
-        text = json.Encoder().encode_lines([Header(conversation.greeting.name, fields), *steps])
-        (REAL / "raft" / f"{name}.ndjson.gz").write_bytes(gzip.compress(text, mtime=0))
-        print(f"{name}: {len(steps):,} steps", flush=True)
+        members = Members(Setup(**fields))
+        random = Random(name)
+        walkers = [walker for _ in range(WALKS) for walker in walk(members, random, LENGTH)]
+        record(REAL / "raft" / f"{name}.ndjson.gz", fields, chosen(walkers))
 
 
 if __name__ == "__main__":

@@ -10,6 +10,7 @@ from __future__ import annotations
 import gzip
 import re
 import time
+from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 from zlib import crc32
@@ -61,6 +62,10 @@ class Step(Struct, omit_defaults=True):
         return cls(event.name, event.argument, digest=digest(outcome))
 
 
+class StepDiffers(Exception):
+    """The reference does not reproduce a recorded step."""
+
+
 def digest(outcome: Outcome) -> int:
     """Hash a member's whole state and its messages to 16 bits, which miss one in 65,536 differences."""
     if not isinstance(outcome, Reached):
@@ -71,15 +76,15 @@ def digest(outcome: Outcome) -> int:
 def replay_steps(path: Path, limits: Limits) -> Result:
     """Check that the reference reaches the recorded state in each step, and sends the recorded messages."""
     started = time.perf_counter()
-    first, *lines = gzip.decompress(path.read_bytes()).splitlines()
-    header = json.decode(first, type=Header)
+    header, lines = read_steps(path)
     if not lines:
         return Result(str(path), "check", Verdict.INVALID, message="expected at least one step, got only the header")
     account = Account([SAME_STEPS])
     try:
-        if difference := _find_first_difference(Members(Setup(**header.setup)), lines, limits):
-            message = f"{difference} than in {header.library}; `kubeproof compare` names the fields"
-            account.findings.append(Finding(SAME_STEPS, message))
+        for _ in take_steps(header, lines, limits):
+            pass
+    except StepDiffers as difference:
+        account.findings.append(Finding(SAME_STEPS, str(difference)))
     except LimitReached as limit:
         account.gaps.append(Gap(GapKind.LIMIT, str(limit)))
     decision = decide(account)
@@ -88,7 +93,15 @@ def replay_steps(path: Path, limits: Limits) -> Result:
     return decision.make_result(str(path), "check", details, message=message, seconds=time.perf_counter() - started)
 
 
-def _find_first_difference(members: Members, lines: list[bytes], limits: Limits) -> str:
+def read_steps(path: Path) -> tuple[Header, list[bytes]]:
+    """Return the header of a recording, and its other lines."""
+    first, *lines = gzip.decompress(path.read_bytes()).splitlines()
+    return json.decode(first, type=Header), lines
+
+
+def take_steps(header: Header, lines: list[bytes], limits: Limits) -> Iterator[tuple[int, system.Transition]]:
+    """Yield each step as the reference takes it, with the number of its line. Raises StepDiffers and LimitReached."""
+    members = Members(Setup(**header.setup))
     initial = members.initial()
     number = 0
     state = None
@@ -97,21 +110,31 @@ def _find_first_difference(members: Members, lines: list[bytes], limits: Limits)
         if recorded.event == INIT:
             limits.check()
             number = int(recorded.argument or 0)
+            cause = None
             step: system.Step | None = system.Step(initial[number - 1])
         else:
-            step = _take(members, number - 1, state, recorded)
+            cause = _find_cause(members, number - 1, state, recorded)
+            step = cause and take_step(members, number - 1, state, cause)
         if step is None or digest(encode_reference_outcome(members, number, step)) != recorded.digest:
-            cause = recorded.event or decode_message(bytes(recorded.message).decode()).type.name
-            return f"line {line}: {cause} has another effect on member {number} in the reference"
+            name = recorded.event or decode_message(bytes(recorded.message).decode()).type.name
+            difference = f"{name} has another effect on member {number} in the reference than in {header.library}"
+            raise StepDiffers(f"line {line}: {difference}; `kubeproof compare` names the fields")
+        if cause is not None:
+            yield line, (number - 1, state, cause, step)
         state = step.state
-    return ""
 
 
-def _take(members: Members, component: int, state: system.Local, recorded: Step) -> system.Step | None:
+def take_step(members: Members, component: int, state: system.Local, cause: Cause) -> system.Step | None:
+    """Apply an event or a message to a member of the reference."""
+    if isinstance(cause, system.Event):
+        return members.step(component, state, cause)
+    return members.receive(component, state, cause)
+
+
+def _find_cause(members: Members, component: int, state: system.Local, recorded: Step) -> Cause | None:
     if not recorded.event:
-        return members.receive(component, state, system.Message(component, decode_message(bytes(recorded.message).decode())))
+        return system.Message(component, decode_message(bytes(recorded.message).decode()))
     if recorded.event == READ:
-        return members.receive(component, state, system.Message(component, Ask(int(recorded.argument or 0), again=True)))
+        return system.Message(component, Ask(int(recorded.argument or 0), again=True))
     offered = (candidate for candidate in members.events(component, state) if candidate.name == recorded.event)
-    event = next((candidate for candidate in offered if convert_event(candidate).argument == recorded.argument), None)
-    return event and members.step(component, state, event)
+    return next((candidate for candidate in offered if convert_event(candidate).argument == recorded.argument), None)

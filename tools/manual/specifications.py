@@ -78,6 +78,12 @@ def index(specs: list[Specification]) -> Iterator[str]:
         " A guard is covered if it alone rejects an edit of one. `kubeproof verify --shipped` checks both."
         " Of the others, [no trace can show](#what-real-traces-do-not-cover) those that are not *open*."
     )
+    yield (
+        "The evidence for `membership` and `reads` is weaker: their recordings are"
+        " [replayed](../../traces/specifications/README.md#replayed-recordings)."
+        " The reference reproduces a digest of each step of etcd-io/raft, and the refinement mapping turns steps into actions."
+        " Storage, network and application are ours. This covers no guard, and `check --spec` takes no such recording."
+    )
     yield _table(evidence.HEADS, evidence.list_evidence_rows(specs))
     yield "## Links"
     yield _table(("link", "what it proves", "guards", "obligations", "mutant below", "breaks above"), links.list_link_rows())

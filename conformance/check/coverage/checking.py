@@ -11,6 +11,7 @@ from tempfile import TemporaryDirectory
 from kubeproof.conformance.check.coverage.claims import FOLDER, Claims, Recording, load_claims, measure_coverage
 from kubeproof.conformance.check.coverage.edits import NotApplicable, apply_changes
 from kubeproof.conformance.check.coverage.environment import check_environment
+from kubeproof.conformance.check.coverage.replayed import check_replayed
 from kubeproof.conformance.check.specification import check_against
 from kubeproof.conformance.run.decision import Account, decide
 from kubeproof.conformance.run.details.check import CheckDetails
@@ -53,7 +54,8 @@ def check_coverage(name: str, limits: Limits, *, sample: int | None = None, fold
 def check_recording(name: str, recording: Recording, limits: Limits, folder: Path = FOLDER) -> Account:
     """Check that a recording holds, and that its actions occur."""
     paths = [str(folder / file) for file in recording.files]
-    account = _expect_actions(recording.actions, _check_trace(recording, name, paths, limits), recording.files[0])
+    result = check_replayed(name, paths[0], limits) if recording.replayed else _check_trace(recording, name, paths, limits)
+    account = _expect_actions(recording.actions, result, recording.files[0])
     if recording.environment:
         result = check_environment(name, paths, limits)
         account.extend(_expect_actions(recording.environment, result, f"the environment in {recording.files[0]}"))

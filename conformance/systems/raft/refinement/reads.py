@@ -99,6 +99,9 @@ def build_world(setup: Setup, first: Iterable[Running], steps: Sequence[Transiti
     members = [state for state in states if isinstance(state, Running)]
     sent = [message.body for *_, step in steps for message in step.sends]
     numbers = [get_last_number(state) for state in members] + [decode_number(body) for body in sent if isinstance(body, Message)]
+    asked = [state.asked for state in states if isinstance(state, Client)]
+    # A recording of members has no client.
+    asked += [r for _, _, cause, _ in steps if isinstance(cause, system.Message) for r in _find_arriving_read(cause.body)]
     voters = setup.conf_state.voters
     quorums = [frozenset(ids) for ids in combinations(voters, len(voters) // 2 + 1)]
     return World(
@@ -108,7 +111,7 @@ def build_world(setup: Setup, first: Iterable[Running], steps: Sequence[Transiti
             Term: range(max(state.term for state in members) + 2),
             Index: range(max(state.log[-1].index for state in members) + 2),
             spec.Number: range(1, max(numbers, default=0) + 2),
-            spec.Read: range(1, max([state.asked for state in states if isinstance(state, Client)], default=0) + 2),
+            spec.Read: range(1, max(asked, default=0) + 2),
         },
         rigid={spec.member: {(member, quorum) for quorum in quorums for member in quorum}},
         values={spec.index_0.symbol: {(): 0}},

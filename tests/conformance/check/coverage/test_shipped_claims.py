@@ -38,7 +38,7 @@ def test_each_recording_is_used_and_is_of_a_real_format():
     claims = [load_claims(catalogue.load(name)) for name in list_recorded()]
     used = {(FOLDER / file).resolve() for each in claims for recording in each.recordings for file in recording.files}
     assert {path.resolve() for path in RECORDINGS} <= used
-    first_files = {FOLDER / recording.files[0] for each in claims for recording in each.recordings}
+    first_files = {FOLDER / recording.files[0] for each in claims for recording in each.recordings if not recording.replayed}
     assert [path.name for path in first_files if detect_format(str(path), Limits()) is None] == []
 
 

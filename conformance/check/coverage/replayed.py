@@ -1,0 +1,84 @@
+"""Checks recorded steps of go.etcd.io/raft against a specification about which the library's own trace says too little.
+
+The recording has all members of one run, with a digest of the state and the messages after each step (nodes/recorded_steps.py).
+Where the reference reproduces the digests, its steps are those of the library. The refinement mapping turns them into actions.
+As in `kubeproof explore --refines`, each step is checked with what its member knows, without the guards that read history.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Mapping
+from pathlib import Path
+
+from kubeproof.conformance.check.check import check_input
+from kubeproof.conformance.explore import system
+from kubeproof.conformance.nodes.recorded_steps import SAME_STEPS, StepDiffers, read_steps, take_steps
+from kubeproof.conformance.refinement.judge import NotAllowed, StepChecker
+from kubeproof.conformance.refinement.maps import RefinementMap
+from kubeproof.conformance.run.decision import Account
+from kubeproof.conformance.run.details.check import CheckDetails
+from kubeproof.conformance.run.format import CheckedTrace, TraceFinding
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.verdict import InvalidInput, Result
+from kubeproof.conformance.systems.raft.model.member import Members
+from kubeproof.conformance.systems.raft.model.setup import Setup
+from kubeproof.conformance.systems.raft.refinement.membership import MEMBERSHIP
+from kubeproof.conformance.systems.raft.refinement.reads import READS
+from kubeproof.conformance.validation.explanation.rejection import FOLLOWS
+from kubeproof.impl.raft.types import Message
+
+MAPPINGS = {mapping.specification.name: mapping for mapping in (MEMBERSHIP, READS)}
+
+
+def check_replayed(name: str, path: str, limits: Limits) -> Result:
+    """Check that the reference reproduces each recorded step, and that the specification allows it."""
+    return check_input(path, None, lambda: ("raft", lambda: _check_run(name, path, limits)), limits)
+
+
+def make_model(setup: Setup) -> system.Model:
+    """Return the members of a setup in the form that a mapping reads."""
+    return system.Model(Members(setup), tuple(map(str, setup.ids)), messages_max=0)
+
+
+def _check_run(name: str, path: str, limits: Limits) -> CheckedTrace:
+    if name not in MAPPINGS:
+        raise InvalidInput(path, None, f"expected {' or '.join(MAPPINGS)} for a replayed recording, got {name}")
+    header, lines = read_steps(Path(path))
+    model = make_model(Setup(**header.setup))
+    if unsupported := MAPPINGS[name].leaves_out(model):
+        raise InvalidInput(path, 1, f"expected a setup that the mapping to {name} covers, got {', '.join(unsupported)}")
+    try:
+        steps = dict(take_steps(header, lines, limits))
+    except StepDiffers as difference:
+        return CheckedTrace(len(lines), Account(findings=[TraceFinding(SAME_STEPS, str(difference))]))
+    _require_senders(path, steps)
+    return _check_steps(MAPPINGS[name], model, path, steps, limits)
+
+
+def _require_senders(path: str, steps: Mapping[int, system.Transition]) -> None:
+    """A step relies on the message that it receives, so the step that sends it must be checked, too."""
+    sent = {message.body for *_, step in steps.values() for message in step.sends}
+    for line, (_, _, cause, _) in steps.items():
+        if isinstance(cause, system.Message) and isinstance(cause.body, Message) and cause.body not in sent:
+            raise InvalidInput(path, line, f"expected a step in which member {cause.body.from_} sends this message")
+
+
+def _check_steps(
+    mapping: RefinementMap, model: system.Model, path: str, steps: Mapping[int, system.Transition], limits: Limits
+) -> CheckedTrace:
+    reading = mapping.read(model, steps.values())
+    if len(reading.steps) != len(steps):
+        raise InvalidInput(path, None, "expected members that neither stop nor panic")
+    checker = StepChecker(mapping.specification, reading.world)
+    if axiom := checker.find_unmet_axiom():
+        raise InvalidInput(path, None, f"expected a run in which the axiom {axiom} holds")
+    actions = Counter[str]()
+    for line, step in steps.items():
+        limits.check()
+        try:
+            actions.update(checker.check(reading.abstract(step)))
+        except NotAllowed as error:
+            return CheckedTrace(len(steps), Account(findings=[TraceFinding(FOLLOWS, f"line {line}: {error}")]))
+    details = CheckDetails(spec=mapping.specification.name, actions=dict(actions))
+    return CheckedTrace(len(steps), Account([FOLLOWS]), details=details)
