@@ -23,18 +23,18 @@ def check_link_mutants(link: Link) -> Iterator[Result]:
     """Yield a result for the link as it is, which must leave nothing out, and one for each omission."""
     if not link.stored:
         return
-    yield _assess("unchanged", link, Verdict.HOLDS)
+    yield _assess("unchanged", link, expected=Verdict.HOLDS)
     for field in link.stored:
         mutant = copy(link)
         mutant.stored = [other for other in link.stored if other is not field]
-        yield _assess(f"not storing {field.name}", mutant, Verdict.UNKNOWN)
+        yield _assess(f"not storing {field.name}", mutant, expected=Verdict.UNKNOWN)
     for guard in link.list_proven_guards():
         mutant = copy(link)
         mutant.upper = replace(link.upper, assumed=[other for other in link.upper.assumed if other != guard])
-        yield _assess(f"not proving {guard}", mutant, Verdict.UNKNOWN)
+        yield _assess(f"not proving {guard}", mutant, expected=Verdict.UNKNOWN)
 
 
-def _assess(change: str, link: Link, expected: Verdict) -> Result:
+def _assess(change: str, link: Link, *, expected: Verdict) -> Result:
     gaps = [Gap(GapKind.UNSETTLED, omission) for omission in list_omissions(link)]
     decision = decide(Account(gaps=gaps) if gaps else Account(checked=[change]))
     details = MutantDetails(change, expected, spec=link.name, solver=SOLVER)
