@@ -168,8 +168,10 @@ class Breaker:
                 self._runs[key] = ScriptedRuns(spec.mutated(mutant), mutant.script)
             runs = self._runs[key]
         claim = spec.properties[mutant.breaks]
-        if self.is_strict:
-            return runs.find_where(claim, RUN_S, holds=True) is not None
+        if self.is_strict and runs.find_where(claim, RUN_S, holds=True):
+            return True
+        if self.is_strict and not weakening.action:
+            return False  # The script has the same runs as before. With another history, its `ends` can be out of reach.
         return runs.find_where(claim, RUN_S, holds=False) is None
 
     def _miss_goal(self, spec: Specification, mutant: Mutant) -> tuple[Status, list[str], str]:
