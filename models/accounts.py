@@ -449,3 +449,23 @@ accounts.never(
     forgets=["restart.queued"],
     script=Script((*issued, "remove_account", "observe_removal", "restart", "create_default"), few),
 )
+accounts.never(
+    "token_before_account",
+    "A Secret gets a token, although no account has been created.",
+    breaks="token_is_of_named_account",
+    without=["fill.is_named"],
+    script=Script(("create_secret", "fill"), few),
+)
+accounts.never(
+    "secret_goes_with_stranger",
+    "An account is removed, and the controller deletes the Secret of another one.",
+    breaks="secrets_stay_with_account",
+    without=["sweep.is_named"],
+    script=Script(
+        ("create_account", "create_account", "create_secret", "remove_account", "observe_removal", "sweep"),
+        few,
+        ends=forall(
+            Secret, lambda s: exists(Account, lambda a: had_account(s, a)) & forall(Account, lambda a: names(s, a) >> present(a))
+        ),
+    ),
+)

@@ -434,6 +434,9 @@ def lists(s: int) -> Steps:
     return "list_request", ("list_consistent", {"s": s})
 
 
+recreated: Steps = ("create", "delete", "create")
+four_writes = {**one, "version": 4}
+
 api.never(
     "version_not_compared",
     "The resource version of an update is not compared.",
@@ -446,7 +449,7 @@ api.never(
     "An update names a version of an object that was deleted and created again, and is applied to the new one.",
     breaks="no_lost_update",
     without=["update.resource_version"],
-    script=Script(("create", "delete", "create", ("update", {"read": 0})), {**one, "version": 4}),
+    script=Script((*recreated, ("update", {"read": 0})), four_writes),
 )
 api.never(
     "lease_version_not_compared",
@@ -497,7 +500,7 @@ api.never(
     "A removal counts as undisturbed, although the object was removed and created again after the server has read it.",
     breaks="removal_hits_what_was_read",
     without=["remove_unchanged.is_unchanged"],
-    script=Script(("create", "delete", "create", ("remove_unchanged", {"read": 0})), {**one, "version": 4}),
+    script=Script((*recreated, ("remove_unchanged", {"read": 0})), four_writes),
 )
 api.never(
     "name_is_taken",
@@ -556,4 +559,66 @@ api.never(
     breaks="view_has_no_gap",
     without=["watch_event.in_order"],
     script=Script((("create", {"v": 0}), ("update", {"v": 1}), observed, observed, ("watch_event", {"v": 1})), one),
+)
+api.never(
+    "update_names_removal",
+    "An update names the version that has removed an object, and is applied to the next object of that name.",
+    breaks="no_lost_update",
+    without=["update.resource_version"],
+    script=Script((*recreated, ("update", {"read": 1})), four_writes),
+)
+api.never(
+    "update_undoes_removal",
+    "An update names a version of an object that was removed since, and changes it without creating a new one.",
+    breaks="no_lost_update",
+    without=["update.resource_version", "update.exists"],
+    script=Script(("create", "delete", ("update", {"read": 0})), one),
+)
+api.never(
+    "lease_update_names_removal",
+    "A candidate names the version that has removed a Lease, and replaces the next Lease of that name.",
+    breaks="versioned_types_lose_no_update",
+    without=["update.resource_version"],
+    script=Script((*recreated, ("update", {"read": 1})), four_writes, forall(Name, versioned)),
+)
+api.never(
+    "lease_update_undoes_removal",
+    "A candidate updates a Lease that was removed since its read.",
+    breaks="versioned_types_lose_no_update",
+    without=["update.resource_version", "update.exists"],
+    script=Script(("create", "delete", ("update", {"read": 0})), one, forall(Name, versioned)),
+)
+api.never(
+    "removal_follows_read_of_removal",
+    "A removal counts as undisturbed, although the server has read only the removal of an earlier object of that name.",
+    breaks="removal_hits_what_was_read",
+    without=["remove_unchanged.is_unchanged"],
+    script=Script((*recreated, ("remove_unchanged", {"read": 1})), four_writes),
+)
+api.never(
+    "removal_is_overtaken_by_removal",
+    "A removal counts as undisturbed, although the object was removed after the server has read it.",
+    breaks="removal_hits_what_was_read",
+    without=["remove_unchanged.is_unchanged", "remove_unchanged.exists"],
+    script=Script(("create", "delete", ("remove_unchanged", {"read": 0})), one),
+)
+api.never(
+    "removal_hits_another_name",
+    "A server checks the finalizers of one object, and removes another one.",
+    breaks="removal_hits_what_was_read",
+    without=["remove_unchanged.is_unchanged"],
+    script=Script(("create", "create", ("remove_unchanged", {"w": 0, "read": 1})), {**one, "name": 2}),
+)
+api.never(
+    "relist_goes_back",
+    "A client lists again with its latest version, after another client has listed, and gets an older state.",
+    breaks="view_never_goes_back",
+    without=["list_not_older.is_not_older"],
+    script=Script(
+        (
+            *("create", observed, "list_request", ("list_consistent", {"c": 0, "s": 0})),
+            *("list_request", ("list_consistent", {"c": 1, "s": 0}), "list_request", ("list_not_older", {"c": 0, "s": 1})),
+        ),
+        {**one, "client": 2},
+    ),
 )

@@ -465,3 +465,24 @@ backup.never(
     without=["refuse_compacted.compacted"],
     script=Script((*writes(1), "list_all", "refuse_compacted"), one),
 )
+backup.never(
+    "compaction_goes_back",
+    "A compaction lowers the compact revision.",
+    breaks="revision_never_falls",
+    without=["compact.not_compacted"],
+    script=Script((*writes(1), ("compact", {"r": 1}), ("compact", {"r": 0})), one),
+)
+backup.never(
+    "latest_write_is_skipped",
+    "A watching client gets the revision of a write, but not its event.",
+    breaks="watchers_skip_nothing",
+    forgets=["deliver.saw"],
+    script=Script(("list_all", *writes(1), "watch_from", "deliver"), one, ends=~exists(Watcher, Revision, Key, Value, saw)),
+)
+backup.never(
+    "refused_at_compact_revision",
+    "A client has to list again, although it would continue at the compact revision itself.",
+    breaks="refused_only_if_compacted",
+    without=["refuse_compacted.compacted"],
+    script=Script(("list_all", *writes(1), "compact", "refuse_compacted"), one),
+)

@@ -657,3 +657,60 @@ control_plane.never(
     without=["write.not_bound"],
     script=Script((*first, *observed, "bind", "write", "bind", "write"), {**one, "pod": 1, "version": 4, "server": 1}, both),
 )
+control_plane.never(
+    "creation_after_scaling_to_zero",
+    "A ReplicaSet is scaled to zero, requests a pod, and is scaled to zero again.",
+    breaks="no_surplus_pods",
+    without=["create.too_few_pods", "create.counts_unanswered"],
+    script=Script(("scale_up", "scale_down", "take_over", "create", "scale_down"), one, controls),
+)
+control_plane.never(
+    "another_replica_set_excuses_surplus",
+    "A ReplicaSet without replicas gets a pod. Another one creates a pod, and is scaled down.",
+    breaks="no_surplus_pods",
+    without=["create.too_few_pods", "create.counts_unanswered"],
+    script=Script(
+        (
+            *("take_over", ("create", {"o": 0}), "write"),
+            *(("scale_up", {"o": 1}), ("create", {"o": 1}), ("scale_down", {"o": 1})),
+        ),
+        {**one, "replicaset": 2},
+        ~exists(ReplicaSet, Replica, wanted),
+    ),
+)
+control_plane.never(
+    "two_creations_for_one_replica",
+    "The controller requests two pods for the only replica, and neither is written yet.",
+    breaks="no_surplus_pods",
+    without=["create.counts_unanswered"],
+    script=Script(("scale_up", "take_over", "create", "create"), one, controls),
+)
+
+without_capacity = both & forall(Share, Version, lambda h, v: node(h) != target(v))
+two_nodes = {**one, "pod": 1, "version": 3, "server": 1, "node": 2}
+
+control_plane.never(
+    "binding_to_node_without_capacity",
+    "The scheduler requests a binding to a node that has no resources.",
+    breaks="capacity_is_kept",
+    without=["bind.fits", "bind.counts_unanswered"],
+    script=Script((*first, *observed, "bind"), two_nodes, without_capacity),
+)
+control_plane.never(
+    "pod_on_node_without_capacity",
+    "A pod is bound to a node that has no resources.",
+    breaks="capacity_is_kept",
+    without=["bind.fits", "bind.counts_unanswered"],
+    script=Script((*first, *observed, "bind", "write"), two_nodes, without_capacity),
+)
+control_plane.never(
+    "two_bindings_for_one_unit",
+    "The scheduler requests two bindings for the only unit of a node, and neither is applied yet.",
+    breaks="capacity_is_kept",
+    without=["bind.counts_unanswered"],
+    script=Script(
+        (*first, "scale_up", *second, *observed, "server_observe", "watch_event", ("bind", {"p": 0}), ("bind", {"p": 1})),
+        {**one, "replica": 2, "server": 1},
+        both,
+    ),
+)

@@ -990,6 +990,44 @@ election.never(
     ),
 )
 
+
+def recovers(n: int, r: int) -> list[Any]:
+    """Candidate n gets the Lease by request r, and waits for its next renewal."""
+    return [*takes(n, r)[:-1], ("elector_recovered", {"n": n, "r": r})]
+
+
+both_wait = Script((*recovers(0, 0), looks(1), *recovers(1, 1)), pair)
+both_step_down = Script((*takes(0, 0), "elector_lose", looks(1), *takes(1, 1), ("elector_lose", {"n": 1})), pair)
+
+election.never(
+    "lease_is_stolen_between_renewals",
+    "A candidate takes the Lease of a leader that waits for its next renewal.",
+    breaks="guarded_leader_holds",
+    without=["elector_try.free_or_own_or_expired"],
+    script=both_wait,
+)
+election.never(
+    "lease_is_stolen_before_work_ends",
+    "A candidate takes the Lease of a leader that has stepped down, before the context of its work has ended.",
+    breaks="guarded_leader_holds",
+    without=["elector_try.free_or_own_or_expired"],
+    script=both_step_down,
+)
+election.never(
+    "two_leaders_wait",
+    "Two leaders both wait for their next renewal.",
+    breaks="one_guarded_leader",
+    without=["elector_try.free_or_own_or_expired"],
+    script=both_wait,
+)
+election.never(
+    "two_leaders_step_down",
+    "Two leaders have stepped down, and the context of neither has ended.",
+    breaks="one_guarded_leader",
+    without=["elector_try.free_or_own_or_expired"],
+    script=both_step_down,
+)
+
 # ---- guards that are redundant for safety
 
 for guard, because in {

@@ -966,3 +966,42 @@ end_to_end.never(
         ends=forall(Read, lambda g: got_revision(g) != revision_0),
     ),
 )
+end_to_end.never(
+    "read_returns_another_key",
+    "A creation is acknowledged, and then a linearizable read of its key returns a later write of another key.",
+    breaks="read_returns_acknowledged_write",
+    without=["serve_read.is_current"],
+    script=Script(
+        (*write("send_creation", 0), "acknowledge", *write("send_creation", 1), "request_read", "confirm_read", "serve_read"),
+        {**fit(2), "key": 2},
+        ends=exists(
+            Read,
+            Revision,
+            Request,
+            lambda g, r, q: preceded(g, r) & wrote(r, q) & (key(q) == read_key(g)) & (r < got_revision(g)),
+        ),
+    ),
+)
+end_to_end.never(
+    "overtaken_update_is_stored",
+    "An update that drops the last finalizer is overtaken by another one, and replaces it without removing the object.",
+    breaks="outdated_write_changes_nothing",
+    without=["send_overtaken_removal.removes"],
+    script=Script(
+        (*updated, "read", *write("send_overtaken_removal", 2)), fit(3), names_first_version & ~exists(Request, deletes)
+    ),
+)
+end_to_end.never(
+    "binding_is_applied_twice",
+    "Raft delivers one binding twice, and the store applies it twice.",
+    breaks="pod_is_bound_at_most_once",
+    without=["apply.compare_succeeds", "apply.only_once"],
+    script=Script((*created, *write("send_binding", 1), *commit(1)), fit(3)),
+)
+end_to_end.never(
+    "members_apply_different_bindings",
+    "Two members each apply another binding of a pod, at the same revision.",
+    breaks="pod_is_bound_at_most_once",
+    without=["deliver.same_entry"],
+    script=Script((*race, *commit(1), *commit(0, m=1), *commit(2, m=1)), fit(3, members=2)),
+)

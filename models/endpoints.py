@@ -400,6 +400,18 @@ def ignore_termination() -> Callable[..., None]:
     return publish
 
 
+def ignore_readiness() -> Callable[..., None]:
+    """Return an action that replaces `publish`, and so has its name."""
+
+    def publish(do: Action, e: Slice, p: Pod) -> None:
+        """Every endpoint is ready."""
+        do.require(managed(read_service()) & is_wanted(p), "is_wanted")
+        do.add(listed, e, p)
+        do.add(listed_ready, e, p)
+
+    return publish
+
+
 endpoints.never(
     "foreign_pod",
     "A pod that the Service has never selected becomes an endpoint.",
@@ -485,4 +497,37 @@ endpoints.never(
     breaks="ready_endpoints_were_ready",
     without=["publish.has_not_ended"],
     script=Script(("publish",), one, forall(Revision, Pod, ended), exists(Slice, Pod, listed_ready)),
+)
+
+is_selected_later = forall(Version, Revision, Pod, lambda v, r, p: selected(v, r, p) >> ((service() < v) | (pods() < r)))
+
+endpoints.never(
+    "pod_is_published_early",
+    "A pod becomes an endpoint before the Service selects it.",
+    breaks="endpoints_were_selected",
+    without=["publish.is_selected"],
+    script=Script(("publish",), one, is_selected_later),
+)
+endpoints.never(
+    "pod_is_ready_early",
+    "A pod becomes a ready endpoint before the Service selects it.",
+    breaks="ready_endpoints_were_ready",
+    without=["publish.is_selected"],
+    script=Script(("publish",), one, is_selected_later, exists(Slice, Pod, listed_ready)),
+)
+endpoints.never(
+    "ready_without_selector",
+    "A Service that has never had a selector gets a ready endpoint.",
+    breaks="ready_endpoints_were_ready",
+    without=["publish.has_selector"],
+    script=Script(("publish",), one, ~exists(Version, managed), exists(Slice, Pod, listed_ready)),
+)
+endpoints.never(
+    "unready_pod_is_ready",
+    "A pod that has never been ready is published as ready, without publishNotReadyAddresses.",
+    breaks="ready_endpoints_were_ready",
+    actions=[ignore_readiness()],
+    script=Script(
+        ("publish",), one, ~exists(Revision, Pod, ready) & ~exists(Version, publishes_all), exists(Slice, Pod, listed_ready)
+    ),
 )

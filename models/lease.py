@@ -819,6 +819,23 @@ lease.never(
     without=["take_lock.is_free"],
     script=Script((*leads(0, 0), *grants(0), *grants(1), ("take_lock", {"x": 0}), ("take_lock", {"x": 1})), pair),
 )
+lease.never(
+    "deposed_leader_revokes",
+    "A lease expires by the clock of one leader, which revokes it after the next one is elected.",
+    breaks="revoked_only_if_expired",
+    without=["revoke_expired.no_newer_leader"],
+    script=Script(
+        (
+            *leads(0, 0),
+            *grants(0, 0),
+            "time_passes",
+            "propose_expired",
+            ("become_leader", {"m": 1, "t": 1}),
+            ("revoke_expired", {"m": 0}),
+        ),
+        {**pair, "lease": 1, "keepalive": 1},
+    ),
+)
 
 # ---- guards that are redundant for safety
 

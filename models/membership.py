@@ -1714,6 +1714,13 @@ membership.never(
     forgets=["advance_commit.chosen"],
     script=Script(enters_and_leaves, two, one_by_one, ends=skips_two_changes),
 )
+membership.never(
+    "write_commits_entry_of_later_term",
+    "A member starts to write a commit index that only a leader of a later term than its own has counted.",
+    breaks="every_write_is_justified",
+    without=["hand_over.own_commit", "become_leader.incoming_half", "advance_commit.incoming_half"],
+    script=Script((*wins(0, 1), *wins(1, 2), *commits_alone(1, 2), ("hand_over", {"n": 0, "x": 2})), fixed),
+)
 
 # ---- guards that are redundant for safety
 

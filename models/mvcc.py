@@ -725,11 +725,17 @@ Calls = list[str | tuple[str, Mapping[str, int]]]
 
 one_key = {"key": 1, "value": 1, "revision": 5, "version": 3}
 """One key, four revisions after the first."""
+two_keys = {**one_key, "key": 2}
 
 
 def txn(r: int, *writes: str) -> Calls:
     """A transaction at revision r that makes these changes of key 0."""
     return [("txn_begin", {"r": r}), *((each, {"k": 0, "r": r}) for each in writes), ("txn_end", {"r": r})]
+
+
+def create_other_key(r: int) -> Calls:
+    """A transaction at revision r that creates key 1."""
+    return [("txn_begin", {"r": r}), ("txn_put_new", {"k": 1, "r": r}), ("txn_end", {"r": r})]
 
 
 created_and_deleted: Calls = [*txn(1, "txn_put_new"), *txn(2, "txn_delete")]
@@ -777,11 +783,11 @@ mvcc.sometimes(
     "A tombstone below the compact revision is removed too.",
     Script(
         (
-            *[*created_and_deleted, ("txn_begin", {"r": 3}), ("txn_put_new", {"k": 1}), ("txn_end", {}), ("compact", {"r": 3})],
+            *[*created_and_deleted, *create_other_key(3), ("compact", {"r": 3})],
             *[("compact_index", {"k": 0}), ("compact_remove", {"k": 0}), ("compact_remove_tombstone", {"k": 0})],
             *[("read_nothing", {"r": 3, "k": 0}), ("read", {"r": 3, "k": 1})],
         ),
-        {**one_key, "key": 2},
+        two_keys,
     ),
     exists(Key, Revision, lambda k, r: changed(r, k) & tombstone(r, k) & ~record(r, k)),
 )
@@ -901,7 +907,7 @@ mvcc.never(
             *[*txn(1, "txn_put_new"), ("read_nothing", {"r": 1, "k": 1}), ("restart", {"r": 0})],
             *[("txn_begin", {"r": 1}), ("txn_put_new", {"k": 1}), ("txn_end", {}), ("read", {"r": 1, "k": 1})],
         ),
-        {**one_key, "key": 2},
+        two_keys,
     ),
 )
 mvcc.mutant(
@@ -938,11 +944,11 @@ mvcc.never(
     without=["compact_remove_tombstone.after_all_older"],
     script=Script(
         (
-            *[*created_and_deleted, ("txn_begin", {"r": 3}), ("txn_put_new", {"k": 1}), ("txn_end", {}), ("compact", {"r": 3})],
+            *[*created_and_deleted, *create_other_key(3), ("compact", {"r": 3})],
             *[("compact_index", {"k": 0}), ("compact_remove_tombstone", {"k": 0}), ("backend_commit", {}), ("restart", {"r": 3})],
             ("read", {"r": 3, "k": 0}),
         ),
-        {**one_key, "key": 2},
+        two_keys,
     ),
 )
 mvcc.mutant(
@@ -979,7 +985,7 @@ mvcc.never(
     "A second key is created at the revision of a transaction that has finished.",
     breaks="committed_changes_stay",
     without=["txn_put_new.in_transaction"],
-    script=Script((*created, ("txn_put_new", {"k": 1, "r": 1})), {**one_key, "key": 2}),
+    script=Script((*created, ("txn_put_new", {"k": 1, "r": 1})), two_keys),
 )
 mvcc.never(
     "record_is_replaced",
@@ -1054,19 +1060,6 @@ mvcc.never(
         one_key,
     ),
 )
-
-# ---- guards that are redundant for safety
-
-for guard, because in {
-    "txn_begin.one_at_a_time": "there is only one next revision, so two transactions that have started would be the same",
-    "txn_compare.in_transaction": "earlier compares are cleared when a transaction starts",
-    "txn_compare_absent.in_transaction": "earlier compares are cleared when a transaction starts",
-    "txn_compare.not_deleted": "it only separates this action from txn_compare_absent: the tombstone is the latest change, too",
-    "txn_end_unchanged.in_transaction": "without a transaction, the action changes nothing",
-    "compact_remove.record": "removing a record again changes nothing",
-    "compact_remove_tombstone.record": "removing a record again changes nothing",
-}.items():
-    mvcc.needs_not(guard, because)
 mvcc.never(
     "value_changes_after_the_end",
     "A key gets another value at the revision of a transaction that has finished.",
@@ -1123,3 +1116,218 @@ mvcc.never(
     without=["read_nothing.absent"],
     script=Script((*created, ("read_nothing", {"r": 1, "p": 0})), one_key),
 )
+mvcc.never(
+    "compaction_stores_no_record",
+    "A compaction stores its revision, but not the record of that revision.",
+    breaks="compaction_keeps_watch_history",
+    forgets=["compact.stored_record"],
+    script=Script((*created, "compact"), one_key, ends=~exists(Revision, Key, stored_record)),
+)
+mvcc.never(
+    "revision_goes_back",
+    "The second transaction finishes with the revision of the empty store.",
+    breaks="revisions_go_on",
+    without=["txn_begin.next_revision"],
+    script=Script((*created, *txn(0, "txn_put")), one_key),
+)
+mvcc.never(
+    "only_value_changes_after_the_end",
+    "A key is created again with another value, at the revision of the finished transaction that has created it.",
+    breaks="committed_changes_stay",
+    without=["txn_put_new.in_transaction", "txn_put_new.once_in_transaction", "txn_put_new.absent"],
+    script=Script(
+        ("txn_begin", ("txn_put_new", {"v": 0}), "txn_end", ("txn_put_new", {"v": 1, "r": 1})), {**one_key, "value": 2}
+    ),
+)
+mvcc.never(
+    "deletion_is_undone_after_the_end",
+    "A key is created at the revision of the finished transaction that has deleted it.",
+    breaks="committed_changes_stay",
+    without=["txn_put_new.in_transaction", "txn_put_new.once_in_transaction"],
+    script=Script((*created_and_deleted, ("txn_put_new", {"r": 2})), one_key),
+)
+mvcc.never(
+    "create_revision_changes_after_the_end",
+    "The put of a finished transaction gets another create revision.",
+    breaks="committed_changes_stay",
+    without=["txn_put.in_transaction", "txn_put.once_in_transaction", "txn_put.create_revision", "txn_put.next_version"],
+    script=Script((*created, ("txn_put", {"r": 1, "c": 0, "w": 0})), one_key),
+)
+mvcc.never(
+    "record_gets_another_version",
+    "A transaction puts a key twice, and its record has first version 2, then version 3.",
+    breaks="append_only",
+    without=["txn_put.once_in_transaction", "txn_put.next_version"],
+    script=Script((*created, "txn_begin", ("txn_put", {"w": 1}), ("txn_put", {"w": 2})), one_key),
+)
+mvcc.never(
+    "record_gets_another_create_revision",
+    "A transaction puts a key twice, and the create revision of its record changes.",
+    breaks="append_only",
+    without=["txn_put.once_in_transaction", "txn_put.create_revision"],
+    script=Script((*created, "txn_begin", ("txn_put", {"c": 1}), ("txn_put", {"c": 2})), one_key),
+)
+mvcc.never(
+    "create_revision_is_no_change",
+    "The first put of a key has the revision of the empty store as its create revision.",
+    breaks="create_revision_began_this_life",
+    without=["txn_put.mod_revision"],
+    script=Script(("txn_begin", ("txn_put", {"c": 0})), one_key),
+)
+mvcc.never(
+    "life_begins_with_later_version",
+    "The create revision of a key is that of a put with version 2.",
+    breaks="create_revision_began_this_life",
+    without=["txn_put.mod_revision"],
+    script=Script(("txn_begin", ("txn_put", {"c": 1, "w": 1})), one_key),
+)
+mvcc.never(
+    "life_begins_later",
+    "The create revision of a put is that of a later one.",
+    breaks="create_revision_began_this_life",
+    without=["txn_put.mod_revision", "txn_put_new.absent"],
+    script=Script(("txn_begin", ("txn_put", {"c": 2}), "txn_end", *txn(2, "txn_put_new")), one_key),
+)
+mvcc.never(
+    "life_begins_with_deletion",
+    "A deleted key is put again, and its create revision is that of the deletion.",
+    breaks="create_revision_began_this_life",
+    without=["txn_put.not_deleted"],
+    script=Script((*created_and_deleted, "txn_begin", ("txn_put", {"c": 2})), one_key),
+)
+mvcc.never(
+    "life_goes_on_after_creation",
+    "A key is created twice, and the next put has the create revision of its first life.",
+    breaks="create_revision_began_this_life",
+    without=["txn_put_new.absent", "txn_put.create_revision"],
+    script=Script((*created, *txn(2, "txn_put_new"), "txn_begin", ("txn_put", {"c": 1})), one_key),
+)
+mvcc.never(
+    "creation_has_version_2",
+    "The put that creates a key has version 2.",
+    breaks="version_1_is_creation",
+    without=["txn_put.mod_revision"],
+    script=Script(("txn_begin", ("txn_put", {"c": 1, "w": 1})), one_key),
+)
+mvcc.never(
+    "version_stays",
+    "The second put of a key has version 1, after a transaction on another key.",
+    breaks="version_counts_puts",
+    without=["txn_put.next_version"],
+    script=Script((*created, *create_other_key(2), "txn_begin", ("txn_put", {"k": 0, "w": 0})), two_keys),
+)
+mvcc.never(
+    "put_loses_create_revision",
+    "The first two puts of a key differ in their create revision.",
+    breaks="version_counts_puts",
+    forgets=["txn_put.create_revision"],
+    script=Script(
+        (*created, "txn_begin", "txn_put"),
+        one_key,
+        ends=exists(
+            Key, Revision, Revision, lambda k, r, c: writing(r) & ~iff(create_revision(r, k, c), c == current_revision())
+        ),
+    ),
+)
+mvcc.never(
+    "new_key_lacks_create_revision",
+    "A second key is created, and its create revision is not that of the transaction.",
+    breaks="creation_begins_anew",
+    forgets=["txn_put_new.create_revision"],
+    script=Script(
+        (*create_other_key(1), "txn_begin", ("txn_put_new", {"k": 0})),
+        two_keys,
+        ends=~exists(Revision, Key, lambda r, k: writing(r) & create_revision(r, k, r)),
+    ),
+)
+mvcc.never(
+    "version_goes_on_after_old_deletion",
+    "A deleted key is put again after a transaction on another key, and has version 2.",
+    breaks="creation_begins_anew",
+    without=["txn_put.not_deleted"],
+    script=Script((*created_and_deleted, *create_other_key(3), "txn_begin", ("txn_put", {"k": 0, "w": 1})), two_keys),
+)
+mvcc.never(
+    "unknown_key_is_deleted",
+    "One key is created, and another one is deleted that has never existed.",
+    breaks="deletes_what_exists",
+    without=["txn_delete.mod_revision"],
+    script=Script((*create_other_key(1), "txn_begin", ("txn_delete", {"k": 0})), two_keys),
+)
+mvcc.never(
+    "late_second_deletion",
+    "A deleted key is deleted again, after a transaction on another key.",
+    breaks="deletes_what_exists",
+    without=["txn_delete.not_deleted"],
+    script=Script((*created_and_deleted, *create_other_key(3), "txn_begin", ("txn_delete", {"k": 0})), two_keys),
+)
+mvcc.never(
+    "existing_key_is_created",
+    "A transaction finds that a key was never changed, and creates it although it exists.",
+    breaks="compare_and_swap",
+    without=["txn_compare_absent.absent", "txn_put_new.absent"],
+    script=Script((*created, "txn_begin", ("txn_compare_absent", {"p": 0}), "txn_put_new"), one_key),
+)
+mvcc.never(
+    "replaced_change_is_deleted",
+    "A transaction compares a key with its first change, and deletes it although it has had a second. The member then restarts.",
+    breaks="compare_and_swap",
+    without=["txn_compare.mod_revision"],
+    script=Script(
+        (*created, *txn(2, "txn_put"), "txn_begin", ("txn_compare", {"p": 1}), "txn_delete", "txn_end", "restart"), one_key
+    ),
+)
+mvcc.never(
+    "read_invents_change",
+    "A read finds a key in the empty store.",
+    breaks="read_sees_what_was_committed",
+    without=["read.newest"],
+    script=Script(("read",), one_key),
+)
+mvcc.never(
+    "living_key_is_not_found",
+    "A read does not find a key at a revision between its creation and its deletion.",
+    breaks="read_misses_nothing",
+    without=["read_nothing.absent"],
+    script=Script((*created, *create_other_key(2), *txn(3, "txn_delete"), ("read_nothing", {"r": 2, "k": 0})), two_keys),
+)
+mvcc.never(
+    "reads_find_different_changes",
+    "Two reads at one revision find different changes of a key.",
+    breaks="read_at_revision_is_stable",
+    without=["read.newest"],
+    script=Script((*created, *txn(2, "txn_put"), ("read", {"r": 2, "p": 1}), ("read", {"r": 2, "p": 2})), one_key),
+)
+
+
+def forget_unstored_changes() -> Callable[..., None]:
+    """Return an action that replaces `restart`, and so has its name."""
+
+    def restart(do: Action, r: Revision) -> None:
+        """A member restarts, and its log has only the changes that the backend has stored."""
+        do.require(r == stored_revision(), "stored")
+        do.set(changed, stored_record)
+
+    return restart
+
+
+mvcc.never(
+    "restart_loses_change",
+    "A transaction finishes, and after a restart its revision has no change.",
+    breaks="committed_changes_stay",
+    actions=[forget_unstored_changes()],
+    script=Script((*created, "restart"), one_key, ends=~exists(Revision, Key, changed)),
+)
+
+# ---- guards that are redundant for safety
+
+for guard, because in {
+    "txn_begin.one_at_a_time": "there is only one next revision, so two transactions that have started would be the same",
+    "txn_compare.in_transaction": "earlier compares are cleared when a transaction starts",
+    "txn_compare_absent.in_transaction": "earlier compares are cleared when a transaction starts",
+    "txn_compare.not_deleted": "it only separates this action from txn_compare_absent: the tombstone is the latest change, too",
+    "txn_end_unchanged.in_transaction": "without a transaction, the action changes nothing",
+    "compact_remove.record": "removing a record again changes nothing",
+    "compact_remove_tombstone.record": "removing a record again changes nothing",
+}.items():
+    mvcc.needs_not(guard, because)

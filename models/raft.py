@@ -1695,3 +1695,10 @@ raft.never(
     forgets=["receive_new_append.value"],
     script=Script((*has_committed, *elects(1, 2, 2)), short, two_of_three, ends=values_differ),
 )
+raft.never(
+    "committed_value_is_replaced",
+    "A leader writes another value at an index that it has committed.",
+    breaks="committed_never_overwritten",
+    without=["propose.next_index"],
+    script=Script((*has_committed, ("propose", {"n": 0, "j": 1})), short, two_of_three, ends=values_differ),
+)

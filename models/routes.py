@@ -390,3 +390,35 @@ routes.never(
     forgets=["start_pass.listed"],
     script=Script(("create_route", "mark_available", "remove_route", "start_pass"), one, cycle=("start_pass",)),
 )
+routes.never(
+    "route_of_unchanged_node_is_deleted",
+    "Other nodes change, and the controller deletes the route that it has created for a range outside of --cluster-cidr.",
+    breaks="needed_routes_stay",
+    without=["delete_route.is_unused", "delete_route.is_for_pods"],
+    script=Script(
+        ("create_route", "change_nodes", "start_pass", "delete_route"),
+        one,
+        given=forall(Revision, Node, Range, has_range) & ~exists(Range, for_pods),
+    ),
+)
+routes.never(
+    "node_without_range_is_available",
+    "A node without a range is declared available.",
+    breaks="available_nodes_had_routes",
+    without=["mark_available.has_ranges"],
+    script=Script(("mark_available",), one, given=~exists(Revision, Node, Range, has_range)),
+)
+routes.never(
+    "route_to_another_node_is_enough",
+    "A node is declared available although the route for one of its ranges leads to another node.",
+    breaks="available_nodes_had_routes",
+    without=["mark_available.has_routes"],
+    script=Script(
+        (
+            *(("create_route", {"n": 1, "c": 0}), ("add_route", {"n": 1, "c": 0}), ("add_route", {"n": 0, "c": 1})),
+            ("mark_available", {"n": 0}),
+        ),
+        two,
+        given=forall(Revision, Node, Range, has_range),
+    ),
+)

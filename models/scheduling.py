@@ -605,3 +605,31 @@ scheduling.never(
     without=["start.no_other_leader"],
     script=Script((*both_start, *place(0, 0), *place(1, 1)), one, full),
 )
+scheduling.never(
+    "two_bindings_of_repelling_pods",
+    "Two schedulers send bindings of pods that repel each other to one node, and neither is applied yet.",
+    breaks="anti_affinity_is_kept",
+    without=["start.no_other_leader"],
+    script=Script(
+        (*both_start, *place(0, 0), *place(1, 1)),
+        {**one, "unit": 2, "share": 2},
+        forall(Pod, lambda p, q: (p != q) >> repels(p, q)),
+    ),
+)
+
+lacks_capacity = ~exists(Pod, Node, Share, lambda p, n, h: may_take(p, n) & (node(h) == n))
+
+scheduling.never(
+    "binding_to_node_without_capacity",
+    "The scheduler sends a binding to a node that has no resources.",
+    breaks="capacity_is_kept",
+    without=["assume.fits"],
+    script=Script(("start", *place(0, 0)), {**one, "node": 2}, ends=lacks_capacity),
+)
+scheduling.never(
+    "pod_on_node_without_capacity",
+    "A pod is bound to a node that has no resources.",
+    breaks="capacity_is_kept",
+    without=["assume.fits"],
+    script=Script(("start", *place(0, 0), "bind"), {**one, "node": 2}, ends=lacks_capacity),
+)

@@ -483,6 +483,15 @@ stateful_set.never(
     without=["delete.uid_precondition"],
     script=Script((*begin, "scale_down", *removal, "scale_up", *replacement, ("delete", SECOND)), one),
 )
+stateful_set.never(
+    "earlier_update_excuses_deletion",
+    "The template changes, two pods are created from the new one, and the controller deletes the first, which is healthy.",
+    breaks="only_failed_are_deleted",
+    without=["condemn.has_failed_or_is_displaced"],
+    script=Script(
+        (("update", FIRST), *begin, "scale_up", ("create", SECOND), ("become_ready", FIRST), *removal), {**one, "ordinal": 2}
+    ),
+)
 
 # ---- runs that converge, and bugs with which they do not
 

@@ -536,6 +536,27 @@ surge.never(
         (*first_pod, ("shrink", OLD), ("observe_size", OLD), ("remove_pod", {"p": 0}), ("create_pod", {"p": 1})), one, same_owner
     ),
 )
+surge.never(
+    "limit_is_ignored",
+    "The controller enlarges a ReplicaSet, although replicas + maxSurge is 0.",
+    breaks="surge_is_kept",
+    without=["grow.within_limit"],
+    script=Script(("start", "grow"), one),
+)
+surge.never(
+    "same_size_excuses_surplus",
+    "A ReplicaSet of size 1 creates a second pod, and then observes a size that has not fallen.",
+    breaks="pods_within_sizes",
+    without=["create_pod.too_few_pods"],
+    script=Script((*first_pod, ("create_pod", {"p": 1}), "observe_size"), {**one, "place": 2}, same_owner),
+)
+surge.never(
+    "another_reduction_excuses_surplus",
+    "A ReplicaSet of size 0 creates a pod, and another one observes its own reduction.",
+    breaks="pods_within_sizes",
+    without=["create_pod.too_few_pods"],
+    script=Script((*first_pod, ("create_pod", {"p": 1}), ("shrink", OLD), ("observe_size", OLD)), one, ~same_owner),
+)
 
 # ---- rollouts that end, and bugs with which they do not
 

@@ -1037,12 +1037,12 @@ def drop_filters() -> Callable[..., None]:
     """Return an action that replaces `sync`, and so has its name."""
 
     def sync(do: Action, w: Watcher, r: Revision, n: Revision, i: Place) -> None:
-        """A watcher that is behind gets all events of a revision, whatever its range and its filters."""
+        """A watcher that is behind gets an event for every key, whatever has changed and whatever its filters are."""
         from_history(do, w)
         do.require((r == here(w)) & next_to(r, n), "behind_revision")
         send(do, lambda x: x == w, i)
         do.add(on_stream, w, i)
-        do.set(carries, lambda x, j, s, k: carries(x, j, s, k) | ((x == w) & (j == i) & (s == r) & event(r, k)))
+        do.set(carries, lambda x, j, s, k: carries(x, j, s, k) | ((x == w) & (j == i) & (s == r)))
 
     return sync
 
@@ -1079,6 +1079,98 @@ watch.never(
     breaks="events_are_delivered",
     forgets=["cancel_compacted.canceled"],
     script=Script((*applies(1, 2), "compact"), {**small, "revision": 4}, cycle=["watch_create", "cancel_compacted"]),
+)
+
+pair = {**one, "watcher": 2, "revision": 4, "place": 3}
+other_receives_first = ("watch_create", "watch_create", *applies(1, 2), ("receive_events", {"w": 1, "r": 1}))
+receives_backwards = (("receive_events", {"w": 0, "r": 2}), ("receive_events", {"w": 0, "r": 1}))
+
+watch.never(
+    "revision_arrives_again",
+    "A client receives a revision, resumes on another stream, and receives it again in place of a later one.",
+    breaks="ordered",
+    forgets=["receive_events.next_revision"],
+    script=Script(
+        ("watch_create", *applies(1), "receive_events", "stream_ends", "watch_create", "sync", "receive_events"),
+        small,
+        starts_at(1),
+    ),
+)
+watch.never(
+    "one_of_two_receives_backwards",
+    "One client receives the first revision. Another one receives the second, and then the first.",
+    breaks="ordered",
+    without=["receive_events.in_order"],
+    script=Script((*other_receives_first, *receives_backwards), pair, starts_at(1)),
+)
+watch.never(
+    "backwards_after_progress_elsewhere",
+    "One client gets a progress notification. A client of another member receives the second revision, and then the first.",
+    breaks="ordered",
+    without=["receive_events.in_order"],
+    script=Script(
+        (
+            *(("watch_create", {"w": 1, "m": 1}), "send_progress", "receive_progress"),
+            *(("watch_create", {"w": 0, "m": 0}), *applies(1, 2), *receives_backwards),
+        ),
+        {**pair, "member": 2},
+        starts_at(1),
+    ),
+)
+watch.never(
+    "one_of_two_misses_an_event",
+    "One client receives the first revision, and another one only the second.",
+    breaks="resumable",
+    without=["receive_events.in_order"],
+    script=Script((*other_receives_first, ("receive_events", {"w": 0, "r": 2})), pair, starts_at(1)),
+)
+watch.never(
+    "event_of_same_revision_is_missed",
+    "A revision changes two keys, and a client receives only one of the events.",
+    breaks="reliable",
+    without=["compact_remove.before_compact_revision"],
+    script=Script(
+        (*applies(1), "compact", ("compact_remove", {"r": 1}), "watch_create", "sync", "receive_events"),
+        {**small, "key": 2},
+        starts_at(1),
+    ),
+)
+watch.never(
+    "filtered_event_is_sent",
+    "A member sends an event to a client whose filters pass nothing.",
+    breaks="only_what_is_wanted",
+    actions=[drop_filters()],
+    script=Script(
+        (*applies(1), "watch_create", "sync"),
+        small,
+        ~exists(Watcher, Revision, Key, passes),
+        exists(Watcher, Place, Revision, Key, carries),
+    ),
+)
+watch.never(
+    "canceled_at_compact_revision",
+    "A watch from the compact revision itself is canceled.",
+    breaks="canceled_only_if_compacted",
+    without=["cancel_compacted.compacted"],
+    script=Script((*applies(1), "compact", "watch_create", "cancel_compacted"), small, starts_at(1)),
+)
+watch.never(
+    "event_is_sent_twice",
+    "A member sends an event twice on one stream, and the client receives both.",
+    breaks="unique",
+    forgets=["sync.min_revision"],
+    script=Script(
+        (*applies(1, 2), "watch_create", ("sync", {"r": 1}), ("sync", {"r": 1}), "receive_events", "receive_events"),
+        {**small, "revision": 4},
+        starts_at(1),
+    ),
+)
+watch.never(
+    "event_is_invented",
+    "A client receives an event, although no key has changed.",
+    breaks="only_what_is_wanted",
+    actions=[drop_filters()],
+    script=Script((*applies(1), "watch_create", "sync", "receive_events"), small, ~exists(Revision, Key, event)),
 )
 
 # ---- guards that are redundant for safety

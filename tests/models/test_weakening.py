@@ -115,19 +115,32 @@ def test_a_property_above_an_omission_is_unknown(monkeypatch):
     assert "kubelets.create.name_is_free reads the store" in result.message
 
 
-@pytest.mark.slow
-def test_few_weakenings_of_the_theorem_survive():
-    """Most exempt a request that cannot be, or drop a part that the rest implies. Two need a second key or read."""
-    spec = theorem.end_to_end
+def list_survivors(spec):
     breaker = Breaker({spec.name: spec}, is_strict=True)
     outcomes = [breaker(Change(spec.name, name)) for name in list_weakenings(spec)]
-    assert [each.change.mutant for each in outcomes if not (each.noticed_by or each.is_equivalent)] == [
-        "weakened read_returns_acknowledged_write without key(p) = key(q)",
-        "weakened outdated_write_changes_nothing without deletes(q)",
+    return [each.change.mutant for each in outcomes if not (each.noticed_by or each.is_equivalent)]
+
+
+def test_a_history_that_makes_a_run_impossible_is_noticed():
+    """The script ends with a removed node, which a history without removals never has."""
+    breaker = Breaker({"cloud": catalogue.load("cloud")}, is_strict=True)
+    assert breaker(Change("cloud", "weakened delete_node.removed without x0 = n")).noticed_by == "deletion_by_name"
+
+
+@pytest.mark.slow
+def test_only_harmless_weakenings_of_the_theorem_survive():
+    """No request both binds and deletes. A write that was acknowledged before one read still is when another is requested."""
+    assert list_survivors(theorem.end_to_end) == [
         "weakened finalizer_keeps_its_object unless binds(q)",
         "weakened pod_is_bound_at_most_once unless deletes(q)",
         "weakened pod_is_bound_at_most_once unless deletes(p)",
-        "weakened pod_is_bound_at_most_once without r = x",
-        "weakened pod_is_bound_at_most_once without q = p",
         "weakened request_read.preceded without h != g",
     ]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("name", "count"), [("api", 9), ("mvcc", 21)])
+def test_no_more_weakenings_of_the_store_survive(name, count):
+    """Each exempts a case that cannot be, or drops a part that only the induction needs."""
+    survivors = list_survivors(catalogue.load(name))
+    assert len(survivors) == count, survivors
