@@ -190,3 +190,12 @@ conditional_binding.never(
     forgets=["bind.requested"],
     script=Script((*race, ("bind", {"p": 0}), ("bind", {"p": 1})), one, full),
 )
+conditional_binding.never(
+    "pod_takes_units_of_another_node",
+    "A pod is bound to one node, and counts against the units of another.",
+    breaks="capacity_is_kept",
+    forgets=["bind.share"],
+    script=Script(
+        ("read", "request", "bind"), {**one, "node": 2, "share": 2}, ends=~exists(Pod, lambda p: bound(p, node(share(p))))
+    ),
+)

@@ -278,3 +278,19 @@ disruption.never(
     without=["allow.is_spare"],
     script=Script(("become_healthy", "keep", "observe", "allow"), {**two, "pod": 1}, one_needed),
 )
+disruption.never(
+    "pod_counts_as_two_needed",
+    "Two pods are needed, and the only one counts for both.",
+    breaks="pods_count_once",
+    without=["keep.is_spare"],
+    script=Script(("become_healthy", ("keep", {"x": 0}), ("keep", {"x": 1})), {**two, "pod": 1}, forall(Place, needed)),
+)
+disruption.never(
+    "pod_allows_two_disruptions",
+    "No pod is needed, and the only one counts for two allowed disruptions.",
+    breaks="pods_count_once",
+    without=["allow.is_spare"],
+    script=Script(
+        ("become_healthy", "observe", ("allow", {"x": 0}), ("allow", {"x": 1})), {**two, "pod": 1}, ~exists(Place, needed)
+    ),
+)

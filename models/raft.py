@@ -1702,3 +1702,18 @@ raft.never(
     without=["propose.next_index"],
     script=Script((*has_committed, ("propose", {"n": 0, "j": 1})), short, two_of_three, ends=values_differ),
 )
+raft.never(
+    "second_vote_is_stored",
+    "A member stores votes for two candidates of one term, and sends neither.",
+    breaks="one_vote_per_term",
+    without=["grant_vote.voted_for_no_other"],
+    forgets=["grant_vote.vote_granted"],
+    script=Script((*elects(0, 1, 1)[:3], ("campaign", {"n": 2, "t2": 1}), ("grant_vote", {"n": 1, "c": 2})), short, two_of_three),
+)
+raft.never(
+    "leader_takes_entry_of_successor",
+    "A leader replaces its entry by that of the next leader, without stepping down.",
+    breaks="leader_append_only",
+    without=["receive_new_append.in_term"],
+    script=Script((*has_entry, *elects(2, 2, 1), *proposes(2), *replicates(2, 0)), short, two_of_three),
+)
