@@ -6,10 +6,12 @@ components from the PATH and with the reference's kubelets. The names of one cal
     logged: [pods, jobs]        the resources whose events are kept, unchanged. Events of other namespaces are not
     reads: true                 keeps their gets and lists, too
     bodies: [secrets]           logs all bodies of these core resources, also those of lists
+    watched: serviceaccounts    also records a watch of this core resource, in NAME-watch.ndjson.gz
     flags: {cluster-cidr: ...}  further flags of the controller manager, for all names of the call
     plan: scheduler/binding     takes the keys that it lacks from this plan of `conform`
     steps:
     - request: {method: PUT, path: /api/v1/namespaces/default/pods/a, body: {...}, content_type: application/json}
+    - race: [{method: ...}, {method: ...}]   sends such requests at the same time
     - silence: node-1           cuts off its machine, until `revive-node`
     - cloud: {Instances: {...}} sets the simulated cloud. The first such step starts cloud-controller-manager (cloud.py)
 

@@ -5,8 +5,10 @@ from __future__ import annotations
 import gzip
 import json
 import re
+import subprocess
 import time
 from base64 import b64encode
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import BinaryIO
 
@@ -19,15 +21,16 @@ from kubeproof.conformance.operators.harness.replacement import NODE_LIFECYCLE
 from kubeproof.conformance.operators.harness.steps import NotPossible, describe_step, explain_rejection, list_requests
 from kubeproof.conformance.systems.kubernetes.objects.fields import name
 from kubeproof.impl.apiserver.messages import Request
-from kubeproof.impl.client.requests import PERSISTENT_VOLUMES, delete_by_name, get
+from kubeproof.impl.client.requests import NAMESPACES, PERSISTENT_VOLUMES, delete_by_name, get
 from tools.audit_logs.cloud import ManagedCloud
-from tools.audit_logs.scenario import CloudChange, Scenario, Silence
+from tools.audit_logs.scenario import CloudChange, Race, Scenario, Silence
 
 REST_S = 2.5
 """The Job controller collects events for a second, and a container that ends works for another."""
 REST_MAX_S = 30
 NAMESPACE_DELAY_S = 6
 """The namespace controller begins five seconds after a deletion."""
+WATCH_S = 3
 SIGNED_TOKEN = re.compile(rb"ZXlK[A-Za-z0-9+/=]{100,}")
 """A JSON Web Token in base64."""
 
@@ -59,13 +62,26 @@ class Recorder:
             if isinstance(step, CloudChange):
                 self._cloud.change(step.given)
                 continue
+            if isinstance(step, Race):
+                with ThreadPoolExecutor(len(step.requests)) as threads:
+                    [*threads.map(namespace.send, step.requests)]
+                continue
             self._take(step, namespace)
             if isinstance(step, Request) or step.rests:
                 lines += self._wait_for_rest(scenario)
         lines += self._wait_for_rest(scenario)
         path.write_bytes(gzip.compress(conceal_tokens(b"".join(lines)), mtime=0))
         print(f"recorded  {path.name}: {len(lines)} events of Kubernetes {self._cluster.version}", flush=True)
+        if scenario.watched:
+            path.with_name(f"{scenario.name}-watch.ndjson.gz").write_bytes(gzip.compress(self._watch(scenario), mtime=0))
         self._clear(namespace, scenario)
+
+    def _watch(self, scenario: Scenario) -> bytes:
+        """Return the events of a watch that starts at the creation of the scenario's namespace."""
+        start = self._cluster.admin.handle(get(NAMESPACES.path("", scenario.name))).body["metadata"]["resourceVersion"]
+        url = f"/api/v1/namespaces/{scenario.name}/{scenario.watched}?watch=1&resourceVersion={start}&timeoutSeconds={WATCH_S}"
+        events = subprocess.check_output(["kubectl", "--kubeconfig", self._cluster.kubeconfig, "get", "--raw", url])
+        return _describe_watch(scenario, start, events)
 
     def _take(self, step: Step | Request, namespace: PlanNamespace) -> None:
         """Take a step. A scenario may mean it to be rejected, so that is only printed."""
@@ -116,6 +132,14 @@ def conceal_tokens(log: bytes) -> bytes:
     for number, token in enumerate(dict.fromkeys(SIGNED_TOKEN.findall(log)), 1):
         log = log.replace(token, b64encode(f"token-{number}".encode()))
     return log
+
+
+def _describe_watch(scenario: Scenario, start: str, events: bytes) -> bytes:
+    """Return raw events in the format of `kubeproof record kubernetes`, which says that the watch has no selector."""
+    stream = {"stream": f"real/{scenario.watched}", "namespace": scenario.name, "t": None}  # Raw events have no times.
+    lines = [{"kind": "WATCH", **stream, "resourceVersion": start}]
+    lines += [{"kind": "EVENT", **stream, **json.loads(event)} for event in events.splitlines()]
+    return "".join(json.dumps(line, separators=(",", ":")) + "\n" for line in lines).encode()
 
 
 def _fill_in(request: Request, namespace: PlanNamespace) -> Request:

@@ -34,16 +34,23 @@ class CloudChange(NamedTuple):
     given: Object
 
 
+class Race(NamedTuple):
+    """A step that sends requests at the same time."""
+
+    requests: Sequence[Request]
+
+
 class Scenario(NamedTuple):
     """What is done to the cluster, and which events are kept."""
 
     name: str
     nodes: int
-    steps: Sequence[Step | Request | Silence | CloudChange]
+    steps: Sequence[Step | Request | Silence | CloudChange | Race]
     logged: Sequence[str]
     has_reads: bool
     bodies: Sequence[str]
     flags: Mapping[str, object]
+    watched: str
 
 
 def list_names() -> list[str]:
@@ -66,6 +73,7 @@ def load_scenario(name: str) -> Scenario:
         given.get("reads", False),
         given.get("bodies", ()),
         given.get("flags", {}),
+        given.get("watched", ""),
     )
 
 
@@ -80,14 +88,20 @@ def make_policy(scenarios: Sequence[Scenario]) -> str:
     return json.dumps(policy)
 
 
-def _read_step(name: str, entry: Object) -> Step | Request | Silence | CloudChange:
+def _read_step(name: str, entry: Object) -> Step | Request | Silence | CloudChange | Race:
     if given := entry.get("cloud"):
         return CloudChange(given)
     if node := entry.get("silence"):
         return Silence(node)
+    if requests := entry.get("race"):
+        return Race([*map(_read_request, requests)])
     if request := entry.get("request"):
-        path, _, query = request["path"].partition("?")
-        body = json.dumps(request["body"]).encode() if "body" in request else b""
-        return Request(request["method"], path, dict(parse_qsl(query)), {"content-type": request.get("content_type", JSON)}, body)
+        return _read_request(request)
     [step] = parse_plan({"steps": [entry]}, name).steps
     return step
+
+
+def _read_request(given: Object) -> Request:
+    path, _, query = given["path"].partition("?")
+    body = json.dumps(given["body"]).encode() if "body" in given else b""
+    return Request(given["method"], path, dict(parse_qsl(query)), {"content-type": given.get("content_type", JSON)}, body)

@@ -22,6 +22,37 @@ guards:
   delete_orphan.was_looked_up: *kept
   observe_removal.is_removed: *kept
   sweep.is_removed: *kept
+  sweep.is_named:
+    says: The controller deletes a Secret when another account is removed than the one that it names.
+    file: *log
+    changes: [{line: 12, drop: true}, {line: 13, move_after: 14, replace: {"T12:21:13": "T12:21:17"}, end: true}]
+  create_account.new_uid:
+    says: An account is created again with the UID of the removed one.
+    file: *log
+    changes: [{line: 4, copy_after: 13, replace: {'"442"': '"467"', "T12:21:00": "T12:21:15"}, end: true}]
+  create_account.name_is_free:
+    says: A second account is created under a name that is taken.
+    file: *log
+    changes:
+      - {line: 4, copy_after: 6, replace: {'"442"': '"443"', ad67c540: be78d651}, end: true}
+  create_default.new_uid:
+    says: The default account is created again with the UID of the removed one.
+    file: *log
+    changes: [{line: 3, copy_after: 14, replace: {'"437"': '"470"', "T12:20:57": "T12:21:17"}, end: true}]
+  create_default.name_is_free:
+    says: The controller creates a second default account beside the first.
+    file: *log
+    changes: [{line: 3, copy_after: 3, replace: {'"437"': '"438"', 4aa7acf4: 5bb8bd05}, end: true}]
+  remove_account.exists:
+    says: A deletion removes an account that was never created, while another has its name.
+    file: *log
+    changes: [{lines: [5, 11], drop: true}, {line: 12, replace: {'"465"': '"443"', ad67c540: be78d651}, end: true}]
+  create_secret.new_uid:
+    says: A Secret is created again with the UID of the removed one.
+    file: *log
+    changes: [{line: 9, copy_after: 11, replace: {'"456"': '"462"', "T12:21:08": "T12:21:12"}, end: true}]
 unseen:
   - names: [restart, find_default, keep, observe_removal.only_once]
     because: They change only the queues and the caches of the controllers.
+  - names: [look_up.was_created]
+    because: A look-up names an account. Only the deletion of a Secret, which was therefore created, tells for which it was.

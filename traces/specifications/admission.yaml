@@ -3,7 +3,7 @@ recordings:
     actions: [admit, read_record, reserve, write, delete, release, terminate, observe, drain, remove]
 guards:
   admit.namespace_is_active:
-    says: A pod is created in a namespace that has been terminating for two minutes.
+    says: A pod is created in a namespace whose deletionTimestamp is two minutes old.
     file: *log
     changes:
       - {line: 13, set: {responseObject.metadata.deletionTimestamp: "2026-12-30T12:18:30Z"},

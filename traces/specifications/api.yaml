@@ -1,10 +1,11 @@
 recordings:
   - files: &objects audit/objects.log.gz
     actions: [create, update, update_unconditionally, patch, delete, delete_by_name, remove_unchanged, server_observe,
-       list_request,
-              list_consistent, list_not_older, list_any]
+              list_request, list_consistent, list_not_older, list_any]
   - files: &ranges audit/ranges.log.gz
     actions: [delete_by_name]
+  - files: [audit/overtaken.log.gz, &watch audit/overtaken-watch.ndjson.gz]
+    actions: [watch_event]
 guards:
   create.new_uid:
     says: A Service is created again with the UID of the removed one.
@@ -109,6 +110,34 @@ guards:
     says: A list is older than the resourceVersion that it names.
     file: *objects
     changes: [{line: 12, replace: {resourceVersion=2: resourceVersion=275}, end: true}]
+  update_unconditionally.keeps_uid:
+    says: An update without a resourceVersion changes the UID.
+    file: *objects
+    changes: [{line: 7, replace: {'"263"': '"260"'}, set: {responseObject.metadata.uid: other}, end: true}]
+  patch.keeps_uid:
+    says: A patch changes the UID.
+    file: *objects
+    changes: [{line: 8, replace: {'"268"': '"264"'}, set: {responseObject.metadata.uid: other}, end: true}]
+  remove_unchanged.exists:
+    says: A Service is removed again, by a deletion that names the version of its removal.
+    file: *ranges
+    changes:
+      - {line: 15, copy_after: 15, replace: {'"278"': '"279"'}, set: {requestObject.preconditions.resourceVersion: "278"},
+         end: true}
+  remove_unchanged.keeps_uid:
+    says: A deletion that names a version removes another object than the one that has it.
+    file: *ranges
+    changes:
+      - {line: 15, replace: {'"278"': '"276"'}, set: {responseObject.metadata.uid: other}}
+      - &by_version {line: 15, set: {requestObject.preconditions.resourceVersion: "275"}, end: true}
+  remove_unchanged.next_version:
+    says: A removal that names a version gets the resourceVersion of another object.
+    file: *ranges
+    changes: [{line: 13, replace: {'"268"': '"278"'}}, *by_version]
+  watch_event.in_order:
+    says: A watch skips the patch that adds a finalizer.
+    file: *watch
+    changes: [{where: {object.metadata.resourceVersion: "255"}, drop: true}]
 unseen:
   - names: [create.creates, "*.updates", "*.deletes"]
     because: They say which kind of write an action is, and the kind selects the action.
@@ -120,3 +149,5 @@ unseen:
     because: No log shows a watch cache, other than by what it serves.
   - names: ["list_*.requested", watch_event.has_list]
     because: Each logged response has its request.
+  - names: [delete.keeps_uid]
+    because: The deletion names a UID. If the stored object or the removed one has another, `uid_precondition` rejects it, too.

@@ -2,7 +2,7 @@ recordings:
   - files: &log audit/ranges.log.gz
     actions: [create_service, delete_service, register, delete_node_by_hand, assign_range, write_range]
   - files: &clouded audit/clouded.log.gz
-    actions: [start, add_finalizer, delete_balancer, remove_finalizer, terminate, look_up, delete_node]
+    actions: [start, add_finalizer, request_balancer, create_balancer, delete_balancer, remove_finalizer, terminate, look_up, delete_node]
 guards:
   add_finalizer.not_deleted:
     says: A Service that is being deleted gets the finalizer.
@@ -24,10 +24,14 @@ guards:
     says: A node that has a range gets another.
     file: *log
     changes: [{line: 13, replace: {10.244.1.0: 10.244.7.0}}]
+  request_balancer.has_finalizer:
+    says: A Service that has never had the finalizer gets a load balancer.
+    file: *clouded
+    changes: [{line: 10, drop: true}, {line: 11, unset: [responseObject.metadata.finalizers]}, {lines: [12, 14], drop: true}]
 unseen:
-  - names: [create_balancer, lose_request, "delete_balancer.*", remove_finalizer.balancer_is_deleted, register.instance_exists]
+  - names: [create_balancer.requested, lose_request, "delete_balancer.*", remove_finalizer.balancer_is_deleted, register.instance_exists]
     because: No log of Kubernetes shows when the cloud applies a call, or its state.
-  - names: [stop, start.no_late_request, remove_finalizer.leads, assign_range.leads]
+  - names: [stop, "start.*", "*.leads"]
     because: No log shows when a controller stops. The specification election has its Lease.
-  - names: [observe_deletion, write_range.requested, delete_node.uid_precondition]
+  - names: [observe_deletion, request_balancer.removal_is_observed, "*_range.requested", delete_node.uid_precondition]
     because: No log shows what the controller has cached, or its requests that have reached no server.

@@ -1,6 +1,6 @@
 recordings:
   - files: audit/placement.log.gz
-    actions: [read, request, bind]
+    actions: [read, request, bind, delete]
 guards:
   request.fits:
     says: A pod that requests three processors is bound to a node that has two left.
@@ -9,6 +9,10 @@ guards:
       - {line: 13, replace: {'"cpu":"2"': '"cpu":"3"'}}
       - {lines: [15, 17], drop: true}
       - {line: 18, end: true}
+  bind.not_bound:
+    says: A pod is bound twice.
+    file: audit/placement.log.gz
+    changes: [{line: 11, copy_after: 12, replace: {"T12:16:10": "T12:16:12"}, end: true}]
 unseen:
   - names: [observe_deletion]
     because: No log shows the cache of a scheduler.

@@ -25,3 +25,5 @@ unseen:
     because: No log shows what a candidate does between its requests, or for how long the API server waits for it.
   - names: [renew.no_preferred_holder]
     because: A renewal in spite of it is one whose response was lost, as far as a log shows.
+  - names: ["*.clock_is_close"]
+    because: The guard stands for a hypothesis that the release does not meet. A run that breaks it is outside the claim.

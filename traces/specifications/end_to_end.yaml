@@ -1,8 +1,9 @@
 recordings:
   - files: &objects audit/objects.log.gz
     actions: [read, send_creation, send_update, send_binding, send_removal, deliver, apply, acknowledge, request_read,
-       confirm_read,
-              serve_read]
+              confirm_read, serve_read]
+  - files: &ranges audit/ranges.log.gz
+    actions: [send_removal]
 guards:
   send_update.resource_version:
     says: An update is accepted with an outdated resourceVersion.
@@ -42,6 +43,14 @@ guards:
     says: A GET returns a version that was replaced nine seconds before.
     file: *objects
     changes: [{line: 9, replace: {'"268"': '"263"', '"4"': '"3"'}, end: true}]
+  send_binding.resource_version:
+    says: A binding is accepted with a resourceVersion from before the creation of its pod.
+    file: *objects
+    changes: [{line: 24, set: {requestObject.metadata.resourceVersion: "318"}, end: true}]
+  send_removal.keeps_uid:
+    says: A deletion removes another object than the one that has the name.
+    file: *ranges
+    changes: [{line: 15, replace: {'"278"': '"276"'}, set: {responseObject.metadata.uid: other}, end: true}]
 unseen:
   - names: [reject, install_snapshot, "deliver.*", apply.is_transaction, apply.only_once, apply.in_order, apply.committed,
             acknowledge.was_applied, "request_read.*", "confirm_read.*", serve_read.confirmed]
@@ -50,5 +59,9 @@ unseen:
     because: No log shows which version an API server has read.
   - names: [send_creation.creates, send_update.updates, send_binding.binds, "*.removes"]
     because: They say which kind of request an action sends, and the kind selects the action.
+  - names: [send_creation.unique_uids]
+    because: The guard stands for a hypothesis, so a run that breaks it is outside the claim. `api` rejects a UID that is reused.
   - names: [crash]
     because: It changes only what a server has read.
+  - names: [send_binding.keeps_uid]
+    because: The response to a binding has no object, so no log shows what it has written.

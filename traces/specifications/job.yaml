@@ -62,5 +62,3 @@ unseen:
     because: The guard stands for a hypothesis about caches that the release does not meet. A run that breaks it is outside the claim.
   - names: [count.is_listed]
     because: The status has only the number of counted pods. A number that grows without a listed pod is no step at all.
-  - names: [create.new_pod]
-    because: An event of an audit log is a request together with its effect on one object, so the guard is true by its form.

@@ -47,6 +47,14 @@ guards:
     changes:
       - {line: 12, drop: true}
       - {lines: [13, 19], where: {objectRef.name: a}, unset: [responseObject.spec.nodeName]}
+  delete.exists:
+    says: A deletion with a grace period marks a pod after its removal.
+    file: *log
+    changes: [{line: 21, copy_after: 25, replace: {'"536"': '"550"', "T12:21:44": "T12:21:50"}, end: true}]
+  remove_unbound.exists:
+    says: A pod without a node is removed twice.
+    file: *log
+    changes: [{line: 27, copy_after: 27, replace: {'"559"': '"563"', "T12:21:56": "T12:21:59"}}]
 unseen:
   - names: [restart, observe.exists, "run.*"]
     because: No log shows what a kubelet remembers, or a container that runs without its pod.

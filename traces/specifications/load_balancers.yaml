@@ -1,6 +1,6 @@
 recordings:
   - files: &log audit/clouded.log.gz
-    actions: [change_service, observe_service, start_ensure, complete_ensure, delete_balancer]
+    actions: [change_nodes, change_service, observe_service, start_ensure, complete_ensure, delete_balancer]
 guards:
   start_ensure.is_wanted:
     says: A Service of another class gets a load balancer.

@@ -3,7 +3,7 @@ recordings:
     actions: [time_passes, renew, observe, start, evict]
 guards:
   evict.grace_period: &alive
-    says: A node is declared unreachable although it renews its Lease every ten seconds.
+    says: A node is declared unreachable two seconds after a renewal of its Lease, and twelve after another.
     file: *log
     changes:
       - {lines: [27, 28], replace: {node-2: node-1}}

@@ -58,5 +58,5 @@ unseen:
     because: The guard stands for a hypothesis that the release does not meet. A run that breaks it is outside the claim.
   - names: [collect.all_owners_absent]
     because: The garbage collector remembers absent owners, so a look-up need not be logged. `not_found` rejects an owner that exists.
-  - names: ["*.exists", "*.has_no_finalizer", finish_orphaning.orphaning]
+  - names: ["*.has_no_finalizer", finish_orphaning.orphaning]
     because: An event of an audit log is a request together with its effect on one object, so the guard is true by its form.

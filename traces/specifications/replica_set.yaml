@@ -20,5 +20,5 @@ unseen:
     because: No log shows the cache, the queue or the expectations of a controller.
   - names: [start, stop, create.leads]
     because: A write does not say since when its sender has led. It is explained as that of a leader which has just started.
-  - names: [create.new_pod, evict.exists, "apply_*.requested"]
+  - names: ["*.requested"]
     because: An event of an audit log is a request together with its effect on one object, so the guard is true by its form.

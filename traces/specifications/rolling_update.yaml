@@ -33,5 +33,3 @@ unseen:
     because: A size is only a number. Which pod stands for which slot is bookkeeping of the proof.
   - names: [grow.reduction_is_observed]
     because: No log shows the size that the controller of a ReplicaSet has in its cache.
-  - names: [create.new_pod]
-    because: An event of an audit log is a request together with its effect on one object, so the guard is true by its form.

@@ -1,6 +1,6 @@
 recordings:
   - files: &log audit/clouded.log.gz
-    actions: [change_nodes, start_pass, create_route, mark_available, mark_unavailable]
+    actions: [change_nodes, start_pass, create_route, mark_available, mark_unavailable, flip_condition]
 guards:
   mark_available.has_ranges:
     says: The network of a node without a range is declared available.

@@ -1,8 +1,10 @@
 recordings:
   - files: &log audit/placement.log.gz
-    actions: [start, observe_node, assume, send_binding, bind, delete, add_node]
+    actions: [start, observe_node, assume, reject_pod, send_binding, bind, delete, add_node]
   - files: &slices audit/slices.log.gz
     actions: [bind]
+  - files: audit/removed-node.log.gz
+    actions: [delete_node]
 guards:
   assume.sees_node:
     says: A pod is bound to a node that has never existed.
@@ -29,12 +31,12 @@ guards:
         replace: {"T12:21:39": "T12:22:09", '"b"': '"c"', /b/: /c/,
                   d4879851-6b07-45db-8eeb-b035ea8fdb4c: 75bdc5b9-bb0e-4c98-abeb-8064740fe7e7}
 unseen:
-  - names: [stop, assume.active, send_binding.active]
+  - names: [stop, start.no_other_leader, assume.active, send_binding.active]
     because: No log shows when a scheduler stops. The specification election has its Lease.
   - names: [observe_node_deletion, park, enqueue, forget, observe_deletion, observe_unbound, assume.not_assumed,
      send_binding.assumed]
     because: No log shows the cache or the queue of a scheduler.
   - names: [reject_pod.fits_nowhere]
     because: The scheduler has further filters, and may have assumed pods that no log shows on any node.
-  - names: [lose_binding, bind.requested, reject_binding.requested]
+  - names: [lose_binding, start.no_late_write, bind.requested, reject_binding.requested]
     because: A log has only the requests that have reached a server.

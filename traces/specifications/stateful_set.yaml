@@ -24,7 +24,7 @@ unseen:
     because: No log shows the cache or the queue of a controller.
   - names: [start, stop]
     because: A write does not say since when its sender has led. It is explained as that of a leader which has just started.
-  - names: [create.new_pod, create.name_is_free, delete.name, become_ready.exists, remove.is_terminating]
+  - names: [delete.name, remove.is_terminating]
     because: An event of an audit log is a request together with its effect on one object, so the guard is true by its form.
   - names: [delete.uid_precondition]
     because: The release deletes by name, so no request says which pod was meant. The hypothesis `deletions_by_uid` is unmet.

@@ -1,4 +1,4 @@
-# Nodes without machines get their ranges from the controller manager. One is deleted. A Service wants a load balancer.
+# Nodes without machines get their ranges from the controller manager. A Service wants a load balancer. All are deleted.
 logged: [nodes, services]
 flags: {allocate-node-cidrs: "true", cluster-cidr: 10.244.0.0/16}
 steps:

@@ -182,13 +182,14 @@ def is_for_default_scheduler(pod: Object) -> bool:
     return at(pod, "spec", "schedulerName") in (None, "default-scheduler")
 
 
+BINDINGS_NEEDED = "bindings, with their pods and nodes"
 _OF_BINDINGS = partial(
     Oracle,
     controllers=[SCHEDULER],
     kinds=["pods"],
     changes=[BINDS],
     monotone=["pods"],
-    needs="bindings, with their pods and nodes",
+    needs=BINDINGS_NEEDED,
 )
 CLUSTER = (
     Oracle(Disruption, ["disruption-controller"], _select_budget, ["pods"], [BUDGETS], needs="a budget that allows a disruption"),

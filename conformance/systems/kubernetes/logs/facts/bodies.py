@@ -131,7 +131,8 @@ def _parse_creation(raw: Raw) -> Body:
     if sent.kind == "Eviction":
         return msgspec.structs.replace(parse_body(sent.delete_options, "delete"), is_eviction=True)
     if sent.kind in ("Binding", "") and sent.target:
-        return Body(uid=(sent.metadata or _NO_PRECONDITIONS).uid or "", target=_decode_target(sent.target).name)
+        wanted = sent.metadata or _NO_PRECONDITIONS
+        return Body(wanted.resource_version or "", wanted.uid or "", _decode_target(sent.target).name)
     return NOTHING_SENT
 
 

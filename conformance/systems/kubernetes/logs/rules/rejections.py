@@ -138,7 +138,7 @@ class Rejections(Rule):
         if outcome.result == facts.EXISTS:
             is_justified = any(version.change != facts.DELETED for version in versions)
             reason = f"a create of {what} is rejected because it exists, but it does not"
-        elif outcome.result == facts.CONFLICT and request.expected:
+        elif outcome.result == facts.CONFLICT and request.expected and not outcome.node:  # A bound pod conflicts anyway.
             # A conflict is unjustified only if the object had the sent version and UID throughout the request.
             is_justified = [version.at for version in versions] != [request.expected] or request.expected > window.first
             is_justified = is_justified or request.expected_uid not in ("", versions[0].life.uid)

@@ -112,6 +112,19 @@ def test_all_says_where_a_specification_has_not_decided_each_write(check):
     assert f", kubelets (in {accepted} of {accepted + 1} writes), " in result.message
 
 
+@pytest.mark.parametrize(("version", "verdict"), [("321", Verdict.HOLDS), ("318", Verdict.VIOLATED)])
+def test_a_binding_may_name_only_the_stored_version(check, version, verdict):
+    named = {"line": 24, "set": {"requestObject.metadata.resourceVersion": version}}
+    assert check("end_to_end", "objects", named).verdict is verdict
+
+
+def test_a_load_balancer_may_be_finished_after_a_user_has_removed_the_finalizer(check):
+    bare = {"unset": ["responseObject.metadata.finalizers"]}
+    removed = {"line": 10, "copy_after": 10, "replace": {'"290"': '"291"'}, "set": {"userAgent": "kubectl"}, **bare}
+    result = check("cloud", "clouded", removed, {"line": 11, **bare}, {"lines": [12, 14], "drop": True})
+    assert (result.verdict, result.get_details(CheckDetails).actions["request_balancer"]) == (Verdict.HOLDS, 1)
+
+
 def test_a_deletion_may_overlook_a_new_finalizer(check):
     finalized = {"line": 8, "set": {"responseObject.metadata.finalizers": ["example.com/keep"]}}
     changes = {"lines": [9, 13], "drop": True}, finalized

@@ -2,10 +2,14 @@
 
 from __future__ import annotations
 
+from functools import partial
+
 from kubeproof.conformance.refinement.judge import StepChecker
+from kubeproof.conformance.systems.kubernetes.logs.history.history import Version
 from kubeproof.conformance.systems.kubernetes.logs.specifications.mappings.cached import Cached, add_doubt, find_creation
+from kubeproof.conformance.systems.kubernetes.logs.specifications.mappings.changes import CREATE, DELETE, SAME, Change, Changes
 from kubeproof.conformance.systems.kubernetes.logs.specifications.mappings.runs import Run, decide, follow, list_if
-from kubeproof.conformance.systems.kubernetes.logs.specifications.oracle import WriteOracle
+from kubeproof.conformance.systems.kubernetes.logs.specifications.oracle import VersionOracle, WriteOracle
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, name, namespace, uid
 from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.objects.states import make_object_key
@@ -19,8 +23,10 @@ CHOICES = "the token controller may have looked up an account at any time since 
 EDITED = "a Secret has named another account before, which the hypothesis unedited_secrets excludes"
 ACCOUNTS = "serviceaccounts"
 TOKEN_CONTROLLER = "tokens-controller"
+TOKEN_TYPE = "kubernetes.io/service-account-token"
 _DEFAULT: Tuples = {spec.DEFAULT.symbol: [("default",)]}
 _NAMED: Tuples = {**_DEFAULT, spec.name: [("account", "name"), ("predecessor", "name")], spec.requested: ["secret"]}
+_SWEPT: list[Proposal] = [("observe_removal", {"a": "predecessor"}), ("sweep", {"s": "secret", "a": "predecessor"})]
 
 
 def _decide_account(checker: StepChecker, write: Write, _history: History) -> Decision | None:
@@ -42,7 +48,7 @@ def _decide_secret(checker: StepChecker, write: Write, history: History) -> Deci
             return _decide_deletion(checker, write, history)
         is_filled = write.new and at(write.old, "data", "token") != at(write.new, "data", "token")
         return _decide_token(checker, write, history) if is_filled else None
-    if write.value.get("type") != "kubernetes.io/service-account-token" or not (write.creates or write.new is None):
+    if write.value.get("type") != TOKEN_TYPE or not (write.creates or write.new is None):
         return None
     return follow(
         checker, Run.of(spec.accounts, _DEFAULT, [("create_secret" if write.creates else "delete_secret", {"s": "secret"})])
@@ -78,7 +84,10 @@ def _decide_deletion(checker: StepChecker, write: Write, history: History) -> De
         read.append(accounts)
         stays = all(account and its_uid in ("", uid(account)) for account in accounts)
         runs += _explain_deletion(stays=stays, is_removed=key in history.account_removed_at and not (its_uid and stays))
-    return add_doubt(decide(checker, runs), *read)
+    decision = decide(checker, runs)
+    if decision.rejection and any(its_namespace == namespace(write.value) for its_namespace, _ in history.account_removed_at):
+        decision = decide(checker, [*runs, _explain_stray_sweep()])
+    return add_doubt(decision, *read)
 
 
 def _explain_deletion(*, stays: bool, is_removed: bool) -> list[Run]:
@@ -89,17 +98,63 @@ def _explain_deletion(*, stays: bool, is_removed: bool) -> list[Run]:
         spec.removed: list_if(is_removed, "predecessor"),
         spec.names: [("secret", "account"), ("secret", "predecessor")],
     }
-    swept: list[Proposal] = [("observe_removal", {"a": "predecessor"}), ("sweep", {"s": "secret", "a": "predecessor"})]
     orphaned: list[Proposal] = [("look_up", {"s": "secret"}), ("delete_orphan", {"s": "secret"})]
-    ways = [swept] if is_removed else [orphaned, orphaned[1:], swept, swept[1:]]
+    ways = [_SWEPT] if is_removed else [orphaned, orphaned[1:], _SWEPT, _SWEPT[1:]]
     return [Run.of(spec.accounts, state, way) for way in ways]
+
+
+def _explain_stray_sweep() -> Run:
+    """Return the run for a Secret that is deleted with an account which it does not name."""
+    return Run.of(spec.accounts, {**_NAMED, spec.created: ["predecessor"], spec.removed: ["predecessor"]}, _SWEPT)
 
 
 def _get_annotation(secret: Object | None, field: str) -> str:
     return str(at(secret, "metadata", "annotations", f"kubernetes.io/service-account.{field}") or "")
 
 
+def _explain_account_change(change: Change) -> list[Run]:
+    """Map what the API server checks of the creation and the removal of an account. That is the same for all senders."""
+    if change.old is None or change.verb not in (CREATE, DELETE):
+        return []
+    stored = "account" if change.new.uid == SAME else "predecessor"
+    state: Tuples = {
+        **_DEFAULT,
+        spec.name: [("account", "default"), ("predecessor", "default")],
+        spec.created: [stored],
+        spec.removed: list_if(change.was_removed, stored),
+    }
+    actions = ("create_account", "create_default") if change.verb == CREATE else ("remove_account",)
+    return [Run.of(spec.accounts, state, [(action, {"a": "account"})]) for action in actions]
+
+
+def _explain_secret_change(change: Change) -> list[Run]:
+    if change.old is None or change.verb != CREATE:
+        return []
+    state: Tuples = {**_DEFAULT, spec.requested: list_if(change.new.uid == SAME, "secret")}
+    return [Run.of(spec.accounts, state, [("create_secret", {"s": "secret"})])]
+
+
+class _AccountChanges(Changes):
+    """Adds only rejections to what the oracles of writes count."""
+
+    resources = (ACCOUNTS,)
+    counted = ()
+
+
+class _TokenChanges(Changes):
+    """Does the same for the Secrets of tokens."""
+
+    resources = ("secrets",)
+    counted = ()
+
+    def changed(self, version: Version, known: Version | None) -> None:
+        if TOKEN_TYPE.encode() in version.fullest.content:
+            super().changed(version, known)
+
+
 ORACLES = (
+    VersionOracle("accounts", partial(_AccountChanges, _explain_account_change), NEEDS),
+    VersionOracle("accounts", partial(_TokenChanges, _explain_secret_change), NEEDS),
     WriteOracle("accounts", _decide_account, NEEDS, (ACCOUNTS,), changes=(CREATES, DELETES, REMOVES), is_selective=True),
     WriteOracle("accounts", _decide_secret, NEEDS, ("secrets",), choices=CHOICES, is_selective=True),
 )

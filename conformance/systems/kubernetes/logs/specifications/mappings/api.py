@@ -55,7 +55,7 @@ def _choose_action(change: Change) -> Proposal:
         return "patch", versions
     if change.read and not change.read.is_kept:
         return "remove_overtaken", versions | {"read": EARLIER}
-    if change.verb == changes.FINALIZE or change.version == EARLIER:
+    if change.verb == changes.FINALIZE or change.version == EARLIER or (change.version and not change.uid):
         return "remove_unchanged", versions | {"read": change.version or STORED}
     return ("delete", {**versions, "u": change.uid}) if change.uid else ("delete_by_name", versions)
 

@@ -154,6 +154,7 @@ class Changes(Rule):
         """Compare a write without a version in its response with the `first` version that it may have found."""
         request = outcome.request
         precedes = first.at <= window.first
+        is_outdated = precedes and first.at > request.expected > 0 and first.exists
         is_proven = partial(self.clocks.confirms, window._replace(before=None))
         if outcome.result == facts.BOUND:
             other = self._bindings.setdefault(first.life, outcome)
@@ -163,9 +164,10 @@ class Changes(Rule):
             precedes = precedes and bool(outcome.uid)
             is_terminating = precedes and bool(first.object and first.object.metadata.deletion_timestamp)
             old = Content(node=OTHER if is_bound else "", is_terminating=is_terminating)
-            change = Change(BIND, old, Content(node=SAME), was_removed=precedes and first.change == facts.DELETED)
+            version = EARLIER if is_outdated else NO_VERSION
+            change = Change(BIND, old, Content(node=SAME), version, was_removed=precedes and first.change == facts.DELETED)
             self._check(change, request.place, outcome, request, first, always if is_second else is_proven)
-        elif request.verb == "update" and precedes and first.at > request.expected > 0 and first.exists:
+        elif request.verb == "update" and is_outdated:
             self._check(Change(PUT, version=EARLIER), request.place, outcome, request, first, is_proven)
 
     def _check(
@@ -205,7 +207,9 @@ def _describe_version(version: Version, known: Version | None, request: Request 
     follows = before is not None and (is_same or version.is_direct)
     was_removed = before is not None and before.change == facts.DELETED
     new = Content(SAME if is_same else OTHER)
-    if version.change == facts.ADDED or (follows and not is_same and version.change & facts.ADDED):
+    # An update that may have changed nothing can return a creation, but not directly after another object.
+    is_update = before is not None and before.exists and request is not None and request.verb in ("update", "patch")
+    if version.change == facts.ADDED or (follows and not (is_same or is_update) and version.change & facts.ADDED):
         # An object that has left the selector of a watch may have been removed.
         is_known = before is not None and follows and (before.exists or was_removed)
         return Change(CREATE, Content() if is_known else None, new, was_removed=is_known and was_removed)
@@ -217,7 +221,9 @@ def _describe_version(version: Version, known: Version | None, request: Request 
     if request and request.verb == "delete":
         named_uid = _compare(request.expected_uid, version.life.uid)
         if version.change == facts.DELETED or named_uid == OTHER:
-            return Change(DELETE, Content(), new, named, named_uid, was_removed)
+            node = SAME if get_logged_node(version) else ""
+            return Change(DELETE, Content(node=node), new._replace(node=node), named, named_uid, was_removed)
+        new = new._replace(is_terminating=True)
     if not version.exists:
         return None
     old = Content()

@@ -27,6 +27,7 @@ SHARED_ACCOUNT = "cloud-controller-manager"
 """Without --use-service-account-credentials, all controllers of the manager usually have this one."""
 SERVICE_CONTROLLERS = "service-controller", SHARED_ACCOUNT
 NODE_CONTROLLERS = *CLOUD_NODES, SHARED_ACCOUNT
+INGRESS = "status", "loadBalancer", "ingress"
 _ARGUMENTS = {"c": "controller", "s": "service", "n": "node", "seen": "node", "i": "instance", "r": "range"}
 
 
@@ -35,18 +36,36 @@ def _explain(state: Tuples, *actions: str) -> Run:
     return Run.of(spec.cloud, {spec.instance: [("node", "instance")], **state}, calls)
 
 
-def _decide_service(checker: StepChecker, write: Write, _history: History) -> Decision | None:
+def _decide_service(checker: StepChecker, write: Write, history: History) -> Decision | None:
     had_finalizer = FINALIZER in finalizers(write.old)
     has_finalizer = FINALIZER in finalizers(write.new)
     state: Tuples = {spec.present: ["service"], spec.deleting: list_if(is_deleted(write.old), "service")}
     if write.creates or write.deletes:
         is_balanced = at(write.value, "spec", "type") == "LoadBalancer"
         return follow(checker, _explain({}, "create_service" if write.creates else "delete_service")) if is_balanced else None
-    if write.actor not in SERVICE_CONTROLLERS or had_finalizer == has_finalizer:
+    if write.actor not in SERVICE_CONTROLLERS:
         return None
+    if had_finalizer == has_finalizer:
+        return _decide_addresses(checker, write, history) if sets_addresses(write) else None
     if has_finalizer:
         return decide(checker, [_explain(state, "start", "add_finalizer")])
     return follow(checker, _explain(state, "start", "delete_balancer", "remove_finalizer"))
+
+
+def sets_addresses(write: Write) -> bool:
+    """Whether a write gives a Service new addresses of a load balancer."""
+    return items(write.new, *INGRESS) not in ([], items(write.old, *INGRESS))
+
+
+def _decide_addresses(checker: StepChecker, write: Write, history: History) -> Decision | None:
+    """A call to the cloud may take any time, so the finalizer may be that of any earlier version."""
+    services = Cached(history, "services", make_object_key(write.value))
+    versions = (version.write.value for version in iter_version_chain(services.latest))
+    is_protected = any(FINALIZER in finalizers(service) for service in versions)
+    if not (is_protected or find_creation(write, history)):
+        return None
+    state: Tuples = {spec.present: ["service"], spec.finalizer: list_if(is_protected, "service")}
+    return add_doubt(decide(checker, [_explain(state, "start", "request_balancer", "create_balancer")]), services)
 
 
 def _decide_node(checker: StepChecker, write: Write, history: History) -> Decision | None:

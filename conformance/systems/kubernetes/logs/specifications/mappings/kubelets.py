@@ -6,7 +6,7 @@ from functools import cache, partial
 
 from kubeproof.conformance.refinement.judge import StepChecker
 from kubeproof.conformance.systems.kubernetes.logs.specifications.mappings.cached import Cached
-from kubeproof.conformance.systems.kubernetes.logs.specifications.mappings.changes import CREATE, SAME, Change, PodChanges
+from kubeproof.conformance.systems.kubernetes.logs.specifications.mappings.changes import CREATE, DELETE, SAME, Change, PodChanges
 from kubeproof.conformance.systems.kubernetes.logs.specifications.mappings.runs import Run, decide, follow, list_if
 from kubeproof.conformance.systems.kubernetes.logs.specifications.oracle import VersionOracle, WriteOracle
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, has, has_ended, is_deleted, items, node_of, uid
@@ -79,10 +79,11 @@ def _is_running(pod: Object) -> bool:
 
 
 def _explain_change(change: Change) -> list[Run]:
-    """Map what the API server checks of a creation and of a binding."""
-    if change.old is None or not (change.verb == CREATE or change.binds):
+    """Map what the API server checks of a creation, a binding and a deletion."""
+    action = _choose_action(change)
+    if change.old is None or action is None:
         return []
-    stored = "pod" if change.binds or change.new.uid == SAME else "predecessor"
+    stored = "predecessor" if action == "create" and change.new.uid != SAME else "pod"
     state: Tuples = {
         **_IDENTITIES,
         spec.created: [stored],
@@ -90,7 +91,17 @@ def _explain_change(change: Change) -> list[Run]:
         spec.deleting: list_if(change.old.is_terminating, stored),
         spec.bound: list_if(change.old.node, (stored, "other kubelet")),
     }
-    return [Run.of(spec.kubelets, state, [("bind" if change.binds else "create", {"p": "pod", "k": "kubelet"})])]
+    return [Run.of(spec.kubelets, state, [(action, {"p": "pod", "k": "kubelet"})])]
+
+
+def _choose_action(change: Change) -> str | None:
+    if change.verb == CREATE:
+        return "create"
+    if change.binds:
+        return "bind"
+    if change.verb == DELETE:
+        return None if change.new.node else "remove_unbound"
+    return "delete" if change.new.is_terminating else None
 
 
 ORACLES = (

@@ -10,13 +10,13 @@ from functools import cache
 
 from kubeproof.conformance.refinement.judge import StepChecker
 from kubeproof.conformance.systems.kubernetes.logs.specifications.mappings.cached import ANY_LAG, Cached, add_doubt
-from kubeproof.conformance.systems.kubernetes.logs.specifications.mappings.cloud import SERVICE_CONTROLLERS
-from kubeproof.conformance.systems.kubernetes.logs.specifications.mappings.runs import Run, decide
+from kubeproof.conformance.systems.kubernetes.logs.specifications.mappings.cloud import SERVICE_CONTROLLERS, sets_addresses
+from kubeproof.conformance.systems.kubernetes.logs.specifications.mappings.runs import Run, decide, follow
 from kubeproof.conformance.systems.kubernetes.logs.specifications.oracle import WriteOracle
-from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, finalizers, is_deleted, items
+from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, finalizers, is_deleted
 from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.objects.states import make_object_key
-from kubeproof.conformance.systems.kubernetes.objects.writes import REMOVES, UPDATES, Write
+from kubeproof.conformance.systems.kubernetes.objects.writes import CREATES, REMOVES, UPDATES, Write
 from kubeproof.conformance.systems.kubernetes.oracles.deciding import Decision
 from kubeproof.conformance.systems.kubernetes.refinement.abstraction import Proposal
 from kubeproof.conformance.systems.kubernetes.rules.cloud import FINALIZER
@@ -24,7 +24,6 @@ from kubeproof.models import load_balancers as spec
 
 NEEDS = "writes of Services by the cloud's Service controller, with their bodies"
 CHOICES = f"the cloud has done what the controller's writes say, with the right backends; {ANY_LAG}"
-INGRESS = "status", "loadBalancer", "ingress"
 
 
 @cache
@@ -40,7 +39,7 @@ def _decide(checker: StepChecker, write: Write, history: History) -> Decision | 
     actions: tuple[str, ...]
     if had_finalizer != has_finalizer:
         actions = ("start_ensure",) if has_finalizer else ("delete_balancer",)
-    elif items(write.new, *INGRESS) not in ([], items(write.old, *INGRESS)):
+    elif sets_addresses(write):
         actions = "start_ensure", "complete_ensure"
     else:
         return None
@@ -51,6 +50,10 @@ def _decide(checker: StepChecker, write: Write, history: History) -> Decision | 
     return add_doubt(decide(checker, runs), services)
 
 
+def _follow_node(checker: StepChecker, _write: Write, _history: History) -> Decision:
+    return follow(checker, _explain("change_nodes", is_wanted=False))
+
+
 def _wants_balancer(service: Object) -> bool:
     is_ours = at(service, "spec", "type") == "LoadBalancer" and at(service, "spec", "loadBalancerClass") is None
     return is_ours and not is_deleted(service)
@@ -58,4 +61,5 @@ def _wants_balancer(service: Object) -> bool:
 
 ORACLES = (
     WriteOracle("load_balancers", _decide, NEEDS, ("services",), SERVICE_CONTROLLERS, (UPDATES, REMOVES), choices=CHOICES),
+    WriteOracle("load_balancers", _follow_node, NEEDS, ("nodes",), changes=(CREATES,), is_selective=True),
 )

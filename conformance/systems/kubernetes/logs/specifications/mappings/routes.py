@@ -10,7 +10,7 @@ from kubeproof.conformance.systems.kubernetes.logs.specifications.oracle import 
 from kubeproof.conformance.systems.kubernetes.objects.fields import condition, items
 from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.objects.states import make_object_key
-from kubeproof.conformance.systems.kubernetes.objects.writes import UPDATES, Write
+from kubeproof.conformance.systems.kubernetes.objects.writes import DELETES, REMOVES, UPDATES, Write
 from kubeproof.conformance.systems.kubernetes.oracles.deciding import Decision
 from kubeproof.conformance.systems.kubernetes.refinement.abstraction import Proposal, Tuples
 from kubeproof.models import routes as spec
@@ -37,4 +37,13 @@ def _decide(checker: StepChecker, write: Write, history: History) -> Decision | 
     return add_doubt(decide(checker, [_explain("mark_available", has_range=False)]), nodes)
 
 
-ORACLES = (WriteOracle("routes", _decide, NEEDS, ("nodes",), ("route-controller", SHARED_ACCOUNT), (UPDATES,), choices=CHOICES),)
+def _follow_removal(checker: StepChecker, write: Write, _history: History) -> Decision | None:
+    if write.new or condition(write.old, "NetworkUnavailable").get("status") != "False":
+        return None
+    return follow(checker, _explain("flip_condition", has_range=False))
+
+
+ORACLES = (
+    WriteOracle("routes", _decide, NEEDS, ("nodes",), ("route-controller", SHARED_ACCOUNT), (UPDATES,), choices=CHOICES),
+    WriteOracle("routes", _follow_removal, NEEDS, ("nodes",), changes=(DELETES, REMOVES), is_selective=True),
+)

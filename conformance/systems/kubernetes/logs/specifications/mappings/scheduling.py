@@ -15,10 +15,19 @@ from kubeproof.conformance.systems.kubernetes.logs.specifications.mappings.chang
 from kubeproof.conformance.systems.kubernetes.logs.specifications.mappings.runs import Run, decide, follow, list_if
 from kubeproof.conformance.systems.kubernetes.logs.specifications.oracle import VersionOracle, WriteOracle
 from kubeproof.conformance.systems.kubernetes.objects.amounts import Amounts, add_amounts, parse_amounts
-from kubeproof.conformance.systems.kubernetes.objects.fields import HOSTNAME, Object, at, has_ended, labels, node_of, uid
+from kubeproof.conformance.systems.kubernetes.objects.fields import (
+    HOSTNAME,
+    Object,
+    at,
+    condition,
+    has_ended,
+    labels,
+    node_of,
+    uid,
+)
 from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.objects.states import iter_version_chain, make_object_key
-from kubeproof.conformance.systems.kubernetes.objects.writes import BINDS, CREATES, DELETES, REMOVES, SCHEDULER, Write
+from kubeproof.conformance.systems.kubernetes.objects.writes import BINDS, CREATES, DELETES, REMOVES, SCHEDULER, UPDATES, Write
 from kubeproof.conformance.systems.kubernetes.oracles.cluster import is_for_default_scheduler
 from kubeproof.conformance.systems.kubernetes.oracles.deciding import Decision
 from kubeproof.conformance.systems.kubernetes.refinement.abstraction import Proposal, Tuples
@@ -123,6 +132,12 @@ def _follow_others(checker: StepChecker, write: Write, _history: History) -> Dec
     return None if write.new else follow(checker, Run.of(spec.scheduling, {}, [("delete", {"p": "pod"})]))
 
 
+def _follow_rejection(checker: StepChecker, write: Write, _history: History) -> Decision | None:
+    if condition(write.new, "PodScheduled").get("reason") != "Unschedulable":
+        return None
+    return follow(checker, Run.of(spec.scheduling, {}, [("reject_pod", {"s": "scheduler", "p": "pod"})]))
+
+
 def _explain_change(change: Change) -> list[Run]:
     """Map what the API server checks of a binding, whoever has sent it."""
     if change.old is None or not change.binds:
@@ -138,5 +153,6 @@ def _explain_change(change: Change) -> list[Run]:
 ORACLES = (
     VersionOracle("scheduling", partial(PodChanges, _explain_change), NEEDS),
     WriteOracle("scheduling", _decide_binding, NEEDS, ("pods",), (SCHEDULER,), (BINDS,), choices=CHOICES),
+    WriteOracle("scheduling", _follow_rejection, NEEDS, ("pods",), (SCHEDULER,), (UPDATES,), is_selective=True),
     WriteOracle("scheduling", _follow_others, NEEDS, ("pods", "nodes"), changes=(CREATES, DELETES, REMOVES), is_selective=True),
 )
