@@ -125,6 +125,13 @@ def test_a_load_balancer_may_be_finished_after_a_user_has_removed_the_finalizer(
     assert (result.verdict, result.get_details(CheckDetails).actions["request_balancer"]) == (Verdict.HOLDS, 1)
 
 
+@pytest.mark.parametrize(("began", "verdict"), [("29.910", Verdict.HOLDS), ("31.000", Verdict.VIOLATED)])
+def test_no_write_starts_after_a_removal_whose_response_has_no_version(check, began, verdict):
+    times = {"requestReceivedTimestamp": f"2026-12-30T12:19:{began}000Z", "stageTimestamp": "2026-12-30T12:19:31.200000Z"}
+    patched = {"line": 8, "copy_after": 14, "replace": {'"268"': '"290"'}, "set": times}
+    assert check("api", "objects", patched, {"lines": [15, 16], "drop": True}).verdict is verdict
+
+
 def test_a_deletion_may_overlook_a_new_finalizer(check):
     finalized = {"line": 8, "set": {"responseObject.metadata.finalizers": ["example.com/keep"]}}
     changes = {"lines": [9, 13], "drop": True}, finalized

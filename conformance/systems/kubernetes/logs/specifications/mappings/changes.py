@@ -95,6 +95,8 @@ class Changes(Rule):
         self.judge = Judge(score, self.history)
         self._explain = cache(explain)
         self._bindings: dict[Life, Outcome] = {}
+        self._removals: dict[Life, Request] = {}
+        """The deletions whose responses have a UID, but no version."""
         self._previous: Version | None = None
 
     def changed(self, version: Version, known: Version | None) -> None:
@@ -110,6 +112,7 @@ class Changes(Rule):
             cited = previous if is_late else version.before
             place = request.place if request else version.place
             self._check(change._replace(is_late=True) if is_late else change, place, version.life, request, cited)
+        self._check_after_removal(version)
 
     def sighted_again(self, version: Version, sighting: Sighting) -> None:
         """Take two lines that have one version of a pod on different nodes for a write between them."""
@@ -125,6 +128,8 @@ class Changes(Rule):
 
     def responded(self, outcome: Outcome, window: Window) -> None:
         request = outcome.request
+        if outcome.result == facts.REMOVED and request.verb == "delete":
+            self._note_removal(outcome)
         has_precondition = request.expected or request.expected_uid
         if outcome.result != facts.BOUND and not (outcome.result in facts.SUCCESSES and has_precondition):
             return
@@ -138,9 +143,27 @@ class Changes(Rule):
 
     def retired(self, life: Life) -> None:
         self._bindings.pop(life, None)
+        self._removals.pop(life, None)
 
     def end(self) -> None:
         self.judge.conclude()
+
+    def _note_removal(self, outcome: Outcome) -> None:
+        """The history may have taken a later write of the object already."""
+        latest = self.history.latest[outcome.resource].get(outcome.name)
+        if latest is not None and outcome.uid and latest.life.uid == outcome.uid and latest.exists:
+            self._removals[latest.life] = outcome.request
+            self._check_after_removal(latest)
+
+    def _check_after_removal(self, version: Version) -> None:
+        """Only the times tell that an update follows a removal without a version."""
+        removal = self._removals.get(version.life)
+        write = version.write
+        if not (removal and write and write.verb in ("update", "patch") and self.clocks.precedes(removal, write)):
+            return
+        if change := _describe_version(version, None, write):
+            is_proven = partial(self.clocks.precedes, removal, write)
+            self._check(change._replace(was_removed=True), write.place, version.life, write, None, is_proven)
 
     def _check_deletion(self, outcome: Outcome, versions: list[Version]) -> None:
         """All versions of a removed object precede its removal."""
