@@ -79,7 +79,8 @@ class Decider:
         try:
             actions = self._checker.check(abstraction.localize(abstraction.take([excerpt.write], step)))
         except NotAllowed as error:
-            return Decision(rejection=error.with_traceback(None), caveat=excerpt.caveat, about=_find_cited(excerpt))
+            rejection = error.with_traceback(None)
+            return Decision(rejection=rejection, caveat=excerpt.caveat, hypothesis=excerpt.hypothesis, about=_find_cited(excerpt))
         return Decision(actions) if actions else None
 
 

@@ -29,6 +29,8 @@ class Excerpt(NamedTuple):
     about: Object | None = None
     objects: Objects | None = None
     """What the mapping finds if it looks objects up, unless that is the whole cluster."""
+    hypothesis: str = ""
+    """A hypothesis that it shows to be broken. In logs, a rejection is then outside the claim. `conform` asks for its cause."""
 
 
 class Oracle(NamedTuple):

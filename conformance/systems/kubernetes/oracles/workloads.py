@@ -258,23 +258,23 @@ def _select_accounting(objects: Objects, job: Object, write: Write) -> Excerpt |
     if not pods:
         return None
     # Such a pod loses its finalizer while it runs, so that it is not counted as failed (job_controller.go, deleteJobPods).
-    is_stopped = job["spec"].get("suspend") or (not _is_listed_or_failed(write.value, listed) and _has_surplus(objects, job))
-    caveat = "it deletes no pods, as a suspension, a lower parallelism or an extra success does" if is_stopped else ""
-    return Excerpt(past, write._replace(new=write.new and _fail_if_deleted(write.new, listed)), caveat, job)
+    active = 0 if _is_listed_or_failed(write.value, listed) else sum(map(is_active, objects.list_unsettled_pods(uid(job))))
+    is_stopped = job["spec"].get("suspend") or active > _get_parallelism(job)
+    caveat = "it deletes no pods, as a suspension or a lower parallelism does" if is_stopped else ""
+    # More pods than missing successes are active after an extra success, as when a counted pod gets its finalizer back.
+    hypothesis = "own_pods" if active and not caveat and active > _count_missing(objects, job) else ""
+    write = write._replace(new=write.new and _fail_if_deleted(write.new, listed))
+    return Excerpt(past, write, caveat, job, hypothesis=hypothesis)
 
 
 def _is_listed_or_failed(pod: Object, listed: set[str]) -> bool:
     return uid(pod) in listed or at(pod, "status", "phase") == "Failed"
 
 
-def _has_surplus(objects: Objects, job: Object) -> bool:
-    """Whether more pods are active than the parallelism or the missing successes allow (job_controller.go, manageJob).
-
-    The latter takes a broken hypothesis, such as a counted pod that gets its finalizer back, or a creation that is rejected.
-    """
-    pods = objects.list_unsettled_pods(uid(job))
-    missing: int = job["spec"]["completions"] - _count_successes(job) - len(_find_uncounted(job, pods))
-    return sum(map(is_active, pods)) > max(0, min(_get_parallelism(job), missing))
+def _count_missing(objects: Objects, job: Object) -> int:
+    """Return how many successes a Job still needs. It keeps no more pods active (job_controller.go, manageJob)."""
+    uncounted = _find_uncounted(job, objects.list_unsettled_pods(uid(job)))
+    return int(job["spec"]["completions"]) - _count_successes(job) - len(uncounted)
 
 
 def _find_uncounted(job: Object, pods: Sequence[Object]) -> set[str]:

@@ -84,7 +84,7 @@ def test_renewals_after_a_clock_was_set_back_are_outside_the_claim(check, time, 
     assert ("later_renewals" in result.message) == bool(outside)
 
 
-@pytest.mark.parametrize(("finalizers", "verdict"), [([TRACKING], Verdict.HOLDS), ([], Verdict.VIOLATED)])
+@pytest.mark.parametrize(("finalizers", "verdict"), [([TRACKING], Verdict.UNKNOWN), ([], Verdict.VIOLATED)])
 def test_a_job_may_stop_a_pod_if_a_counted_success_gets_its_finalizer_back(check, finalizers, verdict):
     fields = {"responseObject.metadata.resourceVersion": "510", "responseObject.metadata.finalizers": finalizers}
     restored = {"line": 8, "copy_after": 12, "set": fields, "replace": {"T12:13:48": "T12:13:58"}}
