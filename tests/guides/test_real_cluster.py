@@ -78,6 +78,10 @@ def test_leases_against_the_specification(administrator):
     assert administrator.run(read_block("docs/real-traces.md", "--spec election")).count("HOLDS") == 2
 
 
+def test_a_log_and_a_snapshot_against_all_specifications(administrator):
+    assert administrator.run(read_block("docs/real-traces.md", "--spec all")).startswith("HOLDS")
+
+
 def test_a_live_watch(administrator):
     """A right cluster gives the command no reason to exit, so the watch gets a timeout."""
     with administrator.start("while true; do kubectl annotate -n shop pods --all --overwrite n=$RANDOM; sleep 1; done"):

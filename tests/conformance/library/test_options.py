@@ -164,7 +164,7 @@ def test_a_log_and_its_snapshot_are_one_cluster_among_other_traces():
     ("text", "message"),
     [
         ("[[check]]\nfiles = 'a'\nclock_skew = 1", "kubeproof.toml:3: `clock_skew` in entry 1 of `check`: expected --merge"),
-        ("[[check]]\nfiles = 'a'\nspec = 'raft'\ncache_lag = 0", "kubeproof.toml:4: `cache_lag` in entry 1 of `check`: "),
+        ("[[check]]\nfiles = 'a'\nspec = 'raft'\nrules = 'raft'", "kubeproof.toml:4: `rules` in entry 1 of `check`: "),
         ("[[check]]\nfiles = []", "kubeproof.toml:2: `files` in entry 1 of `check`: expected a trace"),
         ("jobs = 1\n[[simulate]]", "kubeproof.toml:2: entry 1 of `simulate`: expected either a system"),
         ("jobs = 1\nexplore = {}", "kubeproof.toml:2: entry 1 of `explore`: expected a SCENARIO"),
