@@ -46,6 +46,24 @@ def test_states_edges_and_paths_are_the_same(settings):
     assert not multiprocessing.active_children()
 
 
+def test_a_search_that_has_workers_continues_on_integers_without_them(monkeypatch):
+    def search(processes):
+        children = []
+        made = model(workload="replicaset", fault="pause", deletions=1)
+        exploration = WholeExploration(made, Limits(), lambda _: children.append(multiprocessing.active_children()), processes)
+        exploration.run()
+        edges = {event: sorted(edges) for event, edges in exploration._found.edges.items()}
+        return children, (exploration.statistics, [*exploration._found.states], edges, exploration.witnessed)
+
+    with Sharing().activate():
+        _, expected = search(1)
+        monkeypatch.setattr(whole, "COLUMNS_FROM", 40)
+        children, found = search(2)
+    assert any(children)
+    assert not children[-1]
+    assert found == expected
+
+
 def test_a_violation_has_the_same_counterexample():
     def search(processes):
         made = model(workload="replicaset", fault="pause", bugs=["bound_pods_bound_again"])
