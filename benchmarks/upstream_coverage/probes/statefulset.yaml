@@ -20,6 +20,16 @@ probes:
     - {delete: StatefulSet web, faults: [expire 2]}
     - {create: StatefulSet web}
     - {delete: StatefulSet web, faults: [expire]}
+  revision-of-predecessor:
+    needs: []
+    patience: 1
+    steps:
+    - {create: StatefulSet web, spec: {replicas: 1}}
+    - {delete: StatefulSet web}
+    - {create: StatefulSet web, spec: {replicas: 1}}
+    - {delete: ControllerRevision 0}
+    - {delete: Pod web-0}
+    - {patch: StatefulSet web, spec: {replicas: 2}}
   stale-owner:
     needs: []
     steps:

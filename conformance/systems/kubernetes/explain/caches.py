@@ -120,7 +120,7 @@ class Cache(View):
                 if version.low <= base <= version.high and version.call is not following and version.began <= until:
                     return self._read_version(key, version)
         if following and following.method == "POST" and following.is_accepted and not following.subresource:
-            return None
+            return self._read_before_creation(following, until)
         return self._choose((resource, key), key, self.list_recent(resource, key, until, self._digests.get(resource)))
 
     def list_recent(self, resource: Resource, key: Key, until: float, digest: Digest | None = None) -> list[Version]:
@@ -161,6 +161,15 @@ class Cache(View):
         is_listed = self.store.is_listed(resource, namespace, self.since)
         self.presumes |= is_listed and (resource, namespace) in self.store.settings.presumed
         return is_listed
+
+    def _read_before_creation(self, creation: Call, until: float) -> Object | None:
+        """Read an object as absent, or else as its predecessor of the same name, since a later sync may be its creator."""
+        resource, key = creation.resource, creation.key
+        recent = self.store.list_recent(resource, key, self.since, creation.began, self._digests.get(resource))
+        earlier = [version for version in recent[1:] if version.began < until]
+        if not any(version.value for version in earlier) or recent[0].value:
+            return None
+        return self._choose((resource, key), key, [recent[0], *earlier])
 
     def _get_cached(self, resource: Resource, key: Key) -> Object | None:
         recent = self._recent.get((resource, key))

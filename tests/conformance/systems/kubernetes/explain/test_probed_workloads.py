@@ -25,10 +25,19 @@ def list_deviations(calls):
         "statefulset/huge-ordinal",
         "statefulset/padded-ordinal",
         "statefulset/revision-of-older-release",
+        "statefulset/revision-of-predecessor",
     ],
 )
 def test_all_writes_are_explained(name):
     assert list_deviations(read_calls(name)) == []
+
+
+def test_a_status_is_still_compared_if_its_sync_has_read_the_revision_of_a_predecessor():
+    calls = read_calls("statefulset/revision-of-predecessor")
+    conflict = next(call for call in calls if call.code == 409 and call.resource.plural == "controllerrevisions")
+    status = next(call for call in calls if call.place > conflict.place and call.sender and call.subresource == "status")
+    status.body["status"]["replicas"] = 5
+    assert status.place in [deviation.place for deviation in list_deviations(calls) if not deviation.gap]
 
 
 def test_two_pods_of_one_ordinal_are_a_gap():
