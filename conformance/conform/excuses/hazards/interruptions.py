@@ -16,11 +16,13 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import (
     controller,
     has,
     items,
+    name,
     namespace,
     owners,
     uid,
 )
 from kubeproof.conformance.systems.kubernetes.objects.writes import CREATES
+from kubeproof.conformance.systems.kubernetes.rules.devices import find_device_claims
 from kubeproof.conformance.systems.kubernetes.rules.nodes import FAILURES, collect_taint_keys, collect_wrong_taints
 
 # ---- nodes
@@ -126,16 +128,23 @@ def _find_listing(job: Object, scene: Scene) -> int | None:
 
 
 def follows_failed_binding(finding: KeyedFinding, scene: Scene) -> bool:
-    """Whether the scheduler has just failed to bind each pod whose reservation it removes, or to prepare this claim for that."""
+    """Whether the scheduler has just failed to bind each pod whose reservation it removes, or to prepare one of its claims."""
     witness = get_witness(finding)
     if witness.write is None:
         return False
     errors = [error for error in scene.errors if witness.write.observed <= error.position <= witness.position]
-    failed = {error.key for error in errors if error.subresource == "binding"}
-    before, after = (items(claim, "status", "reservedFor") for claim in (witness.write.old, witness.write.new))
-    removed = {Key("pods", witness.write.key.namespace, consumer["name"]) for consumer in before if consumer not in after}
-    if removed <= failed:
-        return True
-    # A replica that has missed the pod's binding may fail earlier, at its outdated version of the claim.
     unobserved = {write.key for write in scene.list_unobserved(witness.position) if write.replica}
-    return removed <= unobserved and any(error.key == witness.write.key for error in errors)
+    objects = scene.views.get_present(witness.position)
+    claim = witness.write.key
+
+    def has_failed(pod_name: str) -> bool:
+        key = Key("pods", claim.namespace, pod_name)
+        if any(error.key == key and error.subresource == "binding" for error in errors):
+            return True
+        # A replica that has missed the pod's binding may fail earlier, at its outdated version of any claim of the pod.
+        used = find_device_claims(objects.get("pods", pod_name, claim.namespace) or {}, objects)
+        claims = {claim, *(claim._replace(name=name(other)) for other in used if other)}
+        return key in unobserved and any(error.key in claims for error in errors)
+
+    before, after = (items(value, "status", "reservedFor") for value in (witness.write.old, witness.write.new))
+    return all(has_failed(consumer["name"]) for consumer in before if consumer not in after)

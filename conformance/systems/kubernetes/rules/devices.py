@@ -59,7 +59,7 @@ def _list_consumers(claim: Object | None) -> list[str]:
     return [consumer["uid"] for consumer in consumers if consumer["resource"] == "pods" and not consumer.get("apiGroup")]
 
 
-def _find_claims(pod: Object, objects: Objects) -> Iterator[Object | None]:
+def find_device_claims(pod: Object, objects: Objects) -> Iterator[Object | None]:
     """Yield the claims that a pod needs, and None for each that does not exist."""
     generated = {status["name"]: status for status in items(pod, "status", "resourceClaimStatuses")}
     for entry in items(pod, "spec", "resourceClaims"):
@@ -92,7 +92,7 @@ def bound_pods_have_their_devices(write: Write, history: History) -> Check:
     if not items(pod, "spec", "resourceClaims"):
         return None
     results = [
-        each_of(_check_reservation(pod, claim, state) for claim in _find_claims(pod, state))
+        each_of(_check_reservation(pod, claim, state) for claim in find_device_claims(pod, state))
         for state in history.iter_recent_states(CLAIMS, "nodes")
     ]
     return any(results) or each_of(results)
@@ -152,7 +152,7 @@ def pods_with_free_devices_are_bound(history: History) -> Iterator[Check]:
     filters and has so many free. Otherwise it waits beside idle hardware."""
     objects = history.objects
     for pod in objects.all("pods"):
-        claims = [*_find_claims(pod, objects)]
+        claims = [*find_device_claims(pod, objects)]
         plain = [claim for claim in claims if claim and _is_plain(claim, objects)]
         if not claims or len(plain) < len(claims) or not (is_active(pod) and is_for_scheduler(pod, history)):
             continue

@@ -17,7 +17,7 @@ from kubeproof.conformance.operators.ledger import Case, Status
 from kubeproof.conformance.operators.options import Options
 from kubeproof.conformance.operators.tester import Outcome
 from kubeproof.conformance.run.limits import Limits
-from tests.conformance.conform.excuses.cases_of_hazards import CASES, observe_all, report_an_update
+from tests.conformance.conform.excuses.cases_of_hazards import CASES, fail_for_another_object, observe_all, report_an_update
 from tests.conformance.conform.excuses.hazard_runs import load_plan, replay
 from tests.conformance.conform.excuses.recording import Recording
 
@@ -106,6 +106,17 @@ def test_only_a_miscounted_job_may_release_its_running_pod(is_miscounted):
         recording.drop("jobs*", replica=1)
     [release] = [finding for finding in recording.check(HAZARDS) if finding.code == "untrack.has_ended"]
     assert bool(release.excuse) == is_miscounted
+
+
+@pytest.mark.parametrize("near_miss", [None, fail_for_another_object, observe_all])
+def test_a_conflict_at_one_claim_of_a_bound_pod_removes_its_reservation_of_another(near_miss):
+    # It is the test `plan 389 (device-allocation): pause 9` of seed 301282. The former leader goes on with the second claim.
+    recording = Recording.load("second_claim_conflicts")
+    if near_miss:
+        near_miss(recording)
+    [finding] = recording.check(HAZARDS)
+    assert (finding.property, finding.objects[0].name) == ("used_devices_stay_reserved", "claim-1")
+    assert bool(finding.excuse) == (near_miss is None)
 
 
 def test_the_invariants_of_a_custom_plan_have_no_known_hazards():
