@@ -704,8 +704,9 @@ def daemons_are_where_they_belong(history: History) -> Check:
         # The controller looks only at nodes that exist. Pods that are bound to others wait for the pod garbage collector.
         pods = [pod for pod in pods if not node_of(pod) or history.objects.get("nodes", node_of(pod), "")]
         pods = [*filter(get_target_node, pods)]  # It ignores an adopted pod that names no node (getNodesToDaemonPods).
-        if misplaced := [name(pod) for pod in pods if not _may_stay(pod, daemon_set, history.objects)]:
-            return Mismatch("pods only on nodes that suit it", ", ".join(misplaced), daemon_set, code="misplaced")
+        if misplaced := [pod for pod in pods if not _may_stay(pod, daemon_set, history.objects)]:
+            names = ", ".join(map(name, misplaced))
+            return Mismatch("pods only on nodes that suit it", names, daemon_set, code="misplaced", related=misplaced)
         # A node has one slot, or with maxSurge one for each revision.
         slots = {(get_target_node(pod), _has_surge(daemon_set) and get_revision(pod)) for pod in pods}
         return expect(len(slots) == len(pods), f"{len(slots)} pods", len(pods), daemon_set, code="surplus")

@@ -194,6 +194,12 @@ bugs:
   - create DaemonSet web: {spec: *workload}
   - delete DaemonSet web: {propagationPolicy: Orphan}
   - create DaemonSet web: {spec: {<<: *workload, template: {metadata: *web, spec: {containers: [{name: app, image: "app:2"}]}}}}
+  deleted_node_starts_no_sync:
+  - daemon-set
+  - 2
+  - create DaemonSet web:
+      spec: {<<: *workload, template: {metadata: *web, spec: {containers: [{name: app, image: app, resources: {requests: {cpu: "100"}}}]}}}
+  - lose-node Node node-1: {}
   attachment_outlives_requirement:
   - attachments
   - 1

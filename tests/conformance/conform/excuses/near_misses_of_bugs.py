@@ -81,6 +81,13 @@ def give_one_daemon_another_generation(recording):
     return "web"
 
 
+def add_a_daemon_for_a_node_that_never_was(recording):
+    term = {"matchFields": [{"key": "metadata.name", "operator": "In", "values": [OTHER]}]}
+    affinity = {"nodeAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": {"nodeSelectorTerms": [term]}}}
+    recording.copy("pods default/web-*", OTHER, {"spec": {"affinity": affinity}})
+    return "web"
+
+
 def allow_more_than_ever_before(recording):
     recording.write("poddisruptionbudgets.policy default/web", {"status": {"disruptionsAllowed": 5}})
     return "web"
@@ -136,6 +143,7 @@ ADDITIONS = {name: partial(add_twin, pattern) for name, pattern in TWINS.items()
     "slices_outlive_selector": add_a_service_that_is_not_mirrored,
     "end_of_unready_pod_starts_no_sync": also_omit_a_running_pod,
     "adopted_daemon_counts_as_updated": give_one_daemon_another_generation,
+    "deleted_node_starts_no_sync": add_a_daemon_for_a_node_that_never_was,
     "budget_keeps_relabelled_pod": allow_more_than_ever_before,
     "budget_overlooks_scaling": allow_more_than_ever_before,
     "backoff_hides_active_pods": add_a_job_without_a_failure,

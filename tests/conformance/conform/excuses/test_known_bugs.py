@@ -167,3 +167,16 @@ def test_a_replica_set_that_has_created_a_pod_awaits_no_deletion():
     recording.add(creation.key, creation.new, verb="create", actor=creation.actor, replica=1)
     recording.write("replicasets.apps default/web", {"spec": {"replicas": 3}})
     assert collect_excuses(recording.replay(), KNOWN_BUGS) == {None}
+
+
+@pytest.mark.parametrize(
+    ("resource", "span", "is_excused"), [("", 0, False), ("nodes", 2, True), ("nodes", 1, False), ("pods", 2, False)]
+)
+def test_a_later_sync_may_keep_the_pod_of_a_deleted_node_only_while_the_watch_of_nodes_stalls(resource, span, is_excused):
+    name = "deleted_node_starts_no_sync"
+    recording = Recording.load(name).add_step().write("pods default/web-*", {"metadata": {"annotations": {"note": "new"}}})
+    if resource:
+        [deletion] = recording.select("nodes node-1", step=2)
+        recording.faults = [(Fault("hold", 2, resource=resource, span=span), deletion.position)]
+    last = check_record(*recording.replay(), KNOWN_BUGS)[-1]
+    assert (last.step, last.excuse) == (3, BUGS[name] if is_excused else None)
