@@ -11,7 +11,7 @@ components from the PATH and with the reference's kubelets. The names of one cal
     plan: scheduler/binding     takes the keys that it lacks from this plan of `conform`
     steps:
     - request: {method: PUT, path: /api/v1/namespaces/default/pods/a, body: {...}, content_type: application/json}
-    - race: [{method: ...}, {method: ...}]   sends such requests at the same time
+    - race: [{method: DELETE, ...}, {method: ...}]   lets the second request overtake the first (race.py)
     - silence: node-1           cuts off its machine, until `revive-node`
     - cloud: {Instances: {...}} sets the simulated cloud. The first such step starts cloud-controller-manager (cloud.py)
 

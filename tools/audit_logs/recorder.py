@@ -8,7 +8,6 @@ import re
 import subprocess
 import time
 from base64 import b64encode
-from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import BinaryIO
 
@@ -23,6 +22,7 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import name
 from kubeproof.impl.apiserver.messages import Request
 from kubeproof.impl.client.requests import NAMESPACES, PERSISTENT_VOLUMES, delete_by_name, get
 from tools.audit_logs.cloud import ManagedCloud
+from tools.audit_logs.race import run_race
 from tools.audit_logs.scenario import CloudChange, Race, Scenario, Silence
 
 REST_S = 2.5
@@ -63,8 +63,7 @@ class Recorder:
                 self._cloud.change(step.given)
                 continue
             if isinstance(step, Race):
-                with ThreadPoolExecutor(len(step.requests)) as threads:
-                    [*threads.map(namespace.send, step.requests)]
+                run_race(step, namespace)
                 continue
             self._take(step, namespace)
             if isinstance(step, Request) or step.rests:

@@ -35,9 +35,10 @@ class CloudChange(NamedTuple):
 
 
 class Race(NamedTuple):
-    """A step that sends requests at the same time."""
+    """A step that sends a deletion, and another request while the API server waits for a webhook about the first."""
 
-    requests: Sequence[Request]
+    deletion: Request
+    overtaking: Request
 
 
 class Scenario(NamedTuple):
@@ -94,7 +95,7 @@ def _read_step(name: str, entry: Object) -> Step | Request | Silence | CloudChan
     if node := entry.get("silence"):
         return Silence(node)
     if requests := entry.get("race"):
-        return Race([*map(_read_request, requests)])
+        return Race(*map(_read_request, requests))
     if request := entry.get("request"):
         return _read_request(request)
     [step] = parse_plan({"steps": [entry]}, name).steps

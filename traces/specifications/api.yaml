@@ -5,7 +5,7 @@ recordings:
   - files: &ranges audit/ranges.log.gz
     actions: [delete_by_name]
   - files: [audit/overtaken.log.gz, &watch audit/overtaken-watch.ndjson.gz]
-    actions: [watch_event]
+    actions: [watch_event, remove_overtaken]
 guards:
   create.new_uid:
     says: A Service is created again with the UID of the removed one.
@@ -137,7 +137,7 @@ guards:
   watch_event.in_order:
     says: A watch skips the patch that adds a finalizer.
     file: *watch
-    changes: [{where: {object.metadata.resourceVersion: "255"}, drop: true}]
+    changes: [{where: {object.metadata.resourceVersion: "260"}, drop: true}]
 unseen:
   - names: [create.creates, "*.updates", "*.deletes"]
     because: They say which kind of write an action is, and the kind selects the action.

@@ -4,6 +4,8 @@ recordings:
               confirm_read, serve_read]
   - files: &ranges audit/ranges.log.gz
     actions: [send_removal]
+  - files: &overtaken audit/overtaken.log.gz
+    actions: [send_overtaken_removal]
 guards:
   send_update.resource_version:
     says: An update is accepted with an outdated resourceVersion.
@@ -51,6 +53,10 @@ guards:
     says: A deletion removes another object than the one that has the name.
     file: *ranges
     changes: [{line: 15, replace: {'"278"': '"276"'}, set: {responseObject.metadata.uid: other}, end: true}]
+  send_overtaken_removal.no_finalizer_remains:
+    says: A deletion that a patch overtakes removes an object that has always had a finalizer.
+    file: *overtaken
+    changes: [{line: 4, set: {responseObject.metadata.finalizers: [example.com/first]}}]
 unseen:
   - names: [reject, install_snapshot, "deliver.*", apply.is_transaction, apply.only_once, apply.in_order, apply.committed,
             acknowledge.was_applied, "request_read.*", "confirm_read.*", serve_read.confirmed]
