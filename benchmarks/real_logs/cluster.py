@@ -95,10 +95,11 @@ class RealCluster:
         self.machines.clear()
         self._kubelets.clear()
 
-    def start_scheduler(self, flags: Mapping[str, object]) -> Process:
-        """Start a further scheduler, with the administrator's credentials. It may exit."""
+    def start_scheduler(self, flags: Mapping[str, object], user: str = "admin") -> Process:
+        """Start a further scheduler, with the credentials of a user. It may exit."""
+        kubeconfig = self.kubeconfig if user == "admin" else self._write_kubeconfig(user)
         with defer_signals():
-            process = Process(self._guard, SCHEDULER, {"secure-port": 0, "kubeconfig": self.kubeconfig, **flags})
+            process = Process(self._guard, SCHEDULER, {"secure-port": 0, "kubeconfig": kubeconfig, **flags})
             self._stack.callback(process.kill)
         return process
 

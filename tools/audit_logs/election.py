@@ -16,16 +16,17 @@ from kubeproof.conformance.check.coverage.claims import FOLDER
 from kubeproof.impl.client.requests import LEASES, get
 
 LEASE = "contested"
+PATH = LEASES.path("kube-system", LEASE)
 FLAGS = {"leader-elect-resource-name": LEASE}
 RENEWALS_S = 5
 
 
-def wait_for_holder(cluster: RealCluster, former: str) -> str:
-    """Return the next holder of the Lease, once it has renewed that."""
+def wait_for_holder(cluster: RealCluster, path: str, former: str) -> str:
+    """Return the next holder of a Lease, once it has renewed that."""
     holder = ""
     while holder in ("", former):
         cluster.run_for(1)
-        holder = cluster.admin.handle(get(LEASES.path("kube-system", LEASE))).body.get("spec", {}).get("holderIdentity", "")
+        holder = cluster.admin.handle(get(path)).body.get("spec", {}).get("holderIdentity", "")
     cluster.run_for(RENEWALS_S)
     return holder
 
@@ -35,11 +36,11 @@ def main() -> None:
         log = Path(stack.enter_context(TemporaryDirectory())) / "audit.log"
         cluster = RealCluster(stack, log)
         leader = cluster.start_scheduler(FLAGS)
-        holders = [wait_for_holder(cluster, "")]
+        holders = [wait_for_holder(cluster, PATH, "")]
         for ending in (signal.SIGKILL, signal.SIGTERM):
             standby = cluster.start_scheduler(FLAGS)
             leader.send_signal(ending)
-            holders.append(wait_for_holder(cluster, holders[-1]))
+            holders.append(wait_for_holder(cluster, PATH, holders[-1]))
             leader = standby
         lines = log.read_text().splitlines(keepends=True)
     text = "".join(line for line in lines if f'"name":"{LEASE}"' in line and '"verb":"get"' not in line and "/leases" in line)

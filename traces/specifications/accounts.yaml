@@ -51,6 +51,12 @@ guards:
     says: A Secret is created again with the UID of the removed one.
     file: *log
     changes: [{line: 9, copy_after: 11, replace: {'"456"': '"462"', "T12:21:08": "T12:21:12"}, end: true}]
+  fill.exists:
+    says: A Secret gets its token after its removal.
+    file: *log
+    environment: true
+    changes:
+      - {line: 10, move_after: 11, replace: {'"457"': '"462"', "T12:21:08": "T12:21:12"}, end: true}
 unseen:
   - names: [restart, find_default, keep, observe_removal.only_once]
     because: They change only the queues and the caches of the controllers.

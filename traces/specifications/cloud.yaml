@@ -3,6 +3,8 @@ recordings:
     actions: [create_service, delete_service, register, delete_node_by_hand, assign_range, write_range]
   - files: &clouded audit/clouded.log.gz
     actions: [start, add_finalizer, request_balancer, create_balancer, delete_balancer, remove_finalizer, terminate, look_up, delete_node]
+  - files: audit/refused.log.gz
+    environment: [reject_range]
 guards:
   add_finalizer.not_deleted:
     says: A Service that is being deleted gets the finalizer.
@@ -28,6 +30,19 @@ guards:
     says: A Service that has never had the finalizer gets a load balancer.
     file: *clouded
     changes: [{line: 10, drop: true}, {line: 11, unset: [responseObject.metadata.finalizers]}, {lines: [12, 14], drop: true}]
+  register.new_node:
+    says: A node that had a range is created again with its UID.
+    file: *log
+    environment: true
+    changes:
+      - {line: 3, copy_after: 17, replace: {'"256"': '"290"', "T12:31:53": "T12:32:10"}, end: true}
+  write_range.exists:
+    says: A node gets its range after its removal.
+    file: *log
+    environment: true
+    changes:
+      - {line: 13, drop: true}
+      - {line: 12, move_after: 17, replace: {'"267"': '"290"', "T12:31:56": "T12:32:10"}}
 unseen:
   - names: [create_balancer.requested, lose_request, "delete_balancer.*", remove_finalizer.balancer_is_deleted, register.instance_exists]
     because: No log of Kubernetes shows when the cloud applies a call, or its state.

@@ -3,6 +3,11 @@ recordings:
   - files: [&log audit/election.log.gz]
     actions: [time_passes, lease_get, elector_try, lease_update, elector_acquired, elector_renewed, elector_retry, elector_lose,
               elector_stop, elector_release, lease_release, elector_work_returned]
+  # tools/audit_logs/pause.py has paused a leader, which then writes a pod. The translation infers the pause from that write.
+  # It also lets the candidate start again. That does not count as `elector_start`, since the real scheduler exits instead.
+  - files: audit/pause.log.gz
+    outside: true
+    actions: [process_pause, work_write]
 guards:
   elector_try.free_or_own_or_expired:
     says: A standby takes the Lease two seconds after its renewal.

@@ -57,6 +57,12 @@ guards:
     file: audit/tasks.log.gz
     changes:
       - {replace: {'"completions":3': '"completions":4'}}
+  create.new_pod:
+    says: A pod is created twice with one UID.
+    file: audit/tasks.log.gz
+    environment: true
+    changes:
+      - {line: 4, copy_after: 6, replace: {'"470"': '"475"', "T12:13:31": "T12:13:41"}, end: true}
 unseen:
   - names: [create.pods_are_observed, create.status_is_observed, list_success.is_tracked, count.pod_is_observed]
     because: The guard stands for a hypothesis about caches that the release does not meet. A run that breaks it is outside the claim.

@@ -47,6 +47,34 @@ guards:
       - line: 8
         replace: {'"ownerReferences":[': '"ownerReferences":[{"apiVersion":"apps/v1","kind":"ReplicaSet","name":"web","controller":true,"uid":"2ab6b5ed-210f-47cf-b317-ee01c21c0d30"},'}
         end: true
+  release.exists:
+    says: A pod loses its owner after its removal.
+    file: audit/owners.log.gz
+    environment: true
+    changes:
+      - {line: 23, copy_after: 36, replace: {'"295"': '"322"', "T12:23:05": "T12:23:18"}, end: true}
+  add_owner.exists:
+    says: A pod gets a second owner after its removal.
+    file: audit/owners.log.gz
+    environment: true
+    changes:
+      - {line: 27, copy_after: 36, replace: {'"305"': '"322"', "T12:23:08": "T12:23:18",
+         '"ownerReferences":[': '"ownerReferences":[{"apiVersion":"apps/v1","kind":"ReplicaSet","name":"cache","uid":"3dbfab70-3534-4daf-9011-bc20520e4b56"},'}, end: true}
+  adopt.exists:
+    says: A ReplicaSet adopts a pod after its removal.
+    file: audit/owners.log.gz
+    environment: true
+    changes:
+      - {line: 35, unset: [responseObject.metadata.ownerReferences]}
+      - {line: 5, copy_after: 36, replace: {'"260"': '"322"', "T12:22:54": "T12:23:18",
+         2ab6b5ed-210f-47cf-b317-ee01c21c0d30: 3dbfab70-3534-4daf-9011-bc20520e4b56}, end: true}
+  delete_orphaning.exists:
+    says: A removed ReplicaSet is deleted with the policy Orphan.
+    file: audit/owners.log.gz
+    environment: true
+    changes:
+      - {line: 28, copy_after: 36, replace: {'"308"': '"322"', "T12:23:11": "T12:23:18",
+         '"web"': '"db"', /web: /db, 2ab6b5ed-210f-47cf-b317-ee01c21c0d30: 74810dc6-11b1-47ab-8a7d-8232acdc7ac5}, end: true}
 unseen:
   - names: [start, crash, observe_removal, enqueue, dequeue]
     because: No log shows the graph or the queue of a garbage collector.

@@ -28,6 +28,12 @@ guards:
     changes:
       - {lines: [41, 43], drop: true}
       - {line: 44, end: true}
+  create.new_pod:
+    says: A pod that runs is created again with its UID.
+    file: audit/recreation.log.gz
+    environment: true
+    changes:
+      - {line: 7, copy_after: 19, replace: {'"1161"': '"1173"', "T12:18:49": "T12:18:59"}, end: true}
 unseen:
   - names: ["rearrange.*"]
     because: A size is only a number. Which pod stands for which slot is bookkeeping of the proof.

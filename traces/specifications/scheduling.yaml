@@ -5,6 +5,8 @@ recordings:
     actions: [bind]
   - files: audit/removed-node.log.gz
     actions: [delete_node]
+  - files: audit/refused.log.gz
+    environment: [reject_binding]
 guards:
   assume.sees_node:
     says: A pod is bound to a node that has never existed.
@@ -40,3 +42,5 @@ unseen:
     because: The scheduler has further filters, and may have assumed pods that no log shows on any node.
   - names: [lose_binding, start.no_late_write, bind.requested, reject_binding.requested]
     because: A log has only the requests that have reached a server.
+  - names: [reject_binding.not_bound]
+    because: Any failed binding is also a step of `lose_binding`, which has no guard. No log shows what the scheduler concludes.

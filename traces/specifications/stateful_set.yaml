@@ -19,6 +19,18 @@ guards:
     file: audit/ordinals.log.gz
     changes:
       - {replace: {'"db:2"': '"db:1"'}}
+  create.name_is_free:
+    says: A second pod is created under a name that is taken.
+    file: audit/ordinals.log.gz
+    environment: true
+    changes:
+      - {line: 6, copy_after: 6, replace: {'"1361"': '"1362"', d421606a: e532717b}, end: true}
+  become_ready.exists:
+    says: A pod becomes ready after its removal.
+    file: audit/ordinals.log.gz
+    environment: true
+    changes:
+      - {line: 10, copy_after: 20, replace: {'"1367"': '"1411"', "T12:19:58": "T12:20:23"}, end: true}
 unseen:
   - names: [finish, lose_request, "*.syncs", create.claim_is_not_stale]
     because: No log shows the cache or the queue of a controller.

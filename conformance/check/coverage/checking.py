@@ -55,7 +55,8 @@ def check_recording(name: str, recording: Recording, limits: Limits, folder: Pat
     """Check that a recording holds, and that its actions occur."""
     paths = [str(folder / file) for file in recording.files]
     result = check_replayed(name, paths[0], limits) if recording.replayed else _check_trace(recording, name, paths, limits)
-    account = _expect_actions(recording.actions, result, recording.files[0])
+    expected = Verdict.UNKNOWN if recording.outside else Verdict.HOLDS
+    account = _expect_actions(recording.actions, result, recording.files[0], expected)
     if recording.environment:
         result = check_environment(name, paths, limits)
         account.extend(_expect_actions(recording.environment, result, f"the environment in {recording.files[0]}"))
@@ -90,18 +91,19 @@ def _check_trace(recording: Recording, name: str, paths: Sequence[str], limits: 
     return check_against(name, paths, None, limits, without=without, cache_lag_s=recording.cache_lag)
 
 
-def _expect_actions(actions: Sequence[str], result: Result, what: str) -> Account:
-    account = _expect(result, what, expected=Verdict.HOLDS)
+def _expect_actions(actions: Sequence[str], result: Result, what: str, expected: Verdict = Verdict.HOLDS) -> Account:
+    account = _expect(result, what, expected=expected)
     counts = result.get_details(CheckDetails).actions or {}
     missing = [action for action in actions if not counts.get(action)]
-    if missing and result.verdict is Verdict.HOLDS:
+    if missing and result.verdict is expected and not account.gaps:
         account.findings.append(Finding(AS_EXPECTED, f"{what} has no step of {', '.join(missing)}"))
     return account
 
 
 def _expect(result: Result, what: str, *, expected: Verdict) -> Account:
-    if result.verdict is expected:
+    unfinished = [gap._replace(properties=(AS_EXPECTED,)) for gap in result.gaps if gap.kind in _UNFINISHED]
+    if result.verdict is expected and not (unfinished and expected is Verdict.UNKNOWN):
         return Account([AS_EXPECTED])
-    if unfinished := [gap._replace(properties=(AS_EXPECTED,)) for gap in result.gaps if gap.kind in _UNFINISHED]:
+    if unfinished:
         return Account(gaps=unfinished)
     return Account(findings=[Finding(AS_EXPECTED, f"{what}: expected {expected}, got {result.verdict}: {result.message}")])

@@ -33,6 +33,8 @@ class Recording(Struct, forbid_unknown_fields=True):
     """The seconds of --cache-lag, for it and its edits."""
     replayed: bool = False
     """Whether its file has steps of Raft members, which the reference replays (replayed.py). It can have no edits."""
+    outside: bool = False
+    """Whether it breaks a hypothesis: a run explains it, but the verdict is `unknown`."""
 
 
 class Edit(Struct, forbid_unknown_fields=True):

@@ -2,16 +2,20 @@
 
 `kubeproof check --spec` decides only about the controllers that a specification describes, since no user is wrong to write. But a
 proof also assumes what the others do. So the refinement mapping follows the whole log here, and each of their writes must be a
-step. A mapping is about one workload, and so the log must be.
+step. A mapping is about one workload, and so the log must be. The API server is part of the environment, too: storage.py and
+rejections.py map its steps.
 """
 
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from functools import partial
+from itertools import chain
 
 from kubeproof.conformance.check.check import check_input
+from kubeproof.conformance.check.coverage.rejections import iter_rejections
+from kubeproof.conformance.check.coverage.storage import Successions
 from kubeproof.conformance.check.specification import open_specification
 from kubeproof.conformance.refinement.judge import NotAllowed, StepChecker
 from kubeproof.conformance.run.decision import Account
@@ -22,7 +26,9 @@ from kubeproof.conformance.run.ndjson import read_blocks
 from kubeproof.conformance.run.verdict import InvalidInput, Result
 from kubeproof.conformance.systems.kubernetes.logs.check import replay_recordings
 from kubeproof.conformance.systems.kubernetes.logs.judge import LogChecker
+from kubeproof.conformance.systems.kubernetes.logs.specifications.mappings.runs import Run, decide
 from kubeproof.conformance.systems.kubernetes.logs.specifications.oracle import WriteOracle
+from kubeproof.conformance.systems.kubernetes.logs.specifications.registry import OF_WRITES
 from kubeproof.conformance.systems.kubernetes.logs.specifications.score import Score
 from kubeproof.conformance.systems.kubernetes.logs.specifications.tallies import Writers
 from kubeproof.conformance.systems.kubernetes.objects import fields
@@ -30,7 +36,8 @@ from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.objects.sentences import compose_sentence, describe_object_change
 from kubeproof.conformance.systems.kubernetes.objects.states import Objects, Store
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
-from kubeproof.conformance.systems.kubernetes.oracles.deciding import ORACLES, make_step_checker
+from kubeproof.conformance.systems.kubernetes.oracles.deciding import ORACLES, Decision, make_step_checker
+from kubeproof.conformance.systems.kubernetes.oracles.excerpt import Oracle
 from kubeproof.conformance.systems.kubernetes.refinement.scripted.disruption import BUDGETS, find_evicted
 from kubeproof.conformance.systems.kubernetes.scripted.execution import Step
 from kubeproof.conformance.validation.explanation.rejection import FOLLOWS
@@ -42,20 +49,25 @@ def check_environment(name: str, paths: Sequence[str], limits: Limits, without: 
 
     def check() -> CheckedTrace:
         with open_specification(name, without) as spec:
-            return _check_writes(spec, _list_writes(spec, paths, limits))
+            return _check_writes(spec, *_read(spec, paths, limits))
 
     return check_input(" ".join(paths), None, lambda: ("kubernetes", check), limits)
 
 
-def _list_writes(spec: Specification, paths: Sequence[str], limits: Limits) -> list[Write]:
+def _read(spec: Specification, paths: Sequence[str], limits: Limits) -> tuple[list[Write], list[tuple[str, Run]]]:
+    """Return the writes, and the runs of the API server, each with what it is about."""
     writes: list[Write] = []
 
     def collect(_checker: StepChecker, write: Write, _history: History) -> None:
         writes.append(write)
 
     collector = partial(Writers, [WriteOracle(spec.name, collect, "")], {spec.name: Score(spec)}, None)
-    replay_recordings([Recording(path, read_blocks(path, limits)) for path in paths], LogChecker([], collector), limits, 1)
-    return _order_evictions(writes)
+    reader = LogChecker([], collector)
+    successions = Successions(reader.shared)
+    reader.add_rule(successions)
+    replay_recordings([Recording(path, read_blocks(path, limits)) for path in paths], reader, limits, 1)
+    rejections = [each for path in paths for each in iter_rejections(spec.name, path)]
+    return _order_evictions(writes), [*successions.iter_runs(spec.name), *rejections]
 
 
 def _order_evictions(writes: Sequence[Write]) -> list[Write]:
@@ -72,22 +84,34 @@ def _order_evictions(writes: Sequence[Write]) -> list[Write]:
     return ordered
 
 
-def _check_writes(spec: Specification, writes: Sequence[Write]) -> CheckedTrace:
+def _check_writes(spec: Specification, writes: Sequence[Write], runs: Sequence[tuple[str, Run]]) -> CheckedTrace:
     oracle = next((oracle for oracle in ORACLES if oracle.name == spec.name), None)
-    if oracle is None:
+    if oracle is None and spec.name not in {each.name for each in OF_WRITES}:
         raise InvalidInput(spec.name, None, "expected a specification with a mapping of writes for `environment`")
-    mapping = oracle.abstraction(writes)
     checker = make_step_checker(spec)
-    store = Store()
     actions = Counter[str]()
+    for what, decision in chain(_decide_runs(checker, runs), _decide_writes(checker, oracle, writes) if oracle else ()):
+        if decision.rejection:
+            return CheckedTrace(len(writes), Account(findings=[TraceFinding(FOLLOWS, f"{what}, but {decision.rejection}")]))
+        actions.update(decision.actions)
+    return CheckedTrace(len(writes), Account([FOLLOWS]), details=CheckDetails(spec=spec.name, actions=dict(actions)))
+
+
+def _decide_runs(checker: StepChecker, runs: Sequence[tuple[str, Run]]) -> Iterator[tuple[str, Decision]]:
+    for about, run in runs:
+        yield f"the API server responds to a write of {about}", decide(checker, [run])
+
+
+def _decide_writes(checker: StepChecker, oracle: Oracle, writes: Sequence[Write]) -> Iterator[tuple[str, Decision]]:
+    mapping = oracle.abstraction(writes)
+    store = Store()
     for number, write in enumerate(writes, 1):
         store.add(number, write)
         step = mapping.take([write], Step("write", write, Objects({}, store, number)))
         try:
-            actions.update(checker.check(mapping.localize(step)))
+            yield "", Decision(checker.check(mapping.localize(step)))
         except NotAllowed as error:
             if write.actor in oracle.controllers:
                 continue  # It may have acted on a stale cache, which `check --spec` allows for.
             what = compose_sentence(write.actor or "a client", [describe_object_change(write.old, write.new)])
-            return CheckedTrace(len(writes), Account(findings=[TraceFinding(FOLLOWS, f"{what}, but {error}")]))
-    return CheckedTrace(len(writes), Account([FOLLOWS]), details=CheckDetails(spec=spec.name, actions=dict(actions)))
+            yield what, Decision(rejection=error)

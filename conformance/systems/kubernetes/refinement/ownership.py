@@ -74,7 +74,7 @@ class Ownership(StoreAbstraction):
         if write.new is None:
             yield from _explain_removal(write, self._before[uid(write.value)])
             return
-        yield from _explain_references(write)
+        yield from explain_references(write.old, write.new)
         if _is_waiting(write.new) and uid(write.new) not in self._waiting:
             self._waiting.add(uid(write.new))
             yield "delete_in_foreground", {"w": uid(write.new)}
@@ -170,19 +170,19 @@ def _describe_store(collector: _Collector) -> Tuples:
     }
 
 
-def _explain_references(write: Write) -> Iterator[Proposal]:
+def explain_references(old: Object | None, new: Object) -> Iterator[Proposal]:
     """Map the changes of an object's owner references, and of a deletion that orphans its dependents."""
-    dependent = uid(write.value)
-    before, after = ({owner["uid"]: owner for owner in owners(value)} for value in (write.old, write.new))
+    dependent = uid(new)
+    before, after = ({owner["uid"]: owner for owner in owners(value)} for value in (old, new))
     for owner_uid in before:
         if owner_uid not in after:
             yield "release", {"o": dependent, "w": owner_uid}
     for owner_uid, owner in after.items():
         if owner_uid not in before:
             yield "adopt" if owner.get("controller") else "add_owner", {"o": dependent, "w": owner_uid}
-    if is_orphaning(write.new) and not is_orphaning(write.old):
+    if is_orphaning(new) and not is_orphaning(old):
         yield "delete_orphaning", {"w": dependent}
-    if is_orphaning(write.old) and not is_orphaning(write.new):
+    if is_orphaning(old) and not is_orphaning(new):
         yield "withdraw_orphaning", {"w": dependent}
 
 

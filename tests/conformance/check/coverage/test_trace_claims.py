@@ -1,14 +1,18 @@
 """False claims about the traces of a specification are found, and what has no evidence is not counted."""
 
+import gzip
 import json
 
 import pytest
 import yaml
 
-from kubeproof.conformance.check.coverage.checking import check_coverage, write_edited
-from kubeproof.conformance.check.coverage.claims import load_claims, measure_coverage
+from kubeproof.conformance.check.coverage.checking import check_coverage, check_recording, write_edited
+from kubeproof.conformance.check.coverage.claims import FOLDER, Recording, load_claims, measure_coverage
+from kubeproof.conformance.check.coverage.edits import Change, apply_changes
 from kubeproof.conformance.check.coverage.environment import check_environment
 from kubeproof.conformance.check.specification import check_against
+from kubeproof.conformance.run.decision import decide
+from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.models import catalogue
@@ -108,3 +112,27 @@ def test_a_wrong_write_of_the_environment_is_found_only_there(tmp_path):
     result = check_environment("job", paths, Limits())
     assert result.verdict is Verdict.VIOLATED
     assert "succeed is not possible: its guard is_active does not hold" in result.message
+
+
+@pytest.mark.parametrize(("sender", "rejections"), [("replicaset-controller", 10), ("job-controller", 0)])
+def test_a_forbidden_request_is_a_step_only_of_its_own_controller(tmp_path, sender, rejections):
+    log = gzip.decompress((FOLDER / "audit/refused.log.gz").read_bytes()).decode()
+    forbidden = Change(where={"verb": "create", "objectRef.name": None}, replace={"replicaset-controller": sender})
+    path = tmp_path / "audit.log"
+    path.write_text(apply_changes(log, [forbidden]))
+    actions = check_environment("replica_set", [str(path)], Limits()).get_details(CheckDetails).actions
+    assert (actions.get("reject", 0), actions["reject_deletion"]) == (rejections, 4)
+
+
+@pytest.mark.parametrize(
+    ("log", "action", "outside", "verdict"),
+    [
+        ("pause", "process_pause", True, Verdict.HOLDS),
+        ("pause", "process_pause", False, Verdict.VIOLATED),
+        ("pause", "lease_release", True, Verdict.VIOLATED),
+        ("election", "lease_release", True, Verdict.VIOLATED),
+    ],
+)
+def test_a_recording_outside_the_claim_is_unknown_and_has_its_actions(log, action, outside, verdict):
+    recording = Recording([f"audit/{log}.log.gz"], [action], outside=outside)
+    assert decide(check_recording("election", recording, Limits())).verdict is verdict

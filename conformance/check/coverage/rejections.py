@@ -1,0 +1,37 @@
+"""Maps the requests of controllers that admission has forbidden. They change nothing, so no mapping of writes has them."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterator
+
+from kubeproof.conformance.run.ndjson import read_text
+from kubeproof.conformance.systems.kubernetes.logs.specifications.mappings.runs import Run
+from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at
+from kubeproof.models import cloud, replica_set, scheduling
+
+FORBIDDEN = 403
+
+
+def iter_rejections(specification: str, path: str) -> Iterator[tuple[str, Run]]:
+    """Yield the runs of a specification for the forbidden requests in an audit log, each with its URI."""
+    for event in map(json.loads, read_text(path).splitlines()):
+        run = _explain(event) if at(event, "responseStatus", "code") == FORBIDDEN else None
+        if run and run.specification.name == specification:
+            yield event["requestURI"], run
+
+
+def _explain(event: Object) -> Run | None:
+    sender = event["user"]["username"].rpartition(":")[2]
+    match sender, event["verb"], at(event, "objectRef", "subresource") or at(event, "objectRef", "resource"):
+        case "replicaset-controller", "create", "pods":
+            return Run.of(replica_set.replica_set, {replica_set.creating: ["pod"]}, [("reject", {"p": "pod"})])
+        case "replicaset-controller", "delete", "pods":
+            return Run.of(replica_set.replica_set, {replica_set.deleting: ["pod"]}, [("reject_deletion", {"p": "pod"})])
+        case "kube-scheduler", "create", "binding":
+            binding = {"s": "scheduler", "p": "pod", "n": "node"}
+            return Run.of(scheduling.scheduling, {scheduling.in_flight: [("pod", "node")]}, [("reject_binding", binding)])
+        case "node-controller", "patch", "nodes" if at(event, "requestObject", "spec", "podCIDR"):
+            assignment = {"c": "controller", "n": "node", "r": "range"}
+            return Run.of(cloud.cloud, {cloud.assigning: [("node", "range")]}, [("reject_range", assignment)])
+    return None
