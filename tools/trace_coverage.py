@@ -1,6 +1,7 @@
 """Checks traces/specifications/NAME.yaml, and says what it leaves open: `python -m tools.trace_coverage NAME [GUARD...]`.
 
 With guards, it checks only their edits. `--keep FOLDER` also writes the edited traces there, for `kubeproof check`.
+A replayed recording has no such trace.
 """
 
 from __future__ import annotations
@@ -39,7 +40,7 @@ def check_claims(name: str, guards: tuple[str, ...], keep: Path | None) -> bool:
     if not guards:
         outcomes += [report(each.files[0], check_recording(name, each, Limits())) for each in claims.recordings]
     for guard in guards or claims.guards:
-        if keep:
+        if keep and not claims.get_recording(claims.guards[guard]).replayed:
             (keep / guard).mkdir(parents=True, exist_ok=True)
             write_edited(claims, guard, keep / guard)
         outcomes.append(report(guard, check_edit(name, claims, guard, Limits())))

@@ -82,7 +82,9 @@ def index(specs: list[Specification]) -> Iterator[str]:
         "The evidence for `membership` and `reads` is weaker: their recordings are"
         " [replayed](../../traces/specifications/README.md#replayed-recordings)."
         " The reference reproduces a digest of each step of etcd-io/raft, and the refinement mapping turns steps into actions."
-        " Storage, network and application are ours. This covers no guard, and `check --spec` takes no such recording."
+        " Storage, network and application are ours, and `check --spec` takes no such recording."
+        " An edit changes what a member has received, held or sent in one replayed step, and only that step is checked:"
+        " it shows that the guard is needed to reject the step, not that a whole run leads there."
     )
     yield _table(evidence.HEADS, evidence.list_evidence_rows(specs))
     yield "## Links"

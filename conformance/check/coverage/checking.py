@@ -54,7 +54,7 @@ def check_coverage(name: str, limits: Limits, *, sample: int | None = None, fold
 def check_recording(name: str, recording: Recording, limits: Limits, folder: Path = FOLDER) -> Account:
     """Check that a recording holds, and that its actions occur."""
     paths = [str(folder / file) for file in recording.files]
-    result = check_replayed(name, paths[0], limits) if recording.replayed else _check_trace(recording, name, paths, limits)
+    result = check_replayed(name, paths, limits) if recording.replayed else _check_trace(recording, name, paths, limits)
     expected = Verdict.UNKNOWN if recording.outside else Verdict.HOLDS
     account = _expect_actions(recording.actions, result, recording.files[0], expected)
     if recording.environment:
@@ -66,9 +66,14 @@ def check_recording(name: str, recording: Recording, limits: Limits, folder: Pat
 def check_edit(name: str, claims: Claims, guard: str, limits: Limits, folder: Path = FOLDER) -> Account:
     """Check that the specification rejects the edit for a guard, and accepts it without that guard. Raises InvalidInput."""
     edit = claims.guards[guard]
-    check = check_environment if edit.environment else partial(_check_trace, claims.get_recording(edit))
+    recording = claims.get_recording(edit)
+    check = check_environment if edit.environment else partial(_check_trace, recording)
     with TemporaryDirectory(prefix="kubeproof-") as temporary:
-        paths = write_edited(claims, guard, Path(temporary), folder)
+        if recording.replayed:
+            check = partial(check_replayed, changes=edit.changes)
+            paths = [str(folder / edit.file)]
+        else:
+            paths = write_edited(claims, guard, Path(temporary), folder)
         account = _expect(check(name, paths, limits), f"the edit for {guard}", expected=Verdict.VIOLATED)
         weakened = check(name, paths, limits, [guard])
     account.extend(_expect(weakened, f"the edit for {guard}, without that guard", expected=Verdict.HOLDS))

@@ -32,7 +32,7 @@ class Recording(Struct, forbid_unknown_fields=True):
     cache_lag: float | None = None
     """The seconds of --cache-lag, for it and its edits."""
     replayed: bool = False
-    """Whether its file has steps of Raft members, which the reference replays (replayed.py). It can have no edits."""
+    """Whether its file has steps of Raft members, which the reference replays (replayed.py)."""
     outside: bool = False
     """Whether it breaks a hypothesis: a run explains it, but the verdict is `unknown`."""
 
@@ -151,8 +151,8 @@ def _find_problem(spec: Specification, claims: Claims) -> str | None:
     for guard, edit in claims.guards.items():
         if guard not in guards:
             return f"guards: expected a guard of {spec.name}, got {guard!r}{suggest_similar(guard, guards)}"
-        if not any(edit.file in recording.files for recording in claims.recordings if not recording.replayed):
-            return f"guards: {guard}: expected a file of a recording that is not replayed, got {edit.file!r}"
+        if not any(edit.file in recording.files for recording in claims.recordings):
+            return f"guards: {guard}: expected a file of a recording, got {edit.file!r}"
     rest = [name for name in [*spec.actions, *guards] if name not in actions and name not in claims.guards]
     for entry in claims.unseen:
         for pattern in entry.names:

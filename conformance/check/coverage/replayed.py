@@ -3,19 +3,26 @@
 The recording has all members of one run, with a digest of the state and the messages after each step (nodes/recorded_steps.py).
 Where the reference reproduces the digests, its steps are those of the library. The refinement mapping turns them into actions.
 As in `kubeproof explore --refines`, each step is checked with what its member knows, without the guards that read history.
+An edit changes a step after the digests have confirmed the run, and the same mapping and checker decide about it.
 """
 
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
+from functools import lru_cache
 from pathlib import Path
 
+from msgspec import json
+
 from kubeproof.conformance.check.check import check_input
+from kubeproof.conformance.check.coverage.edits import Change, NotApplicable
+from kubeproof.conformance.check.coverage.step_edits import edit_steps
+from kubeproof.conformance.check.specification import open_specification
 from kubeproof.conformance.explore import system
-from kubeproof.conformance.nodes.recorded_steps import SAME_STEPS, StepDiffers, read_steps, take_steps
+from kubeproof.conformance.nodes.recorded_steps import SAME_STEPS, Header, StepDiffers, read_steps, take_steps
 from kubeproof.conformance.refinement.judge import NotAllowed, StepChecker
-from kubeproof.conformance.refinement.maps import RefinementMap
+from kubeproof.conformance.refinement.maps import Reading
 from kubeproof.conformance.run.decision import Account
 from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.format import CheckedTrace, TraceFinding
@@ -27,13 +34,24 @@ from kubeproof.conformance.systems.raft.refinement.membership import MEMBERSHIP
 from kubeproof.conformance.systems.raft.refinement.reads import READS
 from kubeproof.conformance.validation.explanation.rejection import FOLLOWS
 from kubeproof.impl.raft.types import Message
+from kubeproof.models.logic.specification import Specification
 
 MAPPINGS = {mapping.specification.name: mapping for mapping in (MEMBERSHIP, READS)}
 
 
-def check_replayed(name: str, path: str, limits: Limits) -> Result:
-    """Check that the reference reproduces each recorded step, and that the specification allows it."""
-    return check_input(path, None, lambda: ("raft", lambda: _check_run(name, path, limits)), limits)
+def check_replayed(
+    name: str, paths: Sequence[str], limits: Limits, without: Sequence[str] = (), *, changes: Sequence[Change] = ()
+) -> Result:
+    """Check that the reference reproduces each recorded step, and that the specification `without` some guards allows it.
+
+    With changes, the specification decides only about the steps that they edit.
+    """
+
+    def check() -> CheckedTrace:
+        with open_specification(name, without) as spec:
+            return _check_run(spec, paths[0], changes, limits)
+
+    return check_input(paths[0], None, lambda: ("raft", check), limits)
 
 
 def make_model(setup: Setup) -> system.Model:
@@ -41,7 +59,8 @@ def make_model(setup: Setup) -> system.Model:
     return system.Model(Members(setup), tuple(map(str, setup.ids)), messages_max=0)
 
 
-def _check_run(name: str, path: str, limits: Limits) -> CheckedTrace:
+def _check_run(spec: Specification, path: str, changes: Sequence[Change], limits: Limits) -> CheckedTrace:
+    name = spec.name
     if name not in MAPPINGS:
         raise InvalidInput(path, None, f"expected {' or '.join(MAPPINGS)} for a replayed recording, got {name}")
     header, lines = read_steps(Path(path))
@@ -49,11 +68,28 @@ def _check_run(name: str, path: str, limits: Limits) -> CheckedTrace:
     if unsupported := MAPPINGS[name].leaves_out(model):
         raise InvalidInput(path, 1, f"expected a setup that the mapping to {name} covers, got {', '.join(unsupported)}")
     try:
-        steps = dict(take_steps(header, lines, limits))
+        steps = _replay(json.encode(header), tuple(lines))
     except StepDiffers as difference:
         return CheckedTrace(len(lines), Account(findings=[TraceFinding(SAME_STEPS, str(difference))]))
     _require_senders(path, steps)
-    return _check_steps(MAPPINGS[name], model, path, steps, limits)
+    try:
+        edited = edit_steps(steps, changes)
+    except NotApplicable as error:
+        raise InvalidInput(path, None, f"expected that the edit fits: {error}") from None
+    reading = MAPPINGS[name].read(model, {**steps, **edited}.values())
+    if len(reading.steps) != len(steps):
+        raise InvalidInput(path, None, "expected members that neither stop nor panic")
+    checker = StepChecker(spec, reading.world)
+    # The axioms are about the quorums and the order of logs, which the mapping builds in the same way for an edit.
+    if not edited and (axiom := checker.find_unmet_axiom()):
+        raise InvalidInput(path, None, f"expected a run in which the axiom {axiom} holds")
+    return _check_steps(name, checker, reading, path, edited or steps, limits)
+
+
+@lru_cache(maxsize=3)
+def _replay(header: bytes, lines: tuple[bytes, ...]) -> Mapping[int, system.Transition]:
+    """Return the steps by their lines. The edits of a specification share its few short recordings. Raises StepDiffers."""
+    return dict(take_steps(json.decode(header, type=Header), [*lines], Limits()))
 
 
 def _require_senders(path: str, steps: Mapping[int, system.Transition]) -> None:
@@ -65,14 +101,8 @@ def _require_senders(path: str, steps: Mapping[int, system.Transition]) -> None:
 
 
 def _check_steps(
-    mapping: RefinementMap, model: system.Model, path: str, steps: Mapping[int, system.Transition], limits: Limits
+    name: str, checker: StepChecker, reading: Reading, path: str, steps: Mapping[int, system.Transition], limits: Limits
 ) -> CheckedTrace:
-    reading = mapping.read(model, steps.values())
-    if len(reading.steps) != len(steps):
-        raise InvalidInput(path, None, "expected members that neither stop nor panic")
-    checker = StepChecker(mapping.specification, reading.world)
-    if axiom := checker.find_unmet_axiom():
-        raise InvalidInput(path, None, f"expected a run in which the axiom {axiom} holds")
     actions = Counter[str]()
     for line, step in steps.items():
         limits.check()
@@ -80,5 +110,7 @@ def _check_steps(
             actions.update(checker.check(reading.abstract(step)))
         except NotAllowed as error:
             return CheckedTrace(len(steps), Account(findings=[TraceFinding(FOLLOWS, f"line {line}: {error}")]))
-    details = CheckDetails(spec=mapping.specification.name, actions=dict(actions))
+    if not actions:
+        raise InvalidInput(path, None, f"expected a step that is an action of {name}")
+    details = CheckDetails(spec=name, actions=dict(actions))
     return CheckedTrace(len(steps), Account([FOLLOWS]), details=details)

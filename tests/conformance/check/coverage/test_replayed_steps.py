@@ -6,12 +6,14 @@ import pytest
 import yaml
 from msgspec import json
 
-from kubeproof.conformance.check.coverage.checking import check_coverage
-from kubeproof.conformance.check.coverage.claims import FOLDER
+from kubeproof.conformance.check.coverage.checking import check_coverage, check_edit
+from kubeproof.conformance.check.coverage.claims import FOLDER, Claims, Edit, Recording
+from kubeproof.conformance.check.coverage.edits import Change
 from kubeproof.conformance.check.coverage.replayed import check_replayed
 from kubeproof.conformance.explore import system
 from kubeproof.conformance.nodes.outcome import encode_reference_outcome
 from kubeproof.conformance.nodes.recorded_steps import INIT, Header, Step, digest, take_step
+from kubeproof.conformance.run.decision import decide
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.systems.raft.model.client import Ask
@@ -21,51 +23,57 @@ from kubeproof.conformance.systems.raft.model.setup import Setup
 JOINT = FOLDER / "raft/membership-joint.ndjson.gz"
 CAMPAIGNS = system.Event(CAMPAIGN)
 IS_ASKED = system.Message(0, Ask(1, again=True))
+WINS = 104
+"""The line in which the vote of member 1 elects member 2, by the voters 1, 2, 4 and the outgoing voters 1, 2, 3."""
 
 
 def check(folder, name, lines):
     path = folder / "run.ndjson.gz"
     path.write_bytes(gzip.compress(json.Encoder().encode_lines(lines)))
-    return check_replayed(name, str(path), Limits())
+    return check_replayed(name, [str(path)], Limits())
 
 
 def read_joint():
     return [json.decode(line) for line in gzip.decompress(JOINT.read_bytes()).splitlines()]
 
 
-def record_one_step(fields, cause):
+def record_steps(fields, causes):
     """Return the recording of a library that behaves as the reference does with these fields."""
     members = Members(Setup(**fields))
-    first = system.Step(members.initial()[0])
-    step = take_step(members, 0, first.state, cause)
-    start = Step(INIT, 1, digest=digest(encode_reference_outcome(members, 1, first)))
-    return [Header("a library", fields), start, Step.of(cause, encode_reference_outcome(members, 1, step))]
-
-
-@pytest.mark.parametrize(("name", "actions"), [("membership", "21 of 21"), ("reads", "13 of 14")])
-def test_the_shipped_recordings_hold(name, actions):
-    result = check_coverage(name, Limits())
-    assert result.verdict is Verdict.HOLDS
-    assert result.message.startswith(f"{actions} actions occur, 0 of")
+    step = system.Step(members.initial()[0])
+    lines = [Header("a library", fields), Step(INIT, 1, digest=digest(encode_reference_outcome(members, 1, step)))]
+    for cause in causes:
+        step = take_step(members, 0, step.state, cause)
+        lines.append(Step.of(cause, encode_reference_outcome(members, 1, step)))
+    return lines
 
 
 @pytest.mark.parametrize(
-    ("name", "fields", "mistake", "cause", "action", "guard"),
+    ("name", "actions", "guards"), [("membership", "21 of 21", "29 of 107"), ("reads", "13 of 14", "17 of 45")]
+)
+def test_the_shipped_claims_hold(name, actions, guards):
+    result = check_coverage(name, Limits())
+    assert result.verdict is Verdict.HOLDS
+    assert result.message == f"{actions} actions occur, {guards} guards reject an edit"
+
+
+@pytest.mark.parametrize(
+    ("name", "fields", "mistake", "causes", "action", "guard"),
     [
         (
             "membership",
             {"slow_writes": 3, "vote_request_after_write": True},
             {"vote_request_after_write": False},
-            CAMPAIGNS,
+            [CAMPAIGNS],
             "request_votes",
             "written",
         ),
-        ("reads", {"reads": 1}, {"bugs": ["read_served_locally"]}, IS_ASKED, "serve_read", "answered"),
+        ("reads", {"reads": 1}, {"bugs": ["read_served_locally"]}, [IS_ASKED, CAMPAIGNS], "serve_read", "answered"),
     ],
 )
-def test_a_mistake_that_library_and_reference_share_is_rejected(tmp_path, name, fields, mistake, cause, action, guard):
-    assert check(tmp_path, name, record_one_step(fields, cause)).verdict is Verdict.HOLDS
-    result = check(tmp_path, name, record_one_step(fields | mistake, cause))
+def test_a_mistake_that_library_and_reference_share_is_rejected(tmp_path, name, fields, mistake, causes, action, guard):
+    assert check(tmp_path, name, record_steps(fields, causes)).verdict is Verdict.HOLDS
+    result = check(tmp_path, name, record_steps(fields | mistake, causes))
     assert result.verdict is Verdict.VIOLATED
     assert f"line 3: {action} is not possible: its guard {guard} " in result.message
 
@@ -89,7 +97,7 @@ def test_the_sender_of_each_message_must_be_recorded(tmp_path):
 
 @pytest.mark.parametrize(("name", "message"), [("reads", "covers, got changes"), ("mvcc", "expected membership or reads")])
 def test_a_run_that_no_mapping_covers_is_invalid(name, message):
-    result = check_replayed(name, str(JOINT), Limits())
+    result = check_replayed(name, [str(JOINT)], Limits())
     assert result.verdict is Verdict.INVALID
     assert message in result.message
 
@@ -100,3 +108,49 @@ def test_an_action_that_does_not_occur_is_not_covered(tmp_path):
     result = check_coverage("membership", Limits(), folder=tmp_path)
     assert result.verdict is Verdict.VIOLATED
     assert result.message.endswith("has no step of hand_over")
+
+
+def test_a_run_without_any_action_does_not_hold(tmp_path):
+    result = check(tmp_path, "membership", read_joint()[:2])
+    assert result.verdict is Verdict.INVALID
+    assert "expected a step that is an action of membership" in result.message
+
+
+def claim(guard, change):
+    """Return the decision about the claim that this guard alone rejects a change of the joint recording."""
+    claims = Claims([Recording([str(JOINT)], replayed=True)], {guard: Edit("", str(JOINT), [change])})
+    return decide(check_edit("membership", claims, guard, Limits()))
+
+
+@pytest.mark.parametrize(
+    ("guard", "values", "problem"),
+    [
+        ("outgoing_half", {"received.body.from_": 1}, "outgoing_half: expected violated, got holds"),
+        ("incoming_half", {"received.body.from_": 4}, "its guard outgoing_half does not hold"),
+        ("incoming_half", {"received.body.reject": True}, "its guard outgoing_half does not hold"),
+        ("outgoing_half", {"received.body.from_": 4, "after.node.raft.vote": 3}, "without that guard: expected holds"),
+    ],
+    ids=["a right step", "another guard", "two guards", "a wrong effect"],
+)
+def test_a_false_claim_about_an_edit_is_noticed(guard, values, problem):
+    assert claim("become_leader.outgoing_half", Change(WINS, set={"received.body.from_": 4})).verdict is Verdict.HOLDS
+    decision = claim(f"become_leader.{guard}", Change(WINS, set=values))
+    assert decision.verdict is Verdict.VIOLATED
+    assert problem in decision.explain()
+
+
+@pytest.mark.parametrize(
+    ("change", "problem"),
+    [
+        (Change(2, set={"sent": []}), "line 2 has no step"),
+        (Change(WINS, drop=True), "only `line` and `set`"),
+        (Change(WINS, set={"received.body.sender": 4}), "no received.body.sender that can be 4"),
+        (Change(WINS, set={"sent.9.body.term": 4}), "no sent.9.body.term that can be 4"),
+        (Change(WINS, set={"held.node.raft.term": "ten"}), "no held.node.raft.term that can be 'ten'"),
+        (Change(WINS, set={"after.node.raft.state": "King"}), "no after.node.raft.state that can be 'King'"),
+    ],
+)
+def test_an_edit_that_does_not_fit_is_invalid(change, problem):
+    result = check_replayed("membership", [str(JOINT)], Limits(), changes=[change])
+    assert result.verdict is Verdict.INVALID
+    assert problem in result.message
