@@ -33,10 +33,7 @@ class _Node:
 
     def descend(self, response: Hashable) -> _Node:
         """Return the child for a response, and create it if necessary."""
-        child = self.turns.get(response)
-        if child is None:
-            child = self.turns[response] = _Node()
-        return child
+        return self.turns.setdefault(response, _Node())
 
 
 class MemoizedByReads(Generic[Result]):
@@ -51,8 +48,9 @@ class MemoizedByReads(Generic[Result]):
         turn = self._first
         responses = []
         while turn.question is not None:
-            responses.append(ask(turn.question))
-            turn = turn.descend(responses[-1])
+            response = ask(turn.question)
+            responses.append(response)
+            turn = turn.turns.get(response) or turn.descend(response)
         if turn.result is None:
             # A query may be a write, and must not be repeated. So the function first gets the responses of the walk above.
             responses.reverse()

@@ -6,7 +6,8 @@ an up-to-date cache (`list_fresh`), with a stale one (`list_stale`), or with a l
 turn the results into transitions.
 
 Running `impl/` is slow, so syncs are memoized in layers: by the objects that concern the component (`scopes`), by what it
-asks its cache for (`dialogue`), and up to the names of pods and nodes (`aliases`).
+asks its cache for and the objects that it writes to (`dialogue`), by the responses alone, and up to the names of pods and nodes
+(`aliases`).
 """
 
 from __future__ import annotations
@@ -125,6 +126,7 @@ class Syncs:
         self.release = bugs.release
         self.client_bugs = bugs.apply_to(ClientBugs())
         self._bugs = bugs
+        self._by_reads = cache(lambda task: MemoizedByReads(partial(self._run_to_end, task)))
         self._dialogue = cache(lambda task: MemoizedByReads(partial(self._run_with_aliases, task)))
         self._anonymous = cache(lambda task: MemoizedByReads(self._make_sync_function(task)))
         self._exchange = cache(self._serve_request)
@@ -197,7 +199,7 @@ class Syncs:
         return compute_effect((Exchange(request, pod, served),), () if charged is budget else ((budget, charged),))
 
     def _has_no_work(self, items: Items, task: Task) -> bool:
-        sync, end = self._run_to_end(items, task, _Reader(_group_by_collection(items)))
+        sync, end = self._by_reads(task)(_Reader(items, _group_by_collection(items)).respond)
         return sync is None and not end.is_requeued
 
     def _remove_from_node(self, items: Items, pod: Item) -> tuple[Effect, ...]:
@@ -220,21 +222,23 @@ class Syncs:
         return sum(per_node, self._of_tasks(_generate_cluster_tasks, scopes.select_for_control_plane(items)))
 
     def _sync_all(self, tasks: Callable[[Items], Iterable[Task]], items: Items) -> tuple[Sync, ...]:
-        reader = _Reader(_group_by_collection(items))
-        return tuple([sync for task in tasks(items) for sync in self._sync_with_ties(items, task, reader)])
+        reader = _Reader(items, _group_by_collection(items))
+        return tuple([sync for task in tasks(items) for sync in self._sync_with_ties(task, reader)])
 
     def _sync_stale(self, items: Items, task: Task, collection: str, cached: Items) -> tuple[Sync, ...]:
-        reader = _Reader(_group_by_collection(items) | {collection: _select_others(items, task, collection) + cached})
-        return self._sync_with_ties(items, task, reader)
+        collections = _group_by_collection(items)
+        others = _select_others(collections.get(collection, ()), task, collection)
+        return self._sync_with_ties(task, _Reader(items, collections | {collection: others + cached}))
 
     def _sync_with_lost_response(self, items: Items, sync: Sync, lost: Lost) -> Sync:
         """Run a fresh sync again, and withhold the response to one of its requests."""
-        reader = _Reader(_group_by_collection(items)).move_to_front(_list_deleted_pods(sync.effect))
-        return self._run(items, sync.task, reader, lost) or sync._replace(effect=compute_effect())
+        reader = _Reader(items, _group_by_collection(items)).move_to_front(_list_deleted_pods(sync.effect))
+        return self._run_to_end(sync.task, reader.respond, lost)[0] or sync._replace(effect=compute_effect())
 
-    def _sync_with_ties(self, items: Items, task: Task, reader: _Reader) -> tuple[Sync, ...]:
+    def _sync_with_ties(self, task: Task, reader: _Reader) -> tuple[Sync, ...]:
         """Run a sync. If it deletes pods, also run it for every other choice among pods that it cannot tell apart."""
-        sync = self._run(items, task, reader)
+        run = self._by_reads(task)
+        sync, _ = run(reader.respond)
         if sync is None:
             return ()
         if task.kind not in OWNERS or not (deleted := _list_deleted_pods(sync.effect)):
@@ -242,26 +246,24 @@ class Syncs:
         pods = reader.collections.get("pods", ())
         shapes = {pod.shape for pod in pods if pod.uid in deleted}
         choices = [*combinations([pod.uid for pod in pods if pod.shape in shapes], len(deleted))]
-        others = [self._run(items, task, reader.move_to_front(first)) for first in choices]
+        others = [run(reader.move_to_front(first).respond)[0] for first in choices]
         return tuple(dict.fromkeys([sync, *filter(None, others)]))
 
-    def _run(self, items: Items, task: Task, reader: _Reader, lost: Lost | None = None) -> Sync | None:
-        """Return a sync, or None if it changes nothing."""
-        return self._run_to_end(items, task, reader, lost)[0]
-
-    def _run_to_end(self, items: Items, task: Task, reader: _Reader, lost: Lost | None = None) -> tuple[Sync | None, SyncResult]:
+    def _run_to_end(self, task: Task, respond: Ask, lost: Lost | None = None) -> tuple[Sync | None, SyncResult]:
+        """Return a sync, or None if it changes nothing, and its result. It learns of the state only from a reader's responses."""
         exchanges: list[Exchange] = []
-        stored = _index_by_key(items)
+        # A query that is repeated would only make the path in the memo longer.
+        read = cache(respond) if lost is None else respond
         written = dict[str, Item | None]()
 
-        def ask(query: Any) -> Hashable:
+        def ask(query: Any) -> Any:
             # An Item is a request to the API server. Any other query reads the cache.
             if type(query) is not Item:
-                return reader.respond(query)
+                return read(query)
             key = query.key
-            before = written[key] if key in written else stored.get(key)
-            if before is not None and query.value["method"] == "DELETE":
-                query = reader.note_target(query, before)
+            before = written[key] if key in written else read(_Stored(key))
+            if before is not None and query.value["method"] == "DELETE" and (uid := read(_Replaced(before))):
+                query = Item.intern(query.value | {"about": uid})
             exchange, reply = self._exchange(query, before, len(exchanges))
             if lost is not None and lost.number == len(exchanges):
                 served = NO_RESPONSE._replace(after=exchange.served.after if lost.is_applied else before)
@@ -275,7 +277,7 @@ class Syncs:
         end: SyncResult = self._dialogue(task)(ask)
         outside: tuple[Change, ...] = ()
         if task.kind == KUBELET:
-            before = stored.get(f"{CONTAINERS}/{task.node}/{task.name}")
+            before = read(_Stored(f"{CONTAINERS}/{task.node}/{task.name}"))
             outside = () if before is end.containers else ((before, end.containers),)
         if lost is None and not outside and not written:
             return None, end
@@ -322,33 +324,51 @@ def _make_queue_key(task: Task) -> Hashable:
     return ("pod", key) if task.kind == RELEASE else key
 
 
-class _Reader:
-    """The informer cache that a sync reads."""
+class _Stored(NamedTuple):
+    """The query for the current object with a key, if there is one."""
 
-    def __init__(self, collections: dict[str, Items]) -> None:
+    key: str
+
+
+class _Replaced(NamedTuple):
+    """The query for the UID of a cached object that this namesake has replaced in the store, if there is one."""
+
+    stored: Item
+
+
+class _Reader:
+    """All that a sync depends on: the current objects, and the `collections` in its informer cache."""
+
+    __slots__ = ("_items", "collections")
+
+    def __init__(self, items: Items, collections: dict[str, Items]) -> None:
+        self._items = items
         self.collections = collections
 
     def move_to_front(self, uids: Sequence[str]) -> _Reader:
         """Return a reader whose lists begin with the pods that have these uids."""
         pods = sorted(self.collections.get("pods", ()), key=lambda pod: pod.uid not in uids)
-        return _Reader(self.collections | {"pods": tuple(pods)})
+        return _Reader(self._items, self.collections | {"pods": tuple(pods)})
 
-    def note_target(self, request: Item, stored: Item) -> Item:
-        """Tag a request with the UID of the cached object that it is meant for, if a namesake has replaced that in the store."""
-        for cached in self.collections.get(stored.collection, ()):
-            if cached.key == stored.key and cached.uid != stored.uid:
-                return Item.intern(request.value | {"about": cached.uid})
-        return request
-
-    def respond(self, query: Select | str) -> Hashable:
+    def respond(self, query: Select | _Stored | _Replaced | str) -> Hashable:
         if isinstance(query, Select):
             return _select(self.collections.get(query.collection, ()), query)
+        if isinstance(query, _Stored):
+            return _index_by_key(self._items).get(query.key)
+        if isinstance(query, _Replaced):
+            return self._find_replaced(query.stored)
         if query == UNREACHABLE:
             return tuple([outage.name for outage in self.collections.get(OUTAGES, ())])
         assert query == PLACED
         return tuple(
             sorted(filter(None, map(components.reduce_to_placement, self.collections.get("pods", ()))), key=lambda pod: pod.node)
         )
+
+    def _find_replaced(self, stored: Item) -> str | None:
+        for cached in self.collections.get(stored.collection, ()):
+            if cached.key == stored.key and cached.uid != stored.uid:
+                return cached.uid
+        return None
 
 
 @lru_cache(1 << 18)
