@@ -27,7 +27,7 @@ from kubeproof.conformance.explore.liveness import Lasso, NotReached
 from kubeproof.conformance.explore.plain import GlobalState, make_initial_state
 from kubeproof.conformance.explore.system import Local, Model, Property, Recoverable, Transition, list_budget_names
 from kubeproof.conformance.explore.whole_workers import Divisible, Workers
-from kubeproof.conformance.run.collector import pause_collector
+from kubeproof.conformance.run.collector import exempt_if_large
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.workers.processes import Processes, make_local_executor
 
@@ -84,7 +84,7 @@ class WholeExploration:
         (first,) = self.model.system.initial()
         assert isinstance(self._found, Expansion), "a search runs once"
         self._numbers[first] = self._found.add(first, 0)
-        with pause_collector():
+        with exempt_if_large():
             try:
                 while self._expanded < len(self._found.states):
                     self._check_level()

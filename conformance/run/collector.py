@@ -14,6 +14,8 @@ from contextlib import contextmanager
 THROTTLED = 50_000, 20, 20
 STARTING = 500_000, 20, 20
 """The modules of a command, with the work on a small input, make fewer objects than this."""
+MANY = 500_000
+"""A collection of so many objects takes a noticeable time."""
 
 
 def postpone_collector() -> None:
@@ -64,6 +66,25 @@ def exempt_from_collector() -> Iterator[None]:
     with pause_collector():
         yield
         gc.freeze()
+
+
+@contextmanager
+def exempt_if_large() -> Iterator[None]:
+    """Pause the collector, and exempt what the work leaves behind if that is much. The next such work frees it first.
+
+    If the collector is paused already, all of this is up to the caller.
+    """
+    if not gc.isenabled():
+        yield
+        return
+    if gc.get_freeze_count() > MANY:
+        collect_exempted()
+    with pause_collector():
+        try:
+            yield
+        finally:
+            if gc.get_count()[0] > MANY:
+                gc.freeze()
 
 
 def collect_exempted() -> None:

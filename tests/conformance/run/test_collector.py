@@ -1,0 +1,46 @@
+"""The collector does not traverse the memos that a large search leaves behind, and the next search frees them."""
+
+from __future__ import annotations
+
+import gc
+import weakref
+
+import pytest
+
+from kubeproof.conformance.run import collector
+from kubeproof.conformance.run.collector import exempt_if_large, pause_collector
+
+pytestmark = pytest.mark.long
+
+
+class Cycle:
+    def __init__(self, size):
+        self.parts = [[self] for _ in range(size)]
+
+
+@pytest.fixture(autouse=True)
+def _with_a_small_limit(monkeypatch):
+    monkeypatch.setattr(collector, "MANY", 5000)
+    gc.unfreeze()
+    gc.collect()
+    yield
+    gc.unfreeze()
+
+
+def test_large_work_is_exempt_until_the_next_one():
+    with exempt_if_large():
+        cycle = weakref.ref(Cycle(10_000))
+    gc.collect()
+    assert cycle() is not None
+    with exempt_if_large():
+        assert cycle() is None
+    assert gc.isenabled()
+
+
+def test_small_work_and_work_within_a_pause_are_not_exempt():
+    with exempt_if_large():
+        small = weakref.ref(Cycle(10))
+    with pause_collector(), exempt_if_large():
+        large = weakref.ref(Cycle(10_000))
+    gc.collect()
+    assert (small(), large()) == (None, None)
