@@ -7,10 +7,10 @@ results are the same. Paths are decoded, and replayed by the system's ordinary m
 from __future__ import annotations
 
 from array import array
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from types import SimpleNamespace
-from typing import Any, NamedTuple, Protocol, runtime_checkable
+from typing import Any, Generic, NamedTuple, Protocol, TypeVar, runtime_checkable
 
 import numpy as np
 
@@ -21,8 +21,9 @@ from kubeproof.conformance.explore.growing import GrowingArray
 from kubeproof.conformance.explore.predicates import evaluate_predicate
 from kubeproof.conformance.explore.system import Local
 
-BATCH = 4096
-"""The number of states that are expanded at a time. The columns of many more would not fit into the processor's cache."""
+BATCH = 16_384
+"""The number of states that are expanded at a time. Fewer cost more calls of numpy, and more cost memory."""
+Value = TypeVar("Value", bound=Hashable)
 
 
 class Dropped(NamedTuple):
@@ -45,6 +46,17 @@ class Columnar(Protocol):
 
     def make_column_steps(self, columns: Columns, *, is_reduced: bool) -> TakeMoves | None:
         """Return the function that takes moves in columns, or None if that is impossible with these settings."""
+
+
+@dataclass(frozen=True)
+class Derived(Generic[Value]):
+    """An attribute of a state that is a pure function of one field. A property that reads it has fewer distinct inputs."""
+
+    function: Callable[[Any], Value]
+    field: str
+
+    def __get__(self, state: object, _owner: type) -> Value:
+        return self.function(getattr(state, self.field))
 
 
 class _UnreadField(BaseException):
@@ -75,6 +87,7 @@ class _States:
     def __init__(self, columns: Columns, kind: Any) -> None:
         self._columns = columns
         self.kind = kind
+        self.derived = {name: each for name, each in vars(kind).items() if isinstance(each, Derived)}
         self._fields = {name: array("i") for name in kind.__struct_fields__}
 
     def __len__(self) -> int:
@@ -140,12 +153,17 @@ class ColumnExpansion:
         while True:
             predicate = self._predicates.setdefault(function, _Predicate(id_, function))
             try:
-                return self._columns.test(predicate, *[states[name] for name in predicate.fields] or [nothing])
+                return self._columns.test(predicate, *[self._read(states, name) for name in predicate.fields] or [nothing])
             except _UnreadField as unread:
                 (name,) = unread.args
-                if name not in states:
+                if name not in states and name not in self.states.derived:
                     raise AttributeError(f"{id_}: a state has no field {name}") from None
                 self._predicates[function] = _Predicate(id_, function, (*predicate.fields, name))
+
+    def _read(self, states: dict[str, Column], name: str) -> Column:
+        if derived := self.states.derived.get(name):
+            return self._columns.apply(derived.function, states[derived.field])
+        return states[name]
 
     def _expand_batch(self, start: int, stop: int) -> None:
         values = self._columns.values
@@ -158,11 +176,12 @@ class ColumnExpansion:
         bounds, counts = np.unique(np.concatenate([dropped.bound, beyond[~is_taken]]), return_counts=True)
         for bound, count in zip(bounds.tolist(), counts.tolist(), strict=True):
             self.dropped[values[bound]] += count
-        source = source[is_taken] + start
-        event = event[is_taken]
-        edges = (source << SOURCE_SHIFT) + self._number([field[is_taken] for field in after], source)
-        for each in np.unique(event).tolist():
-            self.edges[values[each]].frombytes(edges[event == each].tobytes())
+        if not is_taken.all():
+            source, event, *after = [column[is_taken] for column in (source, event, *after)]
+        source = source + start
+        edges = (source << SOURCE_SHIFT) + self._number(after, source)
+        for each in np.flatnonzero(np.bincount(event)).tolist():
+            self.edges[values[each]].frombytes(edges.compress(event == each).tobytes())
 
     def _number(self, states: list[Column], parents: Column) -> Any:
         """Return the number of each state, and add those that are new and not covered."""

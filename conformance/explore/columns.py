@@ -11,7 +11,8 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
-from itertools import chain
+from functools import partial
+from itertools import accumulate, chain
 from typing import Any, TypeVar
 
 import numpy as np
@@ -64,20 +65,33 @@ class Rows:
         return numbers, firsts
 
 
+class _Integers(dict[Hashable, int]):
+    """The integers of the values of one type. A value that is looked up for the first time is appended to all `values`."""
+
+    def __init__(self, values: list[Any]) -> None:
+        super().__init__()
+        self._values = values
+
+    def __missing__(self, value: Hashable) -> int:
+        integer = self[value] = len(self._values)
+        self._values.append(value)
+        return integer
+
+
 class Columns:
     """The values that integers stand for, and the memos of all functions. Equal values of one type have the same integer."""
 
     def __init__(self, limits: Limits) -> None:
         self._limits = limits
         self.values: list[Any] = []
-        self._integers = defaultdict[type, dict[Hashable, int]](dict)
+        self._integers = defaultdict[type, _Integers](partial(_Integers, self.values))
         self._memos: dict[Hashable, tuple[Rows, list[GrowingArray]]] = {}
         self._elements = GrowingArray(dtype=np.int64)
-        self._intern(None)
+        self._intern([None])
 
     def encode(self, values: Iterable[Hashable]) -> Column:
         """Return the column of these values."""
-        return np.array([self._intern(value) for value in values], np.int64)
+        return np.array(self._intern(values), np.int64)
 
     def decode(self, *columns: Column) -> Iterator[tuple[Any, ...]]:
         """Yield the values of each row. Raises LimitReached, since all slow work is done for such rows."""
@@ -109,7 +123,7 @@ class Columns:
         return rows, self._elements.array[np.arange(len(rows)) + shifts[rows]]
 
     def _look_up(
-        self, function: Pure, columns: Sequence[Column], encode: Callable[[Iterable[Any]], list[list[int]]], width: int
+        self, function: Pure, columns: Sequence[Column], encode: Callable[[list[Any]], list[list[int]]], width: int
     ) -> list[Column]:
         if (function, encode) not in self._memos:
             self._memos[function, encode] = Rows(), [GrowingArray(dtype=np.int64) for _ in range(width)]
@@ -117,33 +131,25 @@ class Columns:
         numbers, firsts = rows.number(columns)
         if len(firsts):
             arguments = self.decode(*[column[firsts] for column in columns])
-            for known, new in zip(results, encode(function(*row) for row in arguments), strict=True):
+            for known, new in zip(results, encode([function(*row) for row in arguments]), strict=True):
                 known.extend(new)
-        return [known.array.take(numbers) for known in results]
+        return [known.array[numbers] for known in results]
 
     def _encode_values(self, results: Iterable[Hashable]) -> list[list[int]]:
-        return [[*map(self._intern, results)]]
+        return [self._intern(results)]
 
     def _encode_tuples(self, results: Iterable[Sequence[Hashable]]) -> list[list[int]]:
-        return [[*map(self._intern, values)] for values in zip(*results, strict=True)]
+        return [*map(self._intern, zip(*results, strict=True))]
 
-    def _encode_sequences(self, results: Iterable[Sequence[Hashable]]) -> list[list[int]]:
-        starts = []
-        lengths = []
-        start = len(self._elements)
-        for sequence in results:
-            self._elements.extend(map(self._intern, sequence))
-            starts.append(start)
-            lengths.append(len(sequence))
-            start += len(sequence)
+    def _encode_sequences(self, results: Sequence[Sequence[Hashable]]) -> list[list[int]]:
+        lengths = [*map(len, results)]
+        starts = [*accumulate(lengths[:-1], initial=len(self._elements))]
+        self._elements.extend(self._intern(chain.from_iterable(results)))
         return [starts, lengths]
 
-    def _intern(self, value: Hashable) -> int:
-        values = self.values
-        integer = self._integers[type(value)].setdefault(value, len(values))
-        if integer == len(values):
-            values.append(value)
-        return integer
+    def _intern(self, values: Iterable[Hashable]) -> list[int]:
+        integers = self._integers
+        return [integers[type(value)][value] for value in values]
 
 
 def _encode_truth(results: Iterable[object]) -> list[list[int]]:

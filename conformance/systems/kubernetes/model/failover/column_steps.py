@@ -48,6 +48,7 @@ from kubeproof.conformance.systems.kubernetes.model.failover.steps import (
     fill_delay,
     find_blocked,
     is_blocked,
+    plan_delay_moves,
     select_environment,
     update_past,
 )
@@ -144,7 +145,7 @@ class ColumnSteps:
         columns = self._columns
         source, delay = columns.expand(tuple, states.delays)
         scope = self._narrow(states.items[source], columns.apply(_make_delays, delay))
-        rows, plan = columns.expand(self._steps.plan_delay_moves, scope, delay)
+        rows, plan = columns.expand(plan_delay_moves, delay, columns.apply(self._steps.list_uses, scope, delay))
         planned = _make_planned(states, source[rows], plan)
         return planned._replace(delays=columns.apply(end_delay, planned.delays, plan))
 
@@ -193,23 +194,23 @@ class ColumnSteps:
         """Do what `Steps.complete_move` and `History.record` do."""
         columns = self._columns
         source, plan, delays, left, past = planned
-        event, plain_change, named_change, changed, marks, successes, begun, kept = columns.unpack(_unpack_plan, plan, width=8)
+        parts = columns.unpack(_unpack_plan, plan, width=9)
+        event, plain_change, named_change, changed, marks, successes, begun, kept, recorded = parts
         plain, named = columns.unpack(split_state, states.items, width=2)
         outcomes = columns.apply(self._steps.choose_outcomes, left)
-        named, renaming, same, has_removals = columns.unpack(_apply_to_named, outcomes, named_change, named[source], width=4)
+        named, renaming, same, removed = columns.unpack(_apply_to_named, outcomes, named_change, named[source], width=4)
         items = columns.apply(join_state, columns.apply(apply_difference, plain[source], plain_change), named)
         left, delays, kept = columns.unpack(begin_delay, left, kept, begun, delays, width=3)
 
-        delays, is_touched = columns.unpack(_carry_over, kept, changed, renaming, delays, width=2)
-        is_new = (kept != NONE) | (begun != NONE)
-        rows = np.flatnonzero(is_new | columns.test(bool, is_touched) | columns.test(bool, has_removals))
+        delays, touched = columns.unpack(_carry_over, kept, changed, renaming, delays, width=2)
+        rows = np.flatnonzero((kept != NONE) | (begun != NONE) | (touched != NONE) | (removed != NONE))
         beyond = np.full_like(source, NONE)
         scope = self._narrow(items[rows], delays[rows])
         delays[rows], beyond[rows] = columns.unpack(self._steps.carrier.prune, delays[rows], scope, width=2)
         delays = columns.apply(_canonicalize, same, delays)
 
         past = columns.apply(_update_past, left, past, successes)
-        rows = np.flatnonzero(columns.test(_is_recorded, plan))
+        rows = np.flatnonzero(recorded != NONE)
         past[rows], marks[rows] = columns.unpack(self._record, past[rows], plan[rows], items[rows], width=2)
         return _Moves(source, event, beyond, items, delays, left, past, marks)
 
@@ -296,17 +297,18 @@ def _begin(plan: Plan, delay: Delay) -> Plan:
 def _unpack_plan(plan: Plan) -> tuple[Hashable, ...]:
     effect = plan.effect
     event = plan.name, plan.costs
-    return event, effect.plain, effect.named, effect.changed, effect.breaches, effect.successes, plan.begun, plan.kept
+    recorded = _flag(is_recorded(plan.name, plan.task))
+    return event, effect.plain, effect.named, effect.changed, effect.breaches, effect.successes, plan.begun, plan.kept, recorded
 
 
 def _apply_to_named(outcomes: Outcomes, difference: Difference, named: Items) -> tuple[Hashable, ...]:
     outcome = outcomes.apply_to_named(named, difference)
-    return outcome.items, outcome.renaming, outcome.same, bool(outcome.removals)
+    return outcome.items, outcome.renaming, outcome.same, _flag(outcome.removals)
 
 
-def _carry_over(kept: Delay | None, changed: frozenset[str], renaming: Renaming, delays: Delays) -> tuple[Delays, bool]:
+def _carry_over(kept: Delay | None, changed: frozenset[str], renaming: Renaming, delays: Delays) -> tuple[Hashable, ...]:
     carried, _, is_touched = carry_over(delays, changed, kept, renaming)
-    return carried, is_touched
+    return carried, _flag(is_touched)
 
 
 def _canonicalize(automorphisms: tuple[Renaming, ...], delays: Delays) -> Delays:
@@ -317,5 +319,6 @@ def _update_past(left: Left, past: Past, successes: int) -> Past:
     return update_past(past, successes, left.delays)
 
 
-def _is_recorded(plan: Plan) -> bool:
-    return is_recorded(plan.name, plan.task)
+def _flag(condition: object) -> bool | None:
+    """Return None for a false condition, so that its column can be compared with NONE instead of being looked up."""
+    return True if condition else None

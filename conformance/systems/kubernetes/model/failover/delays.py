@@ -33,6 +33,7 @@ class DelayCarrier:
         self._syncs = syncs
         self._lag = lag
         self._has_scalings = has_scalings
+        self._carried = cache(states.carry_over)
         self._pruned = cache(self.prune)
 
     def carry(
@@ -44,7 +45,7 @@ class DelayCarrier:
         """
         if not delays and not kept:
             return delays, (outcome.renaming, None), None
-        delays, renaming, is_touched = states.carry_over(delays, effect.changed, kept, outcome.renaming)
+        delays, renaming, is_touched = self._carried(delays, effect.changed, kept, outcome.renaming)
         automorphism = None
         beyond = None
         if is_touched or kept or has_begun or outcome.removals:

@@ -184,6 +184,11 @@ def split_state(items: Items) -> tuple[Items, Items]:
     return intern_tuple(plain), intern_tuple(named)
 
 
+def select_named(items: Items) -> Items:
+    """Return the objects of a state that mention a pod or a node."""
+    return split_state(items)[1]
+
+
 @cache
 def join_state(plain: Items, named: Items) -> Items:
     """Return the objects of a state that has these two parts."""

@@ -18,13 +18,7 @@ from math import inf
 from typing import NamedTuple
 
 from kubeproof.conformance.explore.system import Property, Recoverable
-from kubeproof.conformance.systems.kubernetes.model.failover import scopes
-from kubeproof.conformance.systems.kubernetes.model.failover.effects import (
-    BOUND_AGAIN,
-    OVERWRITTEN,
-    REPLACEMENT_DELETED,
-    split_state,
-)
+from kubeproof.conformance.systems.kubernetes.model.failover.effects import BOUND_AGAIN, OVERWRITTEN, REPLACEMENT_DELETED
 from kubeproof.conformance.systems.kubernetes.model.failover.faults import OUTAGE, RESTORE, STACKED, WRITES_LOST
 from kubeproof.conformance.systems.kubernetes.model.failover.given import PODS_PER_NODE_MAX
 from kubeproof.conformance.systems.kubernetes.model.failover.history import BUDGET_EXCEEDED, COLLECTED_AFTER_OWNER
@@ -169,10 +163,8 @@ class Properties:
         self._fixes = fixes
         self._workload = steps.settings.workload
         self._replicas = steps.settings.replicas
-        node_facts = cache(self._compute_node_facts)
-        self._facts = lambda items: node_facts(split_state(items)[1])
-        job_facts = cache(_compute_job_facts)
-        self._job_facts = lambda items: job_facts(scopes.select_for_workloads(items))
+        self._facts = cache(self._compute_node_facts)
+        self._job_facts = cache(_compute_job_facts)
         self._has_surplus = cache(self._find_surplus)
         self._has_converged = cache(self._check_convergence)
 
@@ -181,7 +173,7 @@ class Properties:
         facts = self._facts
 
         def is_bound_once(state: State) -> bool:
-            return BOUND_AGAIN not in state.marks and (state.past.is_restored or not facts(state.items).pod_runs_twice)
+            return BOUND_AGAIN not in state.marks and (state.past.is_restored or not facts(state.named).pod_runs_twice)
 
         invariants = [
             Property("bound_once", "A pod is bound once, and runs on no other node.", is_bound_once),
@@ -194,7 +186,7 @@ class Properties:
         ordinals = Property(
             "one_pod_per_ordinal",
             "The containers of at most one pod run for each ordinal of a StatefulSet.",
-            lambda state: state.past.is_restored or not facts(state.items).name_runs_twice,
+            lambda state: state.past.is_restored or not facts(state.named).name_runs_twice,
         )
         if self._workload.resource == STATEFUL_SETS:
             invariants.append(ordinals)
@@ -204,20 +196,20 @@ class Properties:
         """Return the applicable hazards, each as the property that it is absent. `may_stop` adds those of a total outage."""
         facts = self._facts
         absent: dict[str, Callable[[State], bool]] = {
-            "more_pods": lambda state: not self._has_surplus(scopes.select_for_workloads(state.items), state.past.sizes),
+            "more_pods": lambda state: not self._has_surplus(state.workloads, state.past.sizes),
             "two_leaders": lambda state: not state.past.former,
         }
         if self._workload.given.pods_per_node < PODS_PER_NODE_MAX:
-            absent["overcommitted_node"] = lambda state: not facts(state.items).is_overcommitted
+            absent["overcommitted_node"] = lambda state: not facts(state.named).is_overcommitted
         if fields.at(self._workload.given.pod, "affinity", "podAntiAffinity", fields.REQUIRED):
             breaks = cache(_breaks_anti_affinity)
             absent["broken_anti_affinity"] = lambda state: not breaks(state.items)
         if isinstance(self._workload, Job):
-            absent["miscounted_job"] = lambda state: self._job_facts(state.items).succeeded <= state.past.successes
+            absent["miscounted_job"] = lambda state: self._job_facts(state.workloads).succeeded <= state.past.successes
         if may_stop:
             absent["outage"] = lambda state: OUTAGE not in state.marks
             absent["lost_write"] = lambda state: WRITES_LOST not in state.marks
-            absent["duplicate_pod"] = lambda state: not (state.past.is_restored and facts(state.items).name_runs_twice)
+            absent["duplicate_pod"] = lambda state: not (state.past.is_restored and facts(state.named).name_runs_twice)
         for name, is_present in self._define_workload_hazards():
             absent[name] = _negate(is_present)
         return tuple([Property(name, HAZARDS[name].sentence, holds) for name, holds in absent.items()])
@@ -250,7 +242,7 @@ class Properties:
         if workload.resource == STATEFUL_SETS:
             yield "deleted_replacement", lambda state: REPLACEMENT_DELETED in state.marks
         if isinstance(workload, Job) and workload.make_job_spec(self._replicas)["completions"]:
-            yield "repeated_work", lambda state: self._job_facts(state.items).repeats_work
+            yield "repeated_work", lambda state: self._job_facts(state.workloads).repeats_work
         if workload.has_budget:
             yield "exceeded_budget", lambda state: BUDGET_EXCEEDED in state.marks
         match workload:

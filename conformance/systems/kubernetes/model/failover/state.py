@@ -16,7 +16,8 @@ from typing import NamedTuple
 from msgspec import Struct
 from msgspec.structs import replace
 
-from kubeproof.conformance.systems.kubernetes.model.failover.effects import Exchange
+from kubeproof.conformance.explore.column_expansion import Derived
+from kubeproof.conformance.systems.kubernetes.model.failover.effects import Exchange, select_named
 from kubeproof.conformance.systems.kubernetes.model.failover.items import (
     NOT_STORED,
     TOKEN,
@@ -26,6 +27,7 @@ from kubeproof.conformance.systems.kubernetes.model.failover.items import (
     intern_tuple,
 )
 from kubeproof.conformance.systems.kubernetes.model.failover.roster import Roster
+from kubeproof.conformance.systems.kubernetes.model.failover.scopes import select_for_workloads
 from kubeproof.conformance.systems.kubernetes.model.failover.symmetry import BY_SHAPE, rename_items
 from kubeproof.conformance.systems.kubernetes.model.failover.syncs import Task
 
@@ -94,6 +96,10 @@ class State(Struct, frozen=True, gc=False):
     past: Past = Past()
     marks: frozenset[str] = frozenset()
 
+    # Many states agree in these parts of their objects.
+    named = Derived(select_named, "items")
+    workloads = Derived(select_for_workloads, "items")
+
 
 @lru_cache(1 << 16)
 def select_stored(items: Items) -> Items:
@@ -114,7 +120,6 @@ def count_missed(cached: Items, current: Items) -> int:
     return max(Counter([key.partition("/")[0] for key in keys]).values(), default=0)
 
 
-@cache
 def carry_over(delays: Delays, changed: frozenset[str], kept: Delay | None, renaming: Renaming) -> tuple[Delays, Renaming, bool]:
     """Mark the delays' copies of the changed objects as outdated, add `kept`, and give all the names of the next state.
 

@@ -229,7 +229,7 @@ class Steps:
         else:
             moves = self._list_atomic_syncs(state)
         for delay in state.delays:
-            for plan in self.plan_delay_moves(state.items, delay):
+            for plan in plan_delay_moves(delay, self.list_uses(state.items, delay)):
                 moves += self.follow(state, replace(state, delays=end_delay(state.delays, plan)), plan)
         affordable, over_budget = self._operations(state.items, state.left)
         for plan, left in affordable:
@@ -348,25 +348,12 @@ class Steps:
             missing.append(Delay(BACKUP, A_USER, "", ()))
         return missing
 
-    def plan_delay_moves(self, items: Items, delay: Delay) -> list[Plan]:
-        """Return the moves that use a delay, or end it."""
+    def list_uses(self, items: Items, delay: Delay) -> tuple[Sync, ...]:
+        """Return what a delay can do to these objects: the arrival of its next request, or the syncs on its stale cache."""
         holder, task, collection, copies = delay
-        is_in_flight = delay.is_in_flight
-        plans = []
-        if is_in_flight:
-            effect = self.syncs.send(items, copies[0])
-            rest = None
-            if copies[1:] and effect.exchanges[0].served.code < 400:
-                rest = Delay(holder, task, collection, copies[1:])
-            plans.append(Plan(ARRIVE, task, effect, self._awaited(task.kind), holder, ended=delay, kept=rest))
-        elif holder in (CURRENT, FORMER):
-            for sync in self.syncs.list_stale(items, task, collection, copies):
-                # A delay is good for one sync, unless the controller fails to wait for its own writes.
-                is_repeatable = collection in sync.effect.collections and collection not in sync.awaited
-                plans.append(Plan(STALE, task, sync.effect, sync.awaited, holder, ended=delay, is_repeatable=is_repeatable))
-        if holder == FORMER or not is_in_flight:
-            plans.append(Plan(EXIT if is_in_flight else CATCH_UP, task, NO_EFFECT, None, holder, ended=delay))
-        return plans
+        if delay.is_in_flight:
+            return (Sync(task, self.syncs.send(items, copies[0]), self._awaited(task.kind)),)
+        return self.syncs.list_stale(items, task, collection, copies) if holder in (CURRENT, FORMER) else ()
 
     def _charge_all_operations(self, items: Items, left: Left) -> tuple[tuple[tuple[Plan, Left], ...], tuple[Move, ...]]:
         operations = self._of_users(scopes.select_for_workloads(items)) + self._of_environment(select_environment(items))
@@ -416,6 +403,26 @@ class Steps:
             else:
                 operations.append((DISCONNECT, OUTAGES, compute_effect((), ((None, outage),))))
         return tuple(operations)
+
+
+def plan_delay_moves(delay: Delay, uses: Sequence[Sync]) -> list[Plan]:
+    """Return the moves that use a delay in these ways, or end it."""
+    holder, task, collection, copies = delay
+    is_in_flight = delay.is_in_flight
+    plans = []
+    for _, effect, awaited in uses:
+        if is_in_flight:
+            rest = None
+            if copies[1:] and effect.exchanges[0].served.code < 400:
+                rest = Delay(holder, task, collection, copies[1:])
+            plans.append(Plan(ARRIVE, task, effect, awaited, holder, ended=delay, kept=rest))
+        else:
+            # A delay is good for one sync, unless the controller fails to wait for its own writes.
+            is_repeatable = collection in effect.collections and collection not in awaited
+            plans.append(Plan(STALE, task, effect, awaited, holder, ended=delay, is_repeatable=is_repeatable))
+    if holder == FORMER or not is_in_flight:
+        plans.append(Plan(EXIT if is_in_flight else CATCH_UP, task, NO_EFFECT, None, holder, ended=delay))
+    return plans
 
 
 def select_environment(items: Items) -> Items:
