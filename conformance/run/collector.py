@@ -88,7 +88,7 @@ def exempt_if_large() -> Iterator[None]:
 
 
 def collect_exempted() -> None:
-    """Free the cycles among the objects that `exempt_from_collector` has hidden."""
+    """Free the cycles among the objects that are exempt from the collector."""
     if gc.get_freeze_count():
         gc.unfreeze()
         gc.collect()
