@@ -58,8 +58,11 @@ class Recording(NamedTuple):
     """A note for the user on what cannot be checked."""
     shown: Sequence[Response] = ()
     """The pairs that reads have returned, as events, in a format that lacks the requests."""
-    received: Callable[[Response], int] = attrgetter("time")
-    """When a response arrived, by the clock of the operations; 0 if that was not recorded."""
+    received: Callable[[Response | Watch], int] = attrgetter("time")
+    """When a response arrived, by the clock of the operations; 0 if that was not recorded.
+
+    Only a sequential recording also knows when a watch was created.
+    """
     headers: Sequence[Response] = ()
     """The revisions in all other responses, which a member may have given from an old state."""
     compacted: int = NEVER

@@ -22,7 +22,7 @@ from kubeproof.conformance.systems.etcd.histories.recording import Recording, Ti
 from kubeproof.conformance.systems.store.answers import recorded
 from kubeproof.conformance.validation.events import NOTHING, Event, Header, Named
 
-LEADER = {"m": "leader", "t": 1}
+LEADER: dict[str, Any] = {"m": "leader", "t": 1}
 NOT_FOUND = "requested lease not found"
 EXISTS = "lease already exists"
 

@@ -224,7 +224,7 @@ class Transactions:
             results = [None] * len(steps)
         for step, result in zip(steps, results, strict=True):
             if step.txn:
-                self._run(step.txn, result and result.txn)
+                self._run(step.txn, result.txn if result else None)
             elif step.put and step.type == PUT:
                 self._put(step.put, result)
             elif step.delete:

@@ -42,7 +42,7 @@ def _start_binder(attempt: Attempt) -> Steps:
 def _may_provision(call: Call) -> bool:
     if call.resource == PERSISTENT_VOLUMES:
         return call.method == "POST"
-    return at(call.body, "metadata", "annotations", PROVISIONERS[-1]) == HOST_PATH
+    return bool(at(call.body, "metadata", "annotations", PROVISIONERS[-1]) == HOST_PATH)
 
 
 def _recall_recycling(attempt: Attempt) -> Recycling | None:

@@ -250,9 +250,9 @@ def _describe_version(version: Version, known: Version | None, request: Request 
     if not version.exists:
         return None
     old = Content()
-    if known and (node := get_logged_node(known)) and (new_node := get_logged_node(version)) is not None:
+    if known and (old_node := get_logged_node(known)) and (new_node := get_logged_node(version)) is not None:
         old = Content(node=SAME)
-        new = new._replace(node=_compare(new_node, node))
+        new = new._replace(node=_compare(new_node, old_node))
     # Only the body of a request proves that it names no version.
     is_put = request is not None and request.verb == "update" and not request.subresource and version.first.loss is not None
     requires_version = version.life.resource == "leases"
