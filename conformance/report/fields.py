@@ -27,6 +27,11 @@ def get_evidence(result: Result) -> Sequence[Evidence]:
     return ()
 
 
+def get_kept_time(result: Result) -> str:
+    """Return the time of the search, if the result comes from the cache."""
+    return getattr(result.details, "kept", "") or ""
+
+
 def get_rejection(result: Result) -> RejectionDetails:
     """Return what is known about the event that a checker of traces has rejected."""
     if isinstance(result.details, RejectionDetails):

@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING
 import click
 from msgspec import UNSET
 
-from kubeproof.conformance.report.fields import get_line, get_rejection
+from kubeproof.conformance.report.fields import get_kept_time, get_line, get_rejection
 from kubeproof.conformance.report.lines import INDENT as INDENT
 from kubeproof.conformance.report.lines import abridge, detail, keep_whole
 from kubeproof.conformance.report.lines import make_printable as make_printable
@@ -46,8 +46,8 @@ def format_heading(presenter: AnyPresenter, remark: str = "") -> list[str]:
 
 def format_time(result: Result) -> str:
     """Return how long the work took, or when it was done if the cache has supplied its result."""
-    if kept := result.details.get("kept"):
-        return f"kept from {datetime.fromisoformat(str(kept)):%Y-%m-%d %H:%M} UTC"
+    if kept := get_kept_time(result):
+        return f"kept from {datetime.fromisoformat(kept):%Y-%m-%d %H:%M} UTC"
     return f"{result.seconds:.2f} s"
 
 
