@@ -195,11 +195,17 @@ def test_a_scheduler_that_overlooks_a_node_leaves_a_pod_pending_after_a_failover
     settings = {"workload": "replicaset", "fault": "crash", "replicas": 2, "delays": 0}
     assert check_goal(load_model_factory("failover")(**settings), BOUND) == Outcome()
     replace_all = Scheduler.replace
-    monkeypatch.setattr(
-        Scheduler,
-        "replace",
-        lambda self, kind, objects, now: replace_all(self, kind, objects[:1] if kind == "nodes" else objects, now),
-    )
+    nodes = []
+
+    def keep_one_node(self, kind, objects, now):
+        """Nodes have no order in the model, so the scheduler overlooks all but the one that it has used."""
+        if kind == "nodes":
+            nodes[:] = objects
+        if kind == "pods" and (used := {pod["spec"].get("nodeName") for pod in objects} - {None, ""}):
+            replace_all(self, "nodes", [node for node in nodes if node["metadata"]["name"] in used], now)
+        replace_all(self, kind, objects, now)
+
+    monkeypatch.setattr(Scheduler, "replace", keep_one_node)
     assert check_goal(load_model_factory("failover")(**settings), BOUND).lasso
 
 
