@@ -105,6 +105,22 @@ def build_orphaning(bugs: Bugs) -> Cluster:
     return Cluster(promise, {"manager": manager, "user": user}, setup, {"crashes": 1})
 
 
+def build_changed_policy(bugs: Bugs) -> Cluster:
+    """An owner is deleted with the policy Orphan, and then again in the foreground."""
+
+    def is_justified(view: View, _states: object) -> bool:
+        stored = {value["metadata"]["name"]: value["metadata"] for value in view.all("configmaps")}
+        return "child" in stored or "owner" not in stored or "foregroundDeletion" in stored["owner"].get("finalizers", ())
+
+    owner = {"apiVersion": "v1", "kind": "ConfigMap", "name": "owner", "uid": make_uid(1)}
+    setup = create_object(CONFIG_MAPS, "owner"), create_object(CONFIG_MAPS, "child", metadata={"ownerReferences": [owner]})
+    path = CONFIG_MAPS.path(DEFAULT, "owner")
+    user = User(tuple([send("DELETE", path, {"propagationPolicy": policy}) for policy in ("Orphan", "Foreground")]))
+    manager = build_manager(bugs, restrict_watches(garbage_collector(bugs.apply_to(ControllerBugs())), CONFIG_MAPS))
+    promise = ClusterProperty("no_live_owner", "A dependent goes before its owner only in a foreground deletion.", is_justified)
+    return Cluster(promise, {"manager": manager, "user": user}, setup)
+
+
 def build_emptied_namespace(bugs: Bugs) -> Cluster:
     """A namespace with an object is deleted."""
 
@@ -183,6 +199,7 @@ CLUSTERS: Clusters = {
     "short-lived-pod": build_short_lived_pod,
     "deleted-ordinal": build_deleted_ordinal,
     "orphaning": build_orphaning,
+    "changed-policy": build_changed_policy,
     "emptied-namespace": build_emptied_namespace,
     "leaving-node": build_leaving_node,
     "doubtful-binding": build_doubtful_binding,
