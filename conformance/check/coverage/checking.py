@@ -56,10 +56,11 @@ def check_recording(name: str, recording: Recording, limits: Limits, folder: Pat
     paths = [str(folder / file) for file in recording.files]
     result = check_replayed(name, paths, limits) if recording.replayed else _check_trace(recording, name, paths, limits)
     expected = Verdict.UNKNOWN if recording.outside else Verdict.HOLDS
-    account = _expect_actions(recording.actions, result, recording.files[0], expected)
+    account = _expect_actions(recording.actions, result, recording.files[0], expected=expected)
     if recording.environment:
         result = check_environment(name, paths, limits)
-        account.extend(_expect_actions(recording.environment, result, f"the environment in {recording.files[0]}"))
+        what = f"the environment in {recording.files[0]}"
+        account.extend(_expect_actions(recording.environment, result, what, expected=Verdict.HOLDS))
     return account
 
 
@@ -96,7 +97,7 @@ def _check_trace(recording: Recording, name: str, paths: Sequence[str], limits: 
     return check_against(name, paths, None, limits, without=without, cache_lag_s=recording.cache_lag)
 
 
-def _expect_actions(actions: Sequence[str], result: Result, what: str, expected: Verdict = Verdict.HOLDS) -> Account:
+def _expect_actions(actions: Sequence[str], result: Result, what: str, *, expected: Verdict) -> Account:
     account = _expect(result, what, expected=expected)
     counts = result.get_details(CheckDetails).actions or {}
     missing = [action for action in actions if not counts.get(action)]
