@@ -7,15 +7,16 @@ results are the same. Paths are decoded, and replayed by the system's ordinary m
 from __future__ import annotations
 
 from array import array
-from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from types import SimpleNamespace
-from typing import Any, Generic, NamedTuple, Protocol, TypeVar, runtime_checkable
+from typing import Any, NamedTuple, Protocol, runtime_checkable
 
 import numpy as np
 
 from kubeproof.conformance.explore.columns import NONE, Column, Columns, Mask, Rows
 from kubeproof.conformance.explore.compiled.compiling import force_machine_code
+from kubeproof.conformance.explore.derived import Derived
 from kubeproof.conformance.explore.expansion import SOURCE_SHIFT, Expansion
 from kubeproof.conformance.explore.growing import GrowingArray
 from kubeproof.conformance.explore.predicates import evaluate_predicate
@@ -23,7 +24,6 @@ from kubeproof.conformance.explore.system import Local
 
 BATCH = 16_384
 """The number of states that are expanded at a time. Fewer cost more calls of numpy, and more cost memory."""
-Value = TypeVar("Value", bound=Hashable)
 
 
 class Dropped(NamedTuple):
@@ -46,17 +46,6 @@ class Columnar(Protocol):
 
     def make_column_steps(self, columns: Columns, *, is_reduced: bool) -> TakeMoves | None:
         """Return the function that takes moves in columns, or None if that is impossible with these settings."""
-
-
-@dataclass(frozen=True)
-class Derived(Generic[Value]):
-    """An attribute of a state that is a pure function of one field. A property that reads it has fewer distinct inputs."""
-
-    function: Callable[[Any], Value]
-    field: str
-
-    def __get__(self, state: object, _owner: type) -> Value:
-        return self.function(getattr(state, self.field))
 
 
 class _UnreadField(BaseException):

@@ -16,7 +16,7 @@ from typing import NamedTuple
 from msgspec import Struct
 from msgspec.structs import replace
 
-from kubeproof.conformance.explore.column_expansion import Derived
+from kubeproof.conformance.explore.derived import Derived
 from kubeproof.conformance.systems.kubernetes.model.failover.effects import Exchange, select_named
 from kubeproof.conformance.systems.kubernetes.model.failover.items import (
     NOT_STORED,
