@@ -15,6 +15,7 @@ from msgspec import UNSET, structs
 from kubeproof.conformance.report import opening, results
 from kubeproof.conformance.report.annotations import Annotation, locate_evidence
 from kubeproof.conformance.report.fields import get_evidence, get_line, get_rejection
+from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.lines import indent
 from kubeproof.conformance.run.details.evidence import Evidence, PropertyViolation
 from kubeproof.conformance.run.details.manifests import Place
@@ -96,6 +97,11 @@ class Presenter(Generic[DetailsT_co]):
         return evidence
 
     # ---- the opening sentences
+
+    @property
+    def heading(self) -> Heading:
+        """The first word, in the terminal and on the page."""
+        return Heading[self.result.verdict.name]
 
     @property
     def title(self) -> str:
@@ -199,7 +205,7 @@ class Presenter(Generic[DetailsT_co]):
 
     def label_verdict(self) -> tuple[str, str]:
         """Return the verdict in words, and the verdict whose colour it gets."""
-        return self.result.verdict.value, self.result.verdict.value
+        return self.heading.word, self.heading.colour.value
 
     def list_opening_sentences(self) -> list[str]:
         """Return the sentences that follow the title."""

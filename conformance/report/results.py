@@ -7,16 +7,14 @@ prints. Text from the input is escaped with `make_printable`, since a log may co
 
 from __future__ import annotations
 
-import os
-import sys
 from collections.abc import Iterator, Sequence
 from datetime import datetime
 from typing import TYPE_CHECKING
 
-import click
 from msgspec import UNSET
 
 from kubeproof.conformance.report.fields import get_kept_time, get_line, get_rejection
+from kubeproof.conformance.report.headings import format_verdict as format_verdict
 from kubeproof.conformance.report.lines import INDENT as INDENT
 from kubeproof.conformance.report.lines import abridge, detail, keep_whole
 from kubeproof.conformance.report.lines import make_printable as make_printable
@@ -28,10 +26,6 @@ if TYPE_CHECKING:
     from kubeproof.conformance.report.presenter import AnyPresenter
 
 
-_COLOUR = {Verdict.HOLDS: "green", Verdict.VIOLATED: "red", Verdict.UNKNOWN: "yellow", Verdict.INVALID: "magenta"}
-COLOURED = {verdict: click.style(verdict.value.upper().ljust(8), fg=colour, bold=True) for verdict, colour in _COLOUR.items()}
-
-
 def format_heading(presenter: AnyPresenter, remark: str = "") -> list[str]:
     """Return the line with the verdict, the input, and what was checked."""
 
@@ -39,7 +33,9 @@ def format_heading(presenter: AnyPresenter, remark: str = "") -> list[str]:
 
     def compose(work: str) -> str:
         figures = f"({work}, {format_time(result)})" if work else ""
-        return "  ".join([format_verdict(result.verdict), *map(make_printable, filter(None, (result.subject, figures, remark)))])
+        return "  ".join(
+            [format_verdict(presenter.heading), *map(make_printable, filter(None, (result.subject, figures, remark)))]
+        )
 
     return abridge([compose(presenter.describe_work(has_statistics=True))], [compose(presenter.describe_work())])
 
@@ -122,9 +118,3 @@ def _format_place(item: Evidence, result: Result) -> str:
     if item.line is None:
         return ""
     return f"line {item.line}: " if item.file == result.subject else f"{make_printable(str(item.file))}:{item.line}: "
-
-
-def format_verdict(verdict: Verdict) -> str:
-    """Return a verdict, eight characters wide, and in colour on a terminal."""
-    is_coloured = sys.stdout is not None and sys.stdout.isatty() and not os.environ.get("NO_COLOR")
-    return COLOURED[verdict] if is_coloured else click.unstyle(COLOURED[verdict])

@@ -8,10 +8,9 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from kubeproof.conformance.report.headings import COLOURED, Heading
 from kubeproof.conformance.report.lines import abridge, detail, fit, format_omitted, indent, keep_whole, select_brief, wrap
-from kubeproof.conformance.report.results import COLOURED
 from kubeproof.conformance.report.tables import tabulate
-from kubeproof.conformance.run.verdict import Verdict
 
 
 def test_marks_survive_indentation_and_what_is_omitted_is_counted():
@@ -38,7 +37,7 @@ def test_prose_is_wrapped_as_by_textwrap(words, width):
         ("then run `kubeproof help x`", ["then run", "  `kubeproof help x`"]),
         ("    see /a/path/of/19/chars", ["    see", " /a/path/of/19/chars"]),
         ('{"from":1,"to":2,"term":3}', ['{"from":1,"to":2,', '  "term":3}']),
-        (f"{COLOURED[Verdict.HOLDS]}  first.log other", ["HOLDS     first.log", "          other"]),
+        (f"{COLOURED[Heading.HOLDS]}  first.log other", ["HOLDS     first.log", "          other"]),
         (*indent([keep_whole("kubeproof replay 'a b' c")], " "), [" kubeproof replay 'a b' c"]),
     ],
 )
