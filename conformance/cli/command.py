@@ -1,7 +1,7 @@
 """The class of all commands, which gives them the same help, and the same treatment of repeated options and wrong files.
 
 The help has a command's own options first, then the common ones. An option has one spelling there. Its aliases, such as a
-former name, keep working for scripts, and are only named in a last section.
+former name, keep working for scripts. Only `kubeproof help --all COMMAND` lists them, and the options that few users need.
 """
 
 from __future__ import annotations
@@ -19,6 +19,8 @@ from kubeproof.conformance.report.lines import make_printable
 from kubeproof.conformance.run.verdict import InvalidInput
 
 HAS_REJECTED = "kubeproof.has_rejected"
+WHOLE_HELP = object()
+"""As the `obj` of click's context, it asks for the help that `help --all` prints."""
 
 
 class Option(click.Option):
@@ -28,7 +30,7 @@ class Option(click.Option):
         self, *declarations: Any, aliases: Sequence[str] = (), stands_for: str = "", is_common: bool = False, **attributes: Any
     ) -> None:
         super().__init__(*declarations, **attributes)
-        self.hidden = bool(stands_for)
+        self.hidden = self.hidden or bool(stands_for)
         self.aliases = aliases
         self.stands_for = stands_for
         self.is_common = is_common
@@ -106,7 +108,7 @@ class Command(click.Command):
                     yield f"{option.opts[0]} {option.metavar}", option.stands_for
 
     def format_options(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
-        """Write the own options, the common ones, and the aliases."""
+        """Write the own options and the common ones. The whole help also has the hidden ones, and the aliases."""
         own = []
         common = []
         for option in self.get_params(ctx):
@@ -115,16 +117,38 @@ class Command(click.Command):
                     common.append(record)
                 else:
                     own.append(record)
-        aliases = [(alias, f"Prefer {spelling}.") for alias, spelling in self.list_aliases()]
-        for title, rows in (("Options", own), ("Common options", common), ("Also accepted", aliases)):
+        sections = {"Options": own, "Common options": common}
+        if shows_all(ctx):
+            sections |= self._describe_rest(ctx)
+        for title, rows in sections.items():
             if rows:
                 with formatter.section(title):
                     formatter.write_dl(rows)
 
-    def format_epilog(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:  # noqa: ARG002
+    def _describe_rest(self, ctx: click.Context) -> dict[str, list[tuple[str, str]]]:
+        """Return the sections that only `help --all` prints."""
+        hidden = []
+        for option in map(copy, self.params):
+            is_alias = isinstance(option, Option) and option.stands_for
+            if isinstance(option, click.Option) and option.hidden and not is_alias:
+                option.hidden = False  # click has no record for a hidden option.
+                hidden.append(option.get_help_record(ctx))
+        aliases = [(alias, f"Prefer {spelling}.") for alias, spelling in self.list_aliases()]
+        return {"Further options": [*filter(None, hidden)], "Also accepted": aliases}
+
+    def format_epilog(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
         """Say where more is explained."""
+        text = point_to_manual(self.manual)
+        if not shows_all(ctx) and any(self._describe_rest(ctx).values()):
+            name = ctx.command_path.removeprefix(f"{ctx.find_root().info_name} ")
+            text += f"\nAll options:        kubeproof help --all {name}"
         formatter.write_paragraph()
-        formatter.write_text(point_to_manual(self.manual))
+        formatter.write_text(text)
+
+
+def shows_all(context: click.Context) -> bool:
+    """Return whether `help --all` has asked for this help."""
+    return context.obj is WHOLE_HELP
 
 
 def note_rejection() -> None:

@@ -13,7 +13,7 @@ from pathlib import Path
 import click
 
 from kubeproof.conformance.cli import manual
-from kubeproof.conformance.cli.command import Command
+from kubeproof.conformance.cli.command import WHOLE_HELP, Command
 from kubeproof.conformance.cli.completion import make_completer
 from kubeproof.conformance.cli.manual import Entry
 from kubeproof.conformance.cli.options import json_option
@@ -37,9 +37,10 @@ def _list_topics() -> list[str]:
 
 @click.command("help", cls=Command, manual="command-line.md")
 @click.argument("words", metavar="[COMMAND|ID|PAGE]", nargs=-1, shell_complete=make_completer(_list_topics))
+@click.option("--all", "is_whole", is_flag=True, help="List every command, or every option of one, with their other spellings.")
 @json_option
 @click.pass_context
-def help_(context: click.Context, /, words: tuple[str, ...], as_json: bool) -> int:
+def help_(context: click.Context, /, words: tuple[str, ...], is_whole: bool, as_json: bool) -> int:
     """Explain a command, or any id in a result.
 
     ID is a property, hazard, bug, scenario, specification, fault or setting. PAGE is one of the manual, which README.md lists.
@@ -49,6 +50,7 @@ def help_(context: click.Context, /, words: tuple[str, ...], as_json: bool) -> i
       kubeproof help durable_state
       kubeproof help raft.leader_completeness
       kubeproof help conform store
+      kubeproof help --all
       kubeproof help failover.md
     """
     root = context.find_root()
@@ -57,7 +59,7 @@ def help_(context: click.Context, /, words: tuple[str, ...], as_json: bool) -> i
     is_command = not words or words[0] in root.command.commands
     entries = [] if is_command and len(words) != 1 else find_entries(topic)
     if is_command and not (as_json and entries):
-        root.command.main([*words, "--help"], root.info_name, standalone_mode=False)
+        root.command.main([*words, "--help"], root.info_name, standalone_mode=False, obj=WHOLE_HELP if is_whole else None)
         if entries:  # `failover` is also a scenario, and `replay` a property.
             click.echo()
     elif (page := topic.removeprefix("docs/").partition("#")[0]) in manual.list_pages():

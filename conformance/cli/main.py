@@ -20,7 +20,7 @@ from typing import Any
 import click
 from click.shell_completion import CompletionItem
 
-from kubeproof.conformance.cli.command import point_to_manual
+from kubeproof.conformance.cli.command import shows_all
 from kubeproof.conformance.cli.completion import register_shells
 from kubeproof.conformance.cli.output import INTERNAL_ERROR
 from kubeproof.conformance.cli.progress import open_command_progress
@@ -49,41 +49,53 @@ WRITE_FAILURES = (
 )
 """These errors come from the machine, such as a full disk, and are no bugs."""
 GROUPS = {
-    "Your system": {
-        "init": "Set up kubeproof in your repository.",
+    "The three jobs": {
         "verify": "Check a repository, or what ships with kubeproof.",
-        "failover": "What each failure does to your control plane, and for how long.",
-        "manifests": "Explore what rollouts, drains and failures can do to your workloads.",
-        "operator": "Test an unmodified operator with each crash, stale cache and change of leader.",
-        "conform": "Test a real API server, controller manager, scheduler, store or elector.",
         "check": "Check traces and logs against the specification.",
-        "report": "Check traces and logs, and write an HTML report.",
-        "record": "Record a real system.",
-        "schedule": "Predict where kube-scheduler places a pod, or all pods of a workload, and why not elsewhere.",
-        "failover-time": "Time without a leader after each kind of failure, for the timing of your control plane.",
-        "replay": "Reproduce a recorded Run, and compare it.",
-        "show": "Print a Run, an event a line.",
-        "doctor": "List optional parts of kubeproof, and how to get them.",
+        "failover": "What each failure does to your control plane, and for how long.",
+    },
+    "More commands": {
+        "init": "Set up kubeproof in your repository.",
+        "manifests": "Find what rollouts, drains and failures do to your workloads.",
+        "operator": "Test your operator with crashes, stale caches and failovers.",
+        "conform": "Test a real component of the control plane, or a leader elector.",
+        "record": "Record what a running cluster or etcd does.",
+        "replay": "Reproduce a counterexample, or another saved execution.",
+        "explore": "Try every order of events in a model of a small system.",
+        "prove": "Prove the specifications, whatever the cluster's size.",
         "help": "Explain a command, or any id in a result.",
     },
-    "The reference": {
-        "explore": "Visit every state of a small system.",
+    "Clusters and tools": {
+        "schedule": "Predict where kube-scheduler places a pod, or all pods of a workload, and why not elsewhere.",
         "simulate": "Simulate a cluster or a specification, and check its run.",
-        "prove": "Prove the specifications, whatever the cluster's size.",
-        "bugs": "Check that each documented bug is found.",
         "serve": "Serve a small cluster over HTTPS, for kubectl and other clients.",
         "envtest": "Print a folder for KUBEBUILDER_ASSETS, to run envtest suites on the reference.",
-    },
-    "Advanced": {
-        "spec": "Print a specification in readable form.",
+        "show": "Print a Run, an event a line.",
         "export": "Write a Run in the format of another viewer.",
+        "doctor": "List optional parts of kubeproof, and how to get them.",
+    },
+    "Specifications and Raft libraries": {
+        "spec": "Print a specification in readable form.",
+        "bugs": "Check that each documented bug is found.",
         "recorder": "Copy the recorder of a Raft library into your project.",
         "compare": "Compare a Raft implementation with the reference.",
         "adapters": "Install third-party implementations of Raft.",
         "interaction": "Run etcd-io/raft's datadriven files on the reference.",
     },
+    "Other spellings": {
+        "report": "Check traces and logs, and write an HTML report.",
+        "failover-time": "Time without a leader after each kind of failure, for the timing of your control plane.",
+    },
 }
 """The commands with the first sentences of their help, so that listing them imports none."""
+FIRST_SCREEN = ("The three jobs", "More commands")
+"""Only `help --all` lists the other groups."""
+EPILOG = """\
+Exit codes: 0 holds, 1 violated, 2 unknown, 3 invalid input, 4 internal error.
+Try it:       kubeproof init --examples, then kubeproof help start.md
+Explain:      kubeproof help COMMAND, or kubeproof help ID for an id in a result
+All commands: kubeproof help --all
+"""
 MODULES = {"spec": "conformance.commands.prove.cli", "report": "conformance.commands.check.cli", "export": "conformance.cli.show"}
 """The other commands have a module of their name here, or else a folder in commands/."""
 
@@ -160,11 +172,21 @@ class _Commands(click.Group):
             raise _ReaderGone from None
         return result
 
-    def format_commands(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:  # noqa: ARG002
-        widest = max(map(len, self.commands))
-        for title, summaries in GROUPS.items():
+    def format_commands(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
+        titles = [*GROUPS] if shows_all(ctx) else FIRST_SCREEN
+        widest = max(len(name) for title in titles for name in GROUPS[title])
+        for title in titles:
             with formatter.section(title):
-                formatter.write_dl([(f"{name:{widest}}", summary) for name, summary in summaries.items()])
+                formatter.write_dl([(f"{name:{widest}}", summary) for name, summary in GROUPS[title].items()])
+
+    def format_options(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
+        self.format_commands(ctx, formatter)
+        if shows_all(ctx):
+            click.Command.format_options(self, ctx, formatter)
+
+    def format_epilog(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:  # noqa: ARG002
+        formatter.write_paragraph()
+        formatter.write(EPILOG)
 
     def shell_complete(self, ctx: click.Context, incomplete: str) -> list[CompletionItem]:
         commands = chain(*[summaries.items() for summaries in GROUPS.values()])
@@ -182,23 +204,8 @@ class _Commands(click.Group):
 @click.group(
     cls=_Commands,
     commands=_ImportedOnUse(dict.fromkeys(chain(*GROUPS.values()))),
-    epilog=point_to_manual("README.md"),
     context_settings={"help_option_names": ["-h", "--help"], "max_content_width": 120},
 )
 @click.version_option(package_name="kubeproof")
 def cli() -> None:
-    """A model checker and conformance harness for Kubernetes: workloads, operators, control planes and Raft.
-
-    \b
-    Examples:
-      helm template . | kubeproof manifests -      what can a rollout, a drain or a lost zone do to this chart?
-      kubeproof operator plan.yaml -- ./manager    does this operator survive crashes, stale caches and failovers?
-      kubeproof conform controller-manager         does this build of Kubernetes survive them?
-      kubeproof report logs/                       what happened in this cluster?
-      kubeproof check trace.ndjson                 does this trace follow Raft?
-      kubeproof failover cluster.yaml              what does each failure do to this control plane, and for how long?
-      kubeproof init && kubeproof verify           check this repository, also in CI
-      kubeproof help explore                       the options of a command
-
-    Exit codes: 0 holds, 1 violated, 2 unknown (a limit, or too little data), 3 invalid input, 4 internal error.
-    """
+    """Find what rollouts, crashes and changes of leader can do to your cluster."""

@@ -41,7 +41,7 @@ def ask_for_user(user: str | None) -> User | None:
 
 @click.group(epilog=point_to_manual("reference/recordings.md"))
 def record() -> None:
-    """Record a real system."""
+    """Record what a running cluster or etcd does."""
 
 
 @record.command("etcd", cls=Command, manual="recording-etcd.md")

@@ -13,7 +13,7 @@ from kubeproof.conformance.commands.conform.store.cli import store
 
 @click.group(epilog=point_to_manual("conform.md"))
 def conform() -> None:
-    """Test a real API server, controller manager, scheduler, store or elector."""
+    """Test a real component of the control plane, or a leader elector."""
 
 
 conform.add_command(make_command("controller-manager", "statefulset-rollout"))

@@ -109,7 +109,7 @@ def explore(
     report: Report,
     **values: Any,
 ) -> int:
-    """Visit every state of a small system.
+    """Try every order of events in a model of a small system.
 
     A violated property comes with a shortest counterexample.
 

@@ -83,7 +83,7 @@ COUNT = click.IntRange(min=1)
 @cluster_option
 @add_engine_options
 def manifests(out: Path | None, jobs: int | None, cluster: Cluster | None, report: Report, **values: Any) -> int:
-    """Explore what rollouts, drains and failures can do to your workloads.
+    """Find what rollouts, drains and failures do to your workloads.
 
     FILE has manifests or the dump of a cluster, in YAML or JSON; it may be - for standard input, or a folder, whose charts
     and kustomizations are rendered and explored one by one, as Flux or Argo CD deploys them. No cluster is called.

@@ -95,7 +95,7 @@ def add_campaign_options(command: Callable[..., int]) -> Callable[..., int]:
 )
 @add_campaign_options
 def operator(groups: tuple[str, ...], execution: Execution, report: Report, **values: Any) -> int:
-    """Test an unmodified operator with each crash, stale cache and change of leader.
+    """Test your operator with crashes, stale caches and failovers.
 
     PLAN is a YAML file with the setup of the cluster and the steps of a user. COMMAND starts the operator, with your rights and a
     kubeconfig of a new cluster. Each test has one fault, and must converge to the state that the steps have without it.

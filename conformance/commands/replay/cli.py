@@ -27,7 +27,7 @@ from kubeproof.conformance.commands.replay.options import ReplayOptions
 @interactive_option
 @add_engine_options
 def replay(interactive: bool, report: Report, **values: Any) -> int:
-    """Reproduce a recorded Run, and compare it.
+    """Reproduce a counterexample, or another saved execution.
 
     Runs of the simulator and of the explorer are compared event by event. RUN is a file (compressed, too)
     or - for standard input. The verdict is about the reproduction: a counterexample that occurs again holds.

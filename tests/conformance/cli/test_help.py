@@ -3,11 +3,14 @@
 import ast
 import json
 import os
+import re
 import subprocess
 import sys
+from functools import reduce
 from importlib import import_module
 from pathlib import Path
 
+import click
 import pytest
 from click.shell_completion import get_completion_class
 from click.testing import CliRunner
@@ -129,6 +132,28 @@ def test_the_names_in_help_texts_are_those_of_the_engines():
 def test_the_list_of_commands_has_their_first_sentences():
     for summaries in GROUPS.values():
         assert summaries == {name: cli.commands[name].get_short_help_str(sys.maxsize) for name in summaries}
+
+
+def test_the_first_screen_has_the_three_jobs_first():
+    lines = run("--help").splitlines()
+    listed = [words[0] for words in map(str.split, lines) if words and words[0] in cli.commands]
+    assert listed[:3] == ["verify", "check", "failover"]
+    assert len(listed) == 12
+    assert len(lines) <= 24
+
+
+def test_the_whole_help_lists_every_command():
+    assert set(cli.commands) <= set(re.findall(r"^  ([\w-]+)", run("help --all"), re.MULTILINE))
+
+
+@pytest.mark.parametrize("name", ["check", "conform store", "explore", "failover", "serve"])
+def test_the_whole_help_of_a_command_lists_every_spelling(name):
+    command = reduce(lambda group, word: group.commands[word], name.split(), cli)
+    flags = [flag for option in command.params if isinstance(option, click.Option) for flag in option.opts]
+    others = [alias.split()[0] for alias, _ in command.list_aliases()]
+    assert {*flags, *others} <= set(re.findall(r"-[\w-]+", run(f"help --all {name}")))
+    if others:
+        assert f"kubeproof help --all {name}" in run(f"{name} --help")
 
 
 def complete(shell, line):

@@ -57,10 +57,10 @@ def test_a_command_has_the_common_options_or_a_reason(name):
 @pytest.mark.parametrize("name", COMMANDS)
 def test_the_help_has_one_spelling_and_leads_on(name):
     command = COMMANDS[name]
-    text, _, end = CliRunner().invoke(cli, [*name.split(), "--help"]).stdout.partition("Also accepted:")
+    text = CliRunner().invoke(cli, [*name.split(), "--help"]).stdout
     for alias, _ in command.list_aliases():
         assert not re.search(rf"{alias}\b", text)
-    assert f"kubeproof help {command.manual}" in text + end
+    assert f"kubeproof help {command.manual}" in text
     assert (ROOT / "docs" / command.manual).is_file()
 
 
