@@ -50,7 +50,8 @@ def complete_scenario(context: click.Context, parameter: click.Parameter, incomp
 def complete_setting(context: click.Context, _parameter: click.Parameter, incomplete: str) -> list[CompletionItem]:
     """Complete KEY=VALUE for the scenarios on the command line."""
     # While an option lacks its value, click leaves the arguments unassigned.
-    return select_settings(manual.list_settings(context.params.get("scenarios") or context.args), incomplete)
+    scenarios = ["failover"] if context.command.name == "failover" else context.params.get("scenarios") or context.args
+    return select_settings(manual.list_settings(scenarios), incomplete)
 
 
 def select_settings(settings: Iterable[manual.Entry], incomplete: str) -> list[CompletionItem]:

@@ -1,4 +1,4 @@
-"""`--interactive` of `explore` and `replay`: serves the page for stepping by hand, until Ctrl-C."""
+"""`--interactive` of `failover`, `explore` and `replay`: serves the page for stepping by hand, until Ctrl-C."""
 
 from __future__ import annotations
 
@@ -22,13 +22,20 @@ if TYPE_CHECKING:
 interactive_option = click.option("--interactive", is_flag=True, help="Step through it by hand, on a page in your browser.")
 
 
+def list_given_options() -> list[str]:
+    """Return the options that are on the command line."""
+    context = click.get_current_context()
+    options = [parameter for parameter in context.command.params if isinstance(parameter, click.Option)]
+    return [
+        option.opts[0] for option in options if context.get_parameter_source(option.name or "") is ParameterSource.COMMANDLINE
+    ]
+
+
 def reject_other_options(*accepted: str) -> None:
     """Raise a UsageError for any option on the command line that has no meaning on the page."""
-    context = click.get_current_context()
-    for parameter in context.command.params:
-        is_given = context.get_parameter_source(parameter.name or "") is ParameterSource.COMMANDLINE
-        if isinstance(parameter, click.Option) and is_given and parameter.opts[0] not in ("--interactive", *accepted):
-            raise click.UsageError(f"expected no {parameter.opts[0]} with --interactive")
+    for flag in list_given_options():
+        if flag not in ("--interactive", *accepted):
+            raise click.UsageError(f"expected no {flag} with --interactive")
 
 
 def serve_run(runs: Sequence[str], node: str | None, model: str | None) -> int:

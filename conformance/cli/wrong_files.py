@@ -113,11 +113,17 @@ def list_hints(context: click.Context, surplus: Sequence[str] = ()) -> Iterator[
             continue
         if reader in kind.readers_with_others and len(inputs) > 1:
             continue
-        if ("explore", "failover") in inputs and (
+        if _searches_failover(context, inputs) and (
             kind is APPLICATION or "failover" in (*kind.readers, *kind.readers_with_others)
         ):
             continue
         yield f"{path} looks like {kind.noun}: {_fill_in(kind.advice, path)}"
+
+
+def _searches_failover(context: click.Context, inputs: Sequence[tuple[str, str]]) -> bool:
+    if context.command.name == "failover":
+        return bool(context.params.get("search") or context.params.get("interactive"))
+    return ("explore", "failover") in inputs
 
 
 def _fill_in(advice: str, path: str) -> str:

@@ -31,7 +31,8 @@ from kubeproof.conformance.cli.options import (
 )
 from kubeproof.conformance.cli.output import Report, count_inputs, print_note
 from kubeproof.conformance.cli.scenario_help import print_scenarios, write_settings
-from kubeproof.conformance.commands.explore.inputs import load_input, split_arguments
+from kubeproof.conformance.commands.execution import Execution
+from kubeproof.conformance.commands.explore.inputs import FAILOVER, allow_all_faults, load_input, split_arguments
 from kubeproof.conformance.commands.explore.job import collect_inputs, make_jobs, make_table, resolve_options
 from kubeproof.conformance.commands.explore.options import DEFAULTS, ExploreOptions
 from kubeproof.conformance.commands.options import list_assignments
@@ -40,8 +41,12 @@ if TYPE_CHECKING:
     from kubeproof.conformance.workers.cluster import Cluster
 
 
-class _Explore(Command):
+class ExploringCommand(Command):
     """Its help also describes the scenarios on the command line."""
+
+    def list_scenarios(self, arguments: Sequence[str]) -> Sequence[str]:
+        """Return the words that may name a scenario."""
+        return arguments
 
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
         ctx.meta[__name__] = [*args]  # click prints the help before it assigns any argument.
@@ -49,12 +54,12 @@ class _Explore(Command):
 
     def format_epilog(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
         for scenario in manual.list_scenarios():
-            if scenario.ids[0] in ctx.meta.get(__name__, ()):
+            if scenario.ids[0] in self.list_scenarios(ctx.meta.get(__name__, ())):
                 write_settings(scenario, formatter)
         super().format_epilog(ctx, formatter)
 
 
-@click.command(cls=_Explore, manual="exploring.md")
+@click.command(cls=ExploringCommand, manual="exploring.md")
 @click.argument("scenarios", metavar="SCENARIO...", nargs=-1, shell_complete=complete_scenario)
 @click.option(
     "--list", "list_", is_flag=True, help="Describe the scenarios that ship, or those that mention each word in SCENARIO."
@@ -137,8 +142,16 @@ def explore(
         print_scenarios(options.scenarios, options.group, report)
         return 0
     execution = report.make_execution(jobs, cluster, out)
-    options = resolve_options(_sort_arguments(options, faults), execution)
-    if interactive:
+    options = take_settings(options, faults)
+    scenarios, files = split_arguments(options.scenarios)
+    options = structs.replace(options, scenarios=[*scenarios], files=[*files])
+    return run_exploration(options, execution, report, is_interactive=interactive)
+
+
+def run_exploration(options: ExploreOptions, execution: Execution, report: Report, *, is_interactive: bool) -> int:
+    """Print the results of the searches, or serve the page. Return the exit code."""
+    options = resolve_options(options, execution)
+    if is_interactive:
         return _serve(options)
     planned = make_jobs(options, execution)
     if report.as_json or not options.all:
@@ -149,16 +162,15 @@ def explore(
     return report.end(report.print_together(results, partial(format_overview, make_table(options))))
 
 
-def _sort_arguments(options: ExploreOptions, faults: Sequence[str]) -> ExploreOptions:
-    """Separate the scenarios from the files, and from the further settings that may follow one `--set`."""
+def take_settings(options: ExploreOptions, faults: Sequence[str] = ()) -> ExploreOptions:
+    """Separate the arguments from the further settings that may follow one `--set`."""
     arguments = options.scenarios
     settings = list_assignments(options.settings)
     if settings:
         settings += [argument for argument in arguments if "=" in argument]
         arguments = [argument for argument in arguments if "=" not in argument]
     settings += [f"fault={fault}" for fault in faults]
-    scenarios, files = split_arguments(arguments)
-    return structs.replace(options, scenarios=[*scenarios], files=[*files], settings=settings)
+    return structs.replace(options, scenarios=arguments, settings=settings)
 
 
 def _serve(options: ExploreOptions) -> int:
@@ -167,4 +179,6 @@ def _serve(options: ExploreOptions) -> int:
         raise click.UsageError("expected one SCENARIO or --model with --interactive")
     if options.models:
         return serve_model(options.models[0], settings)
+    if options.scenarios == [FAILOVER]:
+        settings = allow_all_faults(settings)
     return serve_scenario(load_input(options.scenarios[0], settings, collect_inputs(options), options.node, print_note))

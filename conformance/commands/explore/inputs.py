@@ -37,6 +37,15 @@ def split_arguments(arguments: Sequence[str]) -> tuple[tuple[str, ...], tuple[st
     return tuple(argument for argument in arguments if argument not in files), files
 
 
+def allow_all_faults(settings: Sequence[str]) -> list[str]:
+    """Return the settings of a failover with every kind of fault, unless they choose some."""
+    from kubeproof.conformance.systems.kubernetes.model.failover.faults import KINDS
+
+    if any(setting.startswith("fault=") for setting in settings):
+        return [*settings]
+    return [*settings, f"fault={','.join(KINDS)}"]
+
+
 def _is_input(argument: str) -> bool:
     """Whether an argument is neither the name nor the file of a scenario. A pipe can be read only once, and so is none."""
     from kubeproof.conformance.run.ndjson import read_text

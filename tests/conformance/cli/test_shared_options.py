@@ -30,7 +30,6 @@ LACKING = {
     "serve": (COMMON, "Its output and exit code are those of its COMMAND. `check` takes the Run of --out."),
     "conform apiserver": ({"--jobs"}, "Each fault hits all servers, so faults take turns."),
     "conform store": ({"--jobs"}, "The checks share the revision and the compactions of one store."),
-    "failover": ({"--jobs"}, "The failures share their simulations and searches, in one process."),
     "failover-time": ({"--jobs"}, "It evaluates a formula."),
     "interaction": ({"--jobs"}, "Each directive depends on the one before."),
     "replay": ({"--jobs"}, "Each event depends on the one before."),

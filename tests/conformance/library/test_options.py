@@ -55,8 +55,13 @@ ENTRIES = dict(list_entry_keys(msgspec.inspect.type_info(Project)))
 COMMANDS = {**cli.commands, **{f"conform.{name}": command for name, command in cli.commands["conform"].commands.items()}}
 
 
+OF_OTHER_JOBS = {"failover": {"--search", "--set", "--forbid", "--out", "--jobs", "--lease", "--renew", "--retry"}}
+"""These spell `explore` and `failover-time`, which have their own functions and keys."""
+
+
 def list_flags(name):
-    return {option.opts[0] for option in COMMANDS[name].params if isinstance(option, click.Option) and not option.hidden}
+    flags = {option.opts[0] for option in COMMANDS[name].params if isinstance(option, click.Option) and not option.hidden}
+    return flags - OF_OTHER_JOBS.get(name, set())
 
 
 WITH_VERDICT = [name for name in COMMANDS if "--junit" in list_flags(name) and name != "report"]

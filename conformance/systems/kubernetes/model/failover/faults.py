@@ -64,7 +64,8 @@ MACHINE = "machine"
 RESTORE = "restore"
 NODE = NODE_FAULT
 NONE = "none"
-NAMES = CRASH, PAUSE, PARTITION, API_SERVER, ETCD_LEADER, MACHINE, RESTORE, NODE, NONE
+KINDS = CRASH, PAUSE, PARTITION, API_SERVER, ETCD_LEADER, MACHINE, RESTORE, NODE
+NAMES = *KINDS, NONE
 OF_CONTROL_PLANE = CRASH, PAUSE, PARTITION, API_SERVER, ETCD_LEADER
 """The faults of single components of the control plane, which users' workloads get by default."""
 ALIASES = {"process": CRASH, "failover": CRASH, "silent-machine": MACHINE, "worker": NODE, "node_loss": NODE}

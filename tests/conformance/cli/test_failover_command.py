@@ -1,0 +1,63 @@
+"""`kubeproof failover` also spells `explore failover` and `failover-time`."""
+
+import json
+
+import click
+import pytest
+from click.testing import CliRunner
+
+from kubeproof.conformance.cli.main import cli
+from kubeproof.conformance.commands.explore import cli as explore
+from kubeproof.conformance.commands.failover import cli as failover
+
+ALL_FAULTS = "fault=crash,pause,partition,apiserver,etcd-leader,machine,restore,node"
+
+
+def read_result(words):
+    result = json.loads(CliRunner().invoke(cli, [*words.split(), "--json"]).stdout)
+    del result["seconds"]
+    return result
+
+
+def test_the_timers_are_those_of_failover_time():
+    options = "--lease 20s --retry 1s --clock-ratio 1.01 --component kube-scheduler"
+    assert read_result(f"failover {options}") == read_result(f"failover-time {options}")
+
+
+@pytest.mark.parametrize(
+    ("words", "old"),
+    [
+        ("--search", f"--set {ALL_FAULTS}"),
+        ("a.yaml --search --set nodes=3 faults=2 --release 1.34", f"a.yaml --set nodes=3 faults=2 {ALL_FAULTS} --release 1.34"),
+        ("--search --set fault=pause --forbid more_pods --always a=true", "--set fault=pause --forbid more_pods --always a=true"),
+        ("--search --all --pairs", "--all --pairs"),
+    ],
+)
+def test_the_search_is_that_of_explore_with_all_faults(monkeypatch, words, old):
+    for module in (explore, failover):
+        monkeypatch.setattr(module, "run_exploration", lambda options, *_, **__: options)
+    searched = cli.commands["failover"].main(words.split(), standalone_mode=False)
+    assert searched == cli.commands["explore"].main(["failover", *old.split()], standalone_mode=False)
+
+
+@pytest.mark.parametrize("words", ["failover --interactive", "explore failover --interactive"])
+def test_the_page_allows_all_faults(monkeypatch, words):
+    monkeypatch.setattr(explore, "serve_scenario", lambda scenario: scenario)
+    name, *arguments = words.split()
+    assert ALL_FAULTS in cli.commands[name].main(arguments, standalone_mode=False).format_settings()
+
+
+@pytest.mark.parametrize(
+    ("words", "problem"),
+    [
+        ("", "expected a FILE"),
+        ("--seeds 0", "expected a FILE with --seeds"),
+        ("a.yaml --lease 20s", "expected no FILE with --lease"),
+        ("a.yaml --forbid more_pods", "expected --search with --forbid"),
+        ("--search --renew 5s", "expected no --renew with --search"),
+        ("--interactive --json", "expected no --json with --interactive"),
+    ],
+)
+def test_an_option_of_another_job_is_rejected(words, problem):
+    with pytest.raises(click.UsageError, match=problem):
+        cli.main(["failover", *words.split()], standalone_mode=False)
