@@ -32,7 +32,7 @@ PROGRAMS = {
 }
 
 
-@click.command(cls=Command, manual="ci.md")
+@click.command(cls=Command, manual="install.md")
 @json_option
 def doctor(as_json: bool) -> int:
     """List optional parts of kubeproof, and how to get them.

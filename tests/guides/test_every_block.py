@@ -8,6 +8,8 @@ from tests.blocks import ROOT, list_blocks, read_block
 
 GUIDES = [ROOT / "README.md", *sorted(ROOT.glob("docs/*.md")), *sorted(ROOT.glob("docs/tutorial/*.md"))]
 NOT_RUN = {
+    ("README.md", "pip install"): "packaging/test_wheel.py installs the same extras from a wheel.",
+    ("docs/install.md", "pip install"): "packaging/test_wheel.py installs the same extras from a wheel.",
     ("README.md", "make verify"): "It runs these tests. CI has both targets, with `verify-full` for `verify`.",
     ("docs/after-a-failover.md", "aws logs"): "It needs an account of AWS.",
     ("docs/after-a-failover.md", "gcloud logging"): "It needs an account of Google Cloud.",
