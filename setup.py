@@ -15,10 +15,10 @@ setup(
         "kubeproof": ["py.typed"],
         **{name: ["*.*"] for name in traces},
         "kubeproof.docs": ["**/*.md"],  # `kubeproof help` reads the manual.
-        "kubeproof.models": ["hints/*.json"],
+        "kubeproof.models": ["hints/*.json", "guards.toml"],
         "kubeproof.impl.apiserver.schema": ["types.json", "descriptions.json.bz2"],
         "kubeproof.impl.controllers.template_text": ["types.json"],
-        "kubeproof.conformance.cli": ["examples/*.*", "examples/*/*.*"],
+        "kubeproof.conformance.cli": ["examples/*.*", "examples/*/*.*", "glossary.ndjson"],
         **{f"kubeproof.{name}": ["*.html"] for name in folders if name.startswith("conformance.commands.")},
         "kubeproof.conformance.conform": ["plans/*/*.yaml"],
         "kubeproof.conformance.conform.generated": ["families/*.yaml"],

@@ -231,7 +231,7 @@ def only_created_pods_work(p: Pod, t: Task, x: Lane) -> Formula:
 
 @job.invariant(source="Job, parallelism", assumes=(ONE_WRITER, OWN_WRITES), layer=1, using=("only_created_pods_work",))
 def parallelism_is_kept(p: Pod, q: Pod, x: Lane) -> Formula:
-    """At most `parallelism` pods are active: each has a lane for itself. Terminating pods do not count."""
+    """At most `parallelism` pods are active. Terminating pods do not count."""
     alone = (active(q) & runs_in(p, x) & runs_in(q, x)) >> (p == q)
     return active(p) >> (exists(Lane, lambda y: runs_in(p, y)) & alone)
 
@@ -251,7 +251,7 @@ def successes_count_once(p: Pod) -> Formula:
     using=("only_created_pods_work", "successes_count_once"),
 )
 def completions_not_exceeded(p: Pod, q: Pod, t: Task) -> Formula:
-    """At most `completions` pods are active or have succeeded: each has a task for itself."""
+    """At most `completions` pods are active or have succeeded."""
     alone = ((active(q) | succeeded(q)) & works_on(p, t) & works_on(q, t)) >> (p == q)
     return (active(p) | succeeded(p)) >> (exists(Task, lambda u: works_on(p, u)) & alone)
 

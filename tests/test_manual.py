@@ -7,6 +7,8 @@ from pathlib import Path
 
 import pytest
 
+from kubeproof.conformance.cli.manual import GLOSSARY
+from tools.manual.glossary import write_glossary
 from tools.manual.pages import DOCS, GENERATED, TABLES, current
 
 ROOT = DOCS.parent
@@ -43,6 +45,11 @@ def test_generated_tables_are_current(name: str) -> None:
     text = (DOCS / name).read_text()
     assert {found[1] for found in GENERATED.findall(text)} == TABLES[name].keys()
     assert text.splitlines() == current(name).splitlines(), "run python -m tools.manual"
+
+
+@pytest.mark.long
+def test_the_glossary_is_current() -> None:
+    assert GLOSSARY.read_text("utf-8").splitlines() == write_glossary().splitlines(), "run python -m tools.manual"
 
 
 @pytest.mark.parametrize("page", PAGES, ids=lambda page: str(page.relative_to(ROOT)))

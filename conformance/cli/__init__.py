@@ -4,7 +4,7 @@ main.py lists the commands. One with a verdict has its flags in commands/NAME/cl
 options, and passes its jobs to a Report (output.py), which prints each result and returns the exit code.
 options.py has the shared options, and command.py the class of all commands. Help and completion read the manual (manual.py).
 junit.py, sarif.py and annotations.py write results for CI systems. The docstring of a command is its `--help`, from which
-docs/reference/commands.md is generated.
+glossary.ndjson and docs/reference/commands.md are generated.
 """
 
 import sys

@@ -1,6 +1,6 @@
 """Tab completion for bash, zsh and fish.
 
-Ids and settings come from the manual (manual.py), since importing the models would take seconds. Files are offered where no
+Ids and settings come from the glossary (manual.py), since importing the models would take seconds. Files are offered where no
 name matches.
 """
 
@@ -65,7 +65,7 @@ def select_settings(settings: Iterable[manual.Entry], incomplete: str) -> list[C
 
 
 def _list_values(setting: manual.Entry) -> list[str]:
-    cells = setting.read_cells()
+    cells = setting.cells
     default = cells.get("default", "")
     if "choices" in cells:
         return cells["choices"].split(", ")

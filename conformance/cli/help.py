@@ -1,6 +1,6 @@
 """`kubeproof help`: explains a command, an id from a result, or a page of the manual, without a network.
 
-One id may be declared in several places, such as a property that is both proven and checked in traces. Each gets a paragraph.
+One id may be declared in several places, such as a property that is both proven and checked in traces. They share a paragraph.
 """
 
 from __future__ import annotations
@@ -21,8 +21,16 @@ from kubeproof.conformance.cli.table import print_text
 from kubeproof.conformance.run.names import suggest_similar
 from kubeproof.conformance.run.verdict import InvalidInput
 
-COMMANDS = {"scenario": "explore", "scenario of a bug": "bugs", "specification": "prove", "link": "prove"}
-"""The command that takes an id, by the first heading of its table."""
+COMMANDS = {
+    (manual.SCENARIOS, "scenario"): "explore",
+    (manual.SCENARIOS, "bug"): "bugs",
+    (manual.SPECIFICATIONS, "specification"): "prove",
+}
+"""The command that takes an id, by its page and its kind."""
+LISTS = (manual.PROPERTIES, manual.BUGS, manual.SCENARIOS)
+"""The pages that are printed with their entries of the glossary."""
+SENTENCES = ("what it says", "what happens")
+"""The headings under which an entry has its meaning."""
 CATALOGUES = (manual.PROPERTIES, manual.HAZARDS, manual.BUGS, manual.SCENARIOS, manual.SPECIFICATIONS)
 """The pages that define ids. Others may only add a detail."""
 GROUP_SUFFIX = re.compile(r"-[0-9a-f]{6}(@.*)?$")
@@ -63,16 +71,16 @@ def help_(context: click.Context, /, words: tuple[str, ...], is_whole: bool, as_
         if entries:  # `failover` is also a scenario, and `replay` a property.
             click.echo()
     elif (page := topic.removeprefix("docs/").partition("#")[0]) in manual.list_pages():
-        text = manual.read_page(page)
+        text = _format_page(page)
         click.echo(json.dumps({"page": page, "text": text}) if as_json else text.rstrip())
     elif not entries:
         similar = suggest_similar(topic, sorted(set(_list_topics())))
         raise InvalidInput("help", None, f"expected a command, an id or a page of the manual, got {' '.join(words)!r}{similar}")
     if as_json:
         for entry in entries:
-            click.echo(json.dumps({"ids": entry.ids, "kind": entry.kind, "page": entry.page, "text": entry.read_cells()}))
+            click.echo(json.dumps({"ids": entry.ids, "kind": entry.kind, "page": entry.page, "text": entry.cells}))
     elif entries:
-        print_text([line for entry in entries for line in ("", *_format_entry(entry))][1:])
+        print_text([line for group in _group_namesakes(entries) for line in ("", *_format_entries(*group))][1:])
     return 0
 
 
@@ -88,17 +96,50 @@ def find_entries(id_: str, entries: Sequence[Entry] = ()) -> list[Entry]:
     kinds = [*manual.KINDS]
 
     def rank(entry: Entry) -> tuple[bool, int, bool]:
-        is_alias = "aliases" in entry.headings and entry.ids[0] != name
+        is_alias = "aliases" in entry.cells and entry.ids[0] != name
         return is_alias, kinds.index(entry.kind), entry.page not in CATALOGUES
 
     return sorted(found, key=rank)
 
 
-def _format_entry(entry: Entry) -> list[str]:
-    lines = [f"{', '.join(entry.ids)}: {entry.kind}"]
-    lines += [f"  {heading}: {cell}" for heading, cell in entry.read_cells().items() if heading != "aliases"]
-    if entry.page in (manual.SCENARIOS, manual.SPECIFICATIONS) and (command := COMMANDS.get(entry.headings[0])):
-        lines.append(f"  run: kubeproof {command} {entry.ids[0]}")
-    section = f"  ({entry.section})" if entry.section else ""
-    lines.append(f"  more: kubeproof help {entry.page}{section}")
+def _format_page(page: str) -> str:
+    entries = manual.read_glossary(page) if page in LISTS else ()
+    return manual.read_page(page) + "".join("\n".join(["", *_format_cells(entry), ""]) for entry in entries)
+
+
+def _group_namesakes(entries: Sequence[Entry]) -> list[list[Entry]]:
+    """Put the entries of one kind together, if a sentence can stand for each."""
+    groups: dict[str | int, list[Entry]] = {}
+    for number, entry in enumerate(entries):
+        groups.setdefault(entry.kind if _get_sentence(entry) else number, []).append(entry)
+    return [*groups.values()]
+
+
+def _get_sentence(entry: Entry) -> str:
+    return next((entry.cells[heading] for heading in SENTENCES if heading in entry.cells), "")
+
+
+def _format_cells(entry: Entry) -> list[str]:
+    cells = [f"  {heading}: {cell}" for heading, cell in entry.cells.items() if heading != "aliases"]
+    return [f"{', '.join(entry.ids)}: {entry.kind}", *cells]
+
+
+def _format_entries(first: Entry, *others: Entry) -> list[str]:
+    """Explain the first entry in full, and say of the others where they are and what they add."""
+    lines = _format_cells(first)
+    if command := COMMANDS.get((first.page, first.kind)):
+        lines.append(f"  run: kubeproof {command} {first.ids[0]}")
+    lines.append(f"  more: {_locate(first)}")
+    for other in others:
+        news = [text for text in (_get_sentence(other), other.cells.get("limit", "")) if text not in " ".join(lines)]
+        names = "" if {*other.ids} <= {*first.ids} else f" as {', '.join(other.ids)}"
+        lines.append(f"  also{names}: {_locate(other)}")
+        lines += [f"    {text}" for text in news]
     return lines
+
+
+def _locate(entry: Entry) -> str:
+    """Return the command that prints the entry among its neighbours, and its section there."""
+    is_of_specification = entry.page.startswith("specifications/") and entry.page != manual.SPECIFICATIONS
+    command = f"spec {Path(entry.page).stem}" if is_of_specification else f"help {entry.page}"
+    return f"kubeproof {command}  ({entry.section})" if entry.section else f"kubeproof {command}"

@@ -1,12 +1,13 @@
-"""Looks up ids in the manual, which is installed with the program.
+"""Looks up ids in the manual and in the glossary, which are both installed with the program.
 
-The manual has a table row for each property, hazard, bug, scenario, specification and setting. Most are generated from their
-declarations in the code (tools/manual). Importing all those takes many seconds, and reading the tables some milliseconds. So
-`kubeproof help`, lists and completion read the tables, and always agree with the manual.
+Importing the declarations of all properties, bugs, scenarios and specifications takes many seconds. So tools/manual writes a
+line about each into glossary.ndjson, which `kubeproof help`, lists and completion read in some milliseconds. The other ids have
+a row in a table of the manual.
 """
 
 from __future__ import annotations
 
+import json
 import os
 import re
 from collections.abc import Collection, Iterator
@@ -14,6 +15,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 FOLDER = Path(__file__).parents[2] / "docs"
+GLOSSARY = Path(__file__).with_name("glossary.ndjson")
 SCENARIOS = "reference/scenarios.md"
 PROPERTIES = "reference/properties.md"
 HAZARDS = "reference/hazards.md"
@@ -43,31 +45,19 @@ KINDS = {
 """The kinds of ids, the most important first, with the first headings of their tables."""
 KIND_OF_HEADING = {heading: kind for kind, headings in KINDS.items() for heading in headings}
 SECTION_OR_TABLE = re.compile(r"\n(?:##+ (.*)|(\|.*)\n\| ?-.*((?:\n\|.*)+))")
+LINK = re.compile(r"\[([^\[\]]+)\]\(([^ )]+)\)")
 ID = re.compile(r"[`\[]([\w.-]+)[`\]]")
 
 
 class Entry(NamedTuple):
-    """A row that explains an id, or several. Its text is parsed only on demand, since a look-up passes thousands of rows."""
+    """The explanation of an id, or of several."""
 
-    ids: list[str]
-    kind: str
     page: str
     section: str
-    headings: list[str]
-    row: str
-
-    def read_cells(self) -> dict[str, str]:
-        """Return the filled cells after the first by their headings, as plain text. A link's target follows its words."""
-
-        def expand(link: re.Match[str]) -> str:
-            words, target = link.groups()
-            if "://" not in target:
-                file = target.partition("#")[0] or Path(self.page).name
-                target = os.path.normpath(Path(self.page).parent / file)
-            return target if words in self.headings else f"{words} ({target})"
-
-        cells = _split_row(re.sub(r"\[([^\[\]]+)\]\(([^ )]+)\)", expand, self.row))
-        return {heading: cell for heading, cell in zip(self.headings[1:], cells[1:], strict=False) if cell}
+    kind: str
+    ids: list[str]
+    cells: dict[str, str]
+    """What is known about it, as plain text under headings."""
 
 
 def list_pages() -> list[str]:
@@ -81,18 +71,47 @@ def read_page(page: str) -> str:
 
 
 def read_entries(*pages: str) -> Iterator[Entry]:
-    """Yield the entries of some pages, or of all."""
+    """Yield the entries that belong to some pages, or to all."""
     for page in pages or list_pages():
-        section = ""
-        for title, head, rows in SECTION_OR_TABLE.findall(read_page(page)):
-            section = title or section
-            if not (head and (kind := KIND_OF_HEADING.get(head.split("|")[1].strip()))):
-                continue
-            headings = _split_row(head)
-            end = 3 if "aliases" in headings[1:2] else 2
-            for row in rows[1:].split("\n"):
-                if ids := ID.findall("".join(row.split("|", end)[:end])):
-                    yield Entry(ids, kind, page, section, headings, row)
+        if not page.startswith("specifications/"):  # The glossary has more about their ids than their tables.
+            yield from parse_entries(page, read_page(page))
+    yield from read_glossary(*pages)
+
+
+def read_glossary(*pages: str) -> Iterator[Entry]:
+    """Yield the entries of the glossary that belong to some pages, or to all."""
+    starts = tuple(f'["{page}"' for page in pages) or ("[",)
+    for line in GLOSSARY.read_text("utf-8").splitlines():
+        if line.startswith(starts):
+            yield Entry(*json.loads(line))
+
+
+def parse_entries(page: str, markdown: str) -> Iterator[Entry]:
+    """Yield an entry for each row of the tables whose first heading is a kind of id."""
+    section = ""
+    for title, head, rows in SECTION_OR_TABLE.findall(markdown):
+        section = title or section
+        if not (head and (kind := KIND_OF_HEADING.get(head.split("|")[1].strip()))):
+            continue
+        headings = _split_row(head)
+        end = 3 if "aliases" in headings[1:2] else 2
+        for row in rows[1:].split("\n"):
+            if ids := ID.findall("".join(row.split("|", end)[:end])):
+                yield Entry(page, section, kind, ids, _parse_cells(page, headings, row))
+
+
+def _parse_cells(page: str, headings: list[str], row: str) -> dict[str, str]:
+    """Return the filled cells after the first by their headings. A link's target follows its words."""
+
+    def expand(link: re.Match[str]) -> str:
+        words, target = link.groups()
+        if "://" not in target:
+            file = target.partition("#")[0] or Path(page).name
+            target = os.path.normpath(Path(page).parent / file)
+        return target if words in headings else f"{words} ({target})"
+
+    cells = _split_row(LINK.sub(expand, row))
+    return {heading: cell for heading, cell in zip(headings[1:], cells[1:], strict=False) if cell}
 
 
 def _split_row(row: str) -> list[str]:
@@ -106,10 +125,11 @@ def list_ids(kind: str, *pages: str) -> list[str]:
 
 def list_scenarios() -> list[Entry]:
     """Return the scenarios that ship, with those of bugs. Their section is their system."""
-    return [entry for entry in read_entries(SCENARIOS) if entry.kind in ("scenario", "bug")]
+    found = [entry for entry in read_glossary(SCENARIOS) if entry.kind in ("scenario", "bug")]
+    return sorted(found, key=lambda entry: (entry.section, entry.kind == "bug", entry.cells.get("group") == "full", entry.ids))
 
 
 def list_settings(scenarios: Collection[str]) -> list[Entry]:
     """Return what `--set` takes for some scenarios that ship."""
     systems = [entry.section for entry in list_scenarios() if entry.ids[0] in scenarios]
-    return [entry for entry in read_entries(SCENARIOS) if entry.kind == "setting" and entry.section in systems]
+    return [entry for entry in read_glossary(SCENARIOS) if entry.kind == "setting" and entry.section in systems]

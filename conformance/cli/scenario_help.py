@@ -36,7 +36,7 @@ def print_scenarios(words: Sequence[str], group: str | None, report: Report) -> 
 
 
 def _describe(scenario: Entry) -> dict[str, str]:
-    cells = scenario.read_cells()
+    cells = scenario.cells
     description = cells.get("what happens") or cells.get("what is wrong", "")
     return {
         "group": cells.get("group", "bugs"),
@@ -86,11 +86,11 @@ def _list_explained(system: str) -> list[Entry]:
 
 
 def _read_meaning(entry: Entry) -> str:
-    return next(iter(entry.read_cells().values()))
+    return next(iter(entry.cells.values()))
 
 
 def _describe_values(setting: Entry) -> str:
-    cells = setting.read_cells()
+    cells = setting.cells
     if "choices" in cells:
         return cells["choices"]
     default = cells.get("default", "")

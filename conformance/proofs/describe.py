@@ -10,14 +10,24 @@ from collections.abc import Iterable, Iterator
 
 from kubeproof.conformance.proofs.chain import draw_graph, find_link, is_shipped, list_unmet
 from kubeproof.conformance.run.details.proof import warn_of_unmet
+from kubeproof.models.guards import get_guard_sentence
 from kubeproof.models.logic import Hypothesis
 from kubeproof.models.logic.actions import Action
 from kubeproof.models.logic.formulas import TRUE, Expression, Function, Size, Sort, Symbol, Variable, name_of
 from kubeproof.models.logic.rewriting import prime, substitute, symbols_of
-from kubeproof.models.logic.specification import Kind, Property, Release, Specification
+from kubeproof.models.logic.specification import Kind, Mutant, Property, Release, Specification, Strength
 from kubeproof.models.logic.text import text
 from kubeproof.models.logic.theorems import Shape, Theorem, Tuples
 from kubeproof.models.scope.fields import list_entries
+from kubeproof.models.scope.reads import explain_read, list_reads
+from kubeproof.models.scope.rows import Irrelevant
+
+STRENGTHS = {
+    Strength.TRUE_STATE: "the actual state, not a cache",
+    Strength.VIEW_RELATIVE: "what the actor has observed, which may be stale",
+    Strength.EVENTUAL: "what happens in the end",
+}
+"""What a property of each strength is about."""
 
 
 def describe_specification(spec: Specification) -> Iterator[str]:
@@ -68,6 +78,9 @@ def describe_specification(spec: Specification) -> Iterator[str]:
         for guard, formula in action.guards.items():
             assumed = " (assumed)" if f"{action.name}.{guard}" in spec.assumed else ""
             yield f"  if {guard}{assumed}: {text(formula)}"
+            if is_shipped(spec) and (sentence := get_guard_sentence(spec.name, action.name, guard)):
+                yield f"    {sentence}"
+            yield from (f"    {remark}" for remark in list_guard_remarks(spec, f"{action.name}.{guard}"))
         yield from (f"  {update}" for update in _format_updates(action))
     # A property without a source is not published, and only serves the proofs of others.
     for title, promised in (("Properties", True), ("Auxiliary invariants", False)):
@@ -79,6 +92,43 @@ def describe_specification(spec: Specification) -> Iterator[str]:
         yield from ("", "Liveness")
         for theorem in spec.theorems.values():
             yield from _describe_theorem(spec, theorem)
+    for title, lines in _list_appendices(spec).items():
+        if lines:
+            yield from ("", title)
+            yield from (f"  {line}" for line in lines)
+
+
+def _list_appendices(spec: Specification) -> dict[str, list[str]]:
+    """Return the lines about the proof and its controls, by their titles."""
+    lemmas = () if find_link(spec) else spec.lemmas.values()
+    return {
+        "Lemmas": [f"{lemma.name} ({lemma.action}): {lemma.sentence or text(lemma.formula)}" for lemma in lemmas],
+        "Mutants": [
+            f"{mutant.name}: {mutant.sentence} It violates {mutant.breaks} ({describe_change(spec, mutant)})."
+            for mutant in spec.mutants.values()
+        ],
+        "Witnesses": [f"{witness.name}: {witness.sentence}" for witness in spec.witnesses.values()],
+        "Outside the decidable fragment EPR": [f"{name}: {because}" for name, because in spec.outside_epr.items()],
+        "Other fields of the API": [*_format_other_fields(spec)],
+    }
+
+
+def describe_change(spec: Specification, mutant: Mutant) -> str:
+    """Return how a mutant differs from its specification."""
+    changes = [f"without the guard {guard}" for guard in mutant.without]
+    changes += [f"with {'another' if each.name in spec.actions else 'a further'} action {each.name}" for each in mutant.actions]
+    changes += [f"with the axiom {axiom.name}: {text(axiom.formula)}" for axiom in mutant.axioms]
+    return "; ".join(changes)
+
+
+def list_guard_remarks(spec: Specification, guard: str) -> Iterator[str]:
+    """Yield why ACTION.GUARD is there although no property needs it, and why it may read the store although caches lag."""
+    if guard in spec.redundant:
+        yield f"redundant for safety: {spec.redundant[guard]}"
+    if is_shipped(spec) and guard in list_reads(spec) and (reason := explain_read(spec, guard)):
+        yield "reads the store: " + (
+            f"it stands for the hypothesis {reason.name}" if isinstance(reason, Hypothesis) else reason.value
+        )
 
 
 def warn_of_claim(spec: Specification, claim: Property | Theorem) -> str:
@@ -107,6 +157,13 @@ def _format_restricted_fields(spec: Specification) -> Iterator[str]:
     for entry in list_entries(spec.name) if is_shipped(spec) else ():
         if isinstance(entry.row, Hypothesis):
             yield f"  {entry.row.name}: {entry.type.rpartition('.')[2]} {', '.join(entry.paths)}"
+
+
+def _format_other_fields(spec: Specification) -> Iterator[str]:
+    for entry in list_entries(spec.name) if is_shipped(spec) else ():
+        if not isinstance(entry.row, Hypothesis):
+            coverage = f"irrelevant. {entry.row.reason}" if isinstance(entry.row, Irrelevant) else "modelled"
+            yield f"{entry.type.rpartition('.')[2]} {', '.join(entry.paths)}: {coverage}"
 
 
 def outline_specification(spec: Specification) -> dict[str, object]:
@@ -242,11 +299,16 @@ def compare_with_release(release: Release) -> Iterator[tuple[str, tuple[str, ...
     """Yield whether a specification describes the release, and which assumptions fail: each a lead with its sentences."""
     if release.differs:
         yield f"This specification does not describe {release.product} as released:", release.differs
+        if release.unmet:
+            yield "A release does not meet these assumptions:", release.unmet
+    elif release.unmet:
+        yield (
+            f"The steps are those of {release.product}, but the proof needs assumptions that a release does not meet:",
+            release.unmet,
+        )
     else:
         yield f"This specification describes {release.product} as released.", ()
-    if release.unmet:
-        yield "A release does not meet these assumptions:", release.unmet
-    elif not (release.differs or release.caveats):
+    if not (release.differs or release.unmet or release.caveats):
         yield "No assumption is known that a release does not meet.", ()
     if release.caveats:
         yield "Its properties have these limits:", release.caveats
@@ -262,7 +324,7 @@ def _describe_property(spec: Specification, property_: Property) -> Iterator[str
     if warning := warn_of_claim(spec, property_):
         yield f"    {warning}"
     if property_.source:
-        yield f"    source: {property_.source}; strength: {property_.strength}"
+        yield f"    source: {property_.source}; about {STRENGTHS[property_.strength]}"
     yield from (f"    assumes: {assumption}" for assumption in property_.assumes)
     yield f"    {text(build_statement(spec, property_))}"
 

@@ -76,8 +76,7 @@ def test_a_step_that_the_specification_lacks_proves_nothing():
 
 def test_a_release_is_compared():
     assert list(compare_with_release(Release("etcd", unmet=("Clocks drift.",)))) == [
-        ("This specification describes etcd as released.", ()),
-        ("A release does not meet these assumptions:", ("Clocks drift.",)),
+        ("The steps are those of etcd, but the proof needs assumptions that a release does not meet:", ("Clocks drift.",)),
     ]
     assert list(compare_with_release(Release("etcd", differs=("It fences.",)))) == [
         ("This specification does not describe etcd as released:", ("It fences.",))

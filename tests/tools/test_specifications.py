@@ -1,14 +1,17 @@
-"""The pages in docs/specifications/ are those of the present specifications, and leave nothing out."""
+"""The pages in docs/specifications/ are those of the present specifications, and `kubeproof spec` has the rest."""
 
 from __future__ import annotations
 
+import re
 from dataclasses import replace
 
 import pytest
 
+from kubeproof.conformance.proofs.chain import list_hypotheses, list_links
+from kubeproof.conformance.proofs.describe import describe_specification
+from kubeproof.conformance.proofs.prove import select_targets
 from kubeproof.models import catalogue
 from kubeproof.models.logic import Element, Formula, Specification, forall
-from kubeproof.models.logic.obligations import all_names
 from tests.models.lock import build
 from tools.manual.evidence import list_evidence_rows, list_reason_rows
 from tools.manual.specifications import FOLDER, index, page, pages
@@ -22,9 +25,20 @@ def test_the_pages_are_current() -> None:
     assert made == pages(), "run python -m tools.manual"
 
 
-def test_a_page_tells_everything() -> None:
+@pytest.mark.parametrize("name", ["job", "election"])
+def test_a_page_and_those_below_it_state_each_assumption(name: str) -> None:
+    spec = catalogue.load(name)
+    below = [link.lower for link in list_links(spec)]
+    told = "\n".join(block for each in (spec, *below) for block in page(each))
+    for claim in select_targets(spec, None):
+        assert claim.sentence in told
+        assert all(hypothesis.sentence in told for hypothesis in list_hypotheses(spec, claim))
+    assert "describes Kubernetes as released" not in "\n".join(page(spec))
+
+
+def test_the_text_of_a_specification_tells_everything() -> None:
     spec = build()
-    told = "\n".join(page(spec))
+    told = "\n".join(describe_specification(spec))
     guards = [guard for action in spec.actions.values() for guard in action.guards]
     for name in (
         *spec.actions,
@@ -36,24 +50,23 @@ def test_a_page_tells_everything() -> None:
         *spec.witnesses,
         *spec.redundant,
     ):
-        assert f"`{name}`" in told or f"### {name}\n" in told, name
+        assert re.search(rf"\b{name.rpartition('.')[2]}\b", told), name
     sentences = [
         *(each.sentence for each in spec.properties.values()),
         *(each.sentence for each in spec.mutants.values()),
         *(each.sentence for each in spec.witnesses.values()),
+        *spec.redundant.values(),
         *(each.says for each in spec.symbols),
         *(each.says for each in spec.actions.values()),
     ]
     assert all(each in told for each in (spec.sentence, *sentences))
-    assert f"{len(all_names(spec))} in all" in told
-    assert "All are in EPR" in told
 
 
 class Place(Element):
     """A place in a row."""
 
 
-def test_an_obligation_outside_epr_is_told_with_its_cycle() -> None:
+def test_an_obligation_outside_epr_is_told_with_its_reason() -> None:
     spec = Specification("row", "A row | without an end.", (Place,), universes=({"place": 1},))
     following = spec.function("following", Place, to=Place, rigid=True)
     full = spec.relation("full", Place)
@@ -65,9 +78,7 @@ def test_an_obligation_outside_epr_is_told_with_its_cycle() -> None:
 
     assert "| [row](row.md) | A row \\| without an end. |" in "\n".join(index([spec]))
     spec.leaves_epr("next_is_full", "rows go on")
-    told = "\n".join(page(spec))
-    assert "1 are outside EPR" in told
-    assert "| `next_is_full` | `(initially)` | place -> place (function following) | rows go on |" in told
+    assert "EPR\n  next_is_full: rows go on" in "\n".join(describe_specification(spec))
 
 
 def test_what_has_no_real_trace_is_shown_as_open():

@@ -46,6 +46,16 @@ def list_reason_rows(specs: Sequence[Specification]) -> Iterator[tuple[str, ...]
             yield f"`{spec.name}`", _abridge(names, coverage), reason
 
 
+def summarize_evidence(spec: Specification) -> str:
+    """Return the sentences for the page of a specification."""
+    coverage = measure_coverage(spec, load_claims(spec))
+    actions, guards = (f"{len(tally.covered)} of {tally.total}" for tally in (coverage.actions, coverage.guards))
+    return (
+        f"Mutants that must break a property: {len(spec.mutants)}. Runs that must be possible: {len(spec.witnesses)}."
+        f" [Real traces](README.md#evidence) cover {actions} actions and {guards} guards."
+    )
+
+
 def _count_proven(spec: Specification) -> str:
     safety = sum(bool(claim.source) for claim in spec.properties.values())
     liveness = sum(bool(theorem.source) for theorem in spec.theorems.values())

@@ -1,4 +1,4 @@
-"""Draws the graph of all specifications, and lists their links and hypotheses, for the index in docs/specifications/."""
+"""Draws the graph of all specifications for their index, and lists their links and hypotheses for the glossary."""
 
 from __future__ import annotations
 
@@ -32,10 +32,9 @@ def list_link_rows() -> Iterator[tuple[str, ...]]:
     for link in map(catalogue.load_link, catalogue.LINKS):
         mutants = link.product.mutants.values()
         yield (
-            f"[{link.name}](../../models/links/{link.name}.py)",
+            code(link.name),
             link.product.sentence,
             code(*link.list_proven_guards()),
-            str(len(link.list_obligations())),
             " ".join(mutant.sentence for mutant in mutants),
             code(*(mutant.breaks for mutant in mutants)),
         )

@@ -17,10 +17,9 @@ from kubeproof.impl.control_plane.faults import FAULTS
 from kubeproof.impl.control_plane.workloads import WORKLOADS
 from kubeproof.models import catalogue
 from tools.manual import (
-    bugs,
     commands,
     entries,
-    guarantees,
+    glossary,
     ids,
     language,
     operators,
@@ -30,14 +29,12 @@ from tools.manual import (
     raft,
     releases,
     results,
-    scenarios,
     specifications,
 )
 from tools.manual.markdown import code, table
 
 DOCS = Path(__file__).parents[2] / "docs"
 GENERATED = re.compile(r"(<!-- table: ([\w -]+) -->\n).*?(<!-- end -->)", re.DOTALL)
-EXPLORED = ("raft", "election", "coordinated-election", "store", "watch", "lease", "etcd", "backup", "monitored")
 
 
 _specifications = cache(specifications.pages)
@@ -68,8 +65,7 @@ TABLES: dict[str, dict[str, Callable[[], str]]] = {
     "differences.md": {"gaps": lambda: table(("kind", "field or subresource", "consequence"), map(_gap, GAPS))},
     "operators.md": {"faults": operators.tabulate_faults},
     "releases.md": {"behaviours": releases.tabulate_behaviours, "earlier-behaviours": releases.tabulate_earlier_behaviours},
-    "reference/bugs.md": {"bugs": bugs.all_bugs},
-    "reference/commands.md": {"commands": commands.sections},
+    "reference/commands.md": {"commands": commands.tabulate_commands},
     "reference/elector-tests.md": {
         "causes": partial(table, ("id", "cause", "fix"), [(code(cause.id), cause.title, cause.fix) for cause in CAUSES.values()])
     },
@@ -77,16 +73,7 @@ TABLES: dict[str, dict[str, Callable[[], str]]] = {
     "reference/packages.md": {folder: partial(packages.list_tree, folder) for folder in packages.FOLDERS}
     | {"entry points": entries.tabulate_entry_points},
     "ci.md": {"entries": entries.tabulate_entries},
-    "reference/properties.md": {system: partial(scenarios.properties, system) for system in EXPLORED}
-    | {
-        "guarantees": guarantees.guarantees,
-        "smaller systems": partial(scenarios.properties, "follower", "raft-clocks", "register", "two-phase-commit"),
-        "witnesses": ids.tabulate_witnesses,
-        "theorems": ids.tabulate_theorems,
-        "engines": ids.tabulate_engines,
-        "needs": ids.tabulate_needs,
-        "plans": ids.tabulate_plans,
-    },
+    "reference/properties.md": {"explored": glossary.tabulate_explored, "guarantees": glossary.list_guarantees},
     "reference/hazards.md": {
         "failovers": ids.tabulate_failover_hazards,
         "others": ids.tabulate_other_hazards,
@@ -95,12 +82,7 @@ TABLES: dict[str, dict[str, Callable[[], str]]] = {
         "real bugs": ids.tabulate_real_bugs,
     },
     "reference/python.md": {section: partial(python.tabulate, section) for section in python.SECTIONS},
-    "reference/results.md": {
-        "common fields": results.tabulate_common_fields,
-        "kinds": results.describe_kinds,
-        "parts": results.describe_parts,
-    },
-    "reference/scenarios.md": {"scenarios": scenarios.sections},
+    "reference/results.md": {"common fields": results.tabulate_common_fields, "kinds": results.tabulate_kinds},
     "reference/simulations.md": {
         "cluster faults": _glossary(("`--faults`", "what happens"), FAULTS),
         "workloads": _glossary(("`--workload`", "what happens"), {name: each.sentence for name, each in WORKLOADS.items()}),

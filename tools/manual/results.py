@@ -9,9 +9,9 @@ from typing import Any, Union, get_args, get_origin
 from msgspec import UnsetType
 
 from kubeproof.conformance.run.details.kinds import KINDS
-from kubeproof.conformance.run.verdict import Details, Verdict
+from kubeproof.conformance.run.verdict import Verdict
 from tools.manual.markdown import code, table
-from tools.result_types import Field, list_common_fields, list_fields, list_parts
+from tools.result_types import Field, list_common_fields
 
 SIMPLE_TYPES = {str: "string", int: "integer", float: "number", bool: "boolean", NoneType: "null", Any: "any", Verdict: "verdict"}
 
@@ -21,21 +21,12 @@ def tabulate_common_fields() -> str:
     return _tabulate(list_common_fields())
 
 
-def describe_kinds() -> str:
-    """Return a section for each kind, with the fields that it adds."""
-    paragraphs = []
-    for kind, types in KINDS.items():
-        if types:
-            paragraphs.append(f"### {kind}\n")
-        for type_ in types:
-            own = [field for field in list_fields(type_) if field.name not in Details.__struct_fields__]
-            paragraphs += [f"{type_.__doc__}\n", _tabulate(own)]
-    return "\n".join(paragraphs)
-
-
-def describe_parts() -> str:
-    """Return a section for each nested type."""
-    return "\n".join(f"### {part.__name__}\n\n{part.__doc__}\n\n{_tabulate(list_fields(part))}" for part in list_parts())
+def tabulate_kinds() -> str:
+    """Return a row for each kind, with the definitions of the JSON Schema that have its fields."""
+    rows = [
+        (code(kind), code(type_.__name__), " ".join((type_.__doc__ or "").split())) for kind in KINDS for type_ in KINDS[kind]
+    ]
+    return table(("`kind`", "definition", "what it is"), rows)
 
 
 def _tabulate(fields: Iterable[Field]) -> str:
@@ -52,4 +43,4 @@ def _name_type(type_: Any) -> str:
         return f"list of {_name_type(arguments[0])}"
     if origin is dict:
         return f"map to {_name_type(arguments[1])}"
-    return SIMPLE_TYPES.get(type_) or f"[{type_.__name__}](#{type_.__name__.lower()})"
+    return SIMPLE_TYPES.get(type_) or code(type_.__name__)

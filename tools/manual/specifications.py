@@ -5,31 +5,13 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from pathlib import Path
 
-from kubeproof.conformance.proofs.chain import draw_graph, list_hypotheses
-from kubeproof.conformance.proofs.describe import (
-    build_statement,
-    compare_with_release,
-    define_size,
-    describe_sort,
-    format_action_heading,
-    format_signature,
-    list_assumptions,
-    state_claim,
-    state_specification,
-    state_theorem,
-)
+from kubeproof.conformance.proofs.chain import list_direct_links, list_hypotheses
+from kubeproof.conformance.proofs.describe import STRENGTHS, compare_with_release, state_claim, state_specification
+from kubeproof.conformance.proofs.prove import select_targets
 from kubeproof.models import catalogue
 from kubeproof.models.logic import Hypothesis
-from kubeproof.models.logic.actions import Action
-from kubeproof.models.logic.alternation import cycle
-from kubeproof.models.logic.formulas import Symbol, name_of
-from kubeproof.models.logic.obligations import all_names, axiom_names, obligation
-from kubeproof.models.logic.specification import Axiom, Kind, Lemma, Mutant, Property, Script, Specification
-from kubeproof.models.logic.text import text
+from kubeproof.models.logic.specification import Property, Specification, Strength
 from kubeproof.models.logic.theorems import Theorem
-from kubeproof.models.scope.fields import Entry, list_entries
-from kubeproof.models.scope.reads import explain_read, list_reads
-from kubeproof.models.scope.rows import Irrelevant
 from tools.manual import evidence, links
 from tools.manual.markdown import code, table
 
@@ -59,12 +41,14 @@ def index(specs: list[Specification]) -> Iterator[str]:
         " [unproven link](#hypotheses), which the other specification states in its own model only."
         " [The chain of proofs](../proofs.md) explains both."
     )
-    yield "`kubeproof prove NAME` proves what a specification says, for any number of elements; `kubeproof spec NAME` prints it."
-    rows = [
-        (f"[{spec.name}]({spec.name}.md)", state_specification(spec), _as_released(spec), f"{len(all_names(spec)):,}")
-        for spec in specs
-    ]
-    yield _table(("specification", "what it says", "as released", "obligations"), rows)
+    yield (
+        "`kubeproof prove NAME` proves what a specification says, for any number of elements. Its page has its properties, its"
+        " assumptions and its evidence. `kubeproof spec NAME` prints the rest: state, actions, guards, lemmas, mutants, witnesses"
+        " and the fields of the API that it covers. `kubeproof help ID` explains any of these."
+        " A property is about the actual state, not a cache, unless its page says otherwise."
+    )
+    rows = [(f"[{spec.name}]({spec.name}.md)", spec.sentence, _as_released(spec)) for spec in specs]
+    yield _table(("specification", "what it says", "guaranteed by a release"), rows)
     yield "## Evidence"
     yield (
         "A proof is about its specification. It rests on the specifications below it, and on [hypotheses](#hypotheses)."
@@ -88,11 +72,16 @@ def index(specs: list[Specification]) -> Iterator[str]:
     )
     yield _table(evidence.HEADS, evidence.list_evidence_rows(specs))
     yield "## Links"
-    yield _table(("link", "what it proves", "guards", "obligations", "mutant below", "breaks above"), links.list_link_rows())
+    yield "A link proves that one specification provides what another assumes. `kubeproof help NAME` says what that is."
+    yield code(*catalogue.LINKS)
     yield "## Hypotheses"
-    yield "A hypothesis is *unmet* if a release can break it with its default settings. Then what rests on it is no guarantee."
-    yield "An *unproven link* is a claim about a layer below that no link proves. The other hypotheses are about the world."
-    yield _table(("hypothesis", "what it says", "kind", "as released", "what rests on it"), links.list_hypothesis_rows(specs))
+    yield (
+        "An *unproven link* is a claim about a layer below that no link proves. The other hypotheses are about the world."
+        " `kubeproof help NAME` explains one, and lists the properties that rest on it."
+    )
+    yield "These hypotheses are *unmet*: a release can break them with its default settings, so what needs them is no guarantee."
+    unmet = {each.name for spec in specs for each in _list_all_hypotheses(spec) if each.unmet}
+    yield code(*sorted(unmet))
     yield "## What real traces do not cover"
     yield "An action stands for its guards, too. The reasons are model-labelled."
     yield _table(("specification", "actions and guards", "why no trace shows them"), evidence.list_reason_rows(specs))
@@ -101,199 +90,68 @@ def index(specs: list[Specification]) -> Iterator[str]:
 def page(spec: Specification) -> Iterator[str]:
     """The blocks of a specification's page."""
     yield from (MADE, f"# {spec.name}", state_specification(spec))
-    yield f"Source: [models/{spec.name}.py](../../models/{spec.name}.py). With all formulas: `kubeproof spec {spec.name}`."
+    yield f"[Source](../../models/{spec.name}.py). `kubeproof spec {spec.name}` prints its actions, guards and formulas."
+    yield "## Properties"
+    promises = (_describe_claim(spec, each) for each in spec.properties.values() if each.source)
+    yield _table(("property", "what it says", "source", "also assumes"), promises)
+    if theorems := [theorem for theorem in spec.theorems.values() if theorem.source]:
+        yield "## Liveness"
+        rows = ((*_describe_claim(spec, theorem), _describe_progress(theorem)) for theorem in theorems)
+        yield _table(("theorem", "what it says", "source", "also assumes", "if in the end"), rows)
+    yield "## Assumptions"
+    yield from _describe_assumptions(spec)
     if spec.release is not None:
         yield "## As released"
         for lead, sentences in compare_with_release(spec.release):
             yield lead
             if sentences:
                 yield "\n".join(f"- {sentence}" for sentence in sentences)
-    yield "## Links and hypotheses"
-    yield "\n".join(["```text", *draw_graph(spec), "```"])
-    yield "## Properties"
-    promises = (_promise(spec, each) for each in _promised(spec))
-    yield _table(("property", "what it says", "kind", "source", "strength", "hypotheses"), promises)
-    if spec.theorems:
-        yield "## Liveness"
-        for theorem in spec.theorems.values():
-            if theorem.source:
-                yield from _theorem(spec, theorem)
-    if fields := [*map(_describe_entry, list_entries(spec.name))]:
-        yield "## Fields of the API"
-        yield _table(("type", "fields", "how it is covered"), fields)
-    if reads := [*list_reads(spec)]:
-        yield "## Guards that read the store"
-        yield "No API server checks these with the write, and a controller's cache may lag."
-        yield _table(("guard that reads", "why it may"), (_describe_read(spec, guard) for guard in reads))
-    yield "## Sorts"
-    sorts = [(f"`{name_of(sort)}`", describe_sort(sort), "total" if sort.ordered else "") for sort in spec.sorts]
-    yield _table(("sort", "elements", "order"), sorts)
-    yield "## State"
-    yield "A rigid symbol never changes. A ghost symbol is a history variable, which implementations need not have."
-    yield _table(("symbol", "", "what it says"), map(_symbol, spec.symbols))
-    if spec.sizes:
-        yield _table(("size", "what it says"), ((f"`{define_size(size)}`", size.says) for size in spec.sizes.values()))
-    yield "## Axioms"
-    yield _table(("axiom", "because", "formula", "shown by"), map(_axiom, spec.axioms.values()))
-    yield "## Actions"
-    for action in spec.actions.values():
-        yield from _action(spec, action)
-    yield "## Auxiliary invariants"
-    yield "Unless a proof names its assumptions, it may use the invariants of its layer and of those below."
-    helpers = (_helper(spec, each) for each in spec.properties.values() if not each.source)
-    yield _table(("property", "what it says", "layer", "its proof may assume"), helpers)
-    yield "## Lemmas"
-    yield "Consequences of an action's guards and the invariants, proven once for all obligations of the action."
-    yield _table(("lemma", "action", "what it says", "its proof may assume"), map(_lemma, spec.lemmas.values()))
-    yield "## Guards that are redundant for safety"
-    yield _table(("guard", "why it is there"), ((f"`{guard}`", because) for guard, because in spec.redundant.items()))
-    yield "## Runs that are impossible"
-    yield "Each breaks the sentence of a property. With the change it is possible, and violates the property's formula."
-    forbidden = (_mutant(spec, each) for each in spec.mutants.values() if each.forbidden)
-    yield _table(("run", "what happens", "what is changed", "violates", "shown by"), forbidden)
-    yield "## Other mutants"
-    mutants = (_mutant(spec, each) for each in spec.mutants.values() if not each.forbidden)
-    yield _table(("mutant", "what it does", "what is changed", "violates", "shown by"), mutants)
-    yield "## Witnesses"
-    witnesses = (
-        (f"`{each.name}`", each.sentence, (_lasso if each.theorem else _run)(each.script)) for each in spec.witnesses.values()
-    )
-    yield _table(("witness", "what happens", "shown by"), witnesses)
-    yield "## Obligations"
-    names = all_names(spec)
-    yield f"{len(names):,} in all, {len(axiom_names(spec))} of them for axioms."
-    yield from _outside_epr(spec, names)
+    yield "## Evidence"
+    yield evidence.summarize_evidence(spec)
 
 
 def _as_released(spec: Specification) -> str:
     if spec.release is None or spec.release.differs:
-        return "no"
+        return "no: the release differs"
     if spec.release.unmet:
-        return "yes, with unmet assumptions"
+        return "no: some assumptions are unmet"
     return "yes, with limits" if spec.release.caveats else "yes"
 
 
-def _promised(spec: Specification) -> list[Property]:
-    return [each for each in spec.properties.values() if each.source]
+def _describe_claim(spec: Specification, claim: Property | Theorem) -> tuple[str, ...]:
+    sentence = state_claim(spec, claim)
+    if isinstance(claim, Property) and claim.strength is Strength.VIEW_RELATIVE:
+        sentence += f" It is about {STRENGTHS[claim.strength]}."
+    common = list_hypotheses(spec)
+    further = [hypothesis.name for hypothesis in list_hypotheses(spec, claim) if hypothesis not in common]
+    return code(claim.name), sentence, claim.source, code(*further)
 
 
-def _promise(spec: Specification, each: Property) -> tuple[str, ...]:
-    names = [hypothesis.name for hypothesis in list_hypotheses(spec, each)]
-    return f"`{each.name}`", state_claim(spec, each), each.kind.value, each.source, each.strength.value, code(*names)
+def _describe_progress(theorem: Theorem) -> str:
+    """Return what a theorem assumes about the end of a run, without formulas."""
+    assumptions = theorem.assumptions
+    conditions = [each.because for each in (*assumptions.calm.values(), *assumptions.stable.values()) if each.because]
+    if assumptions.faults:
+        conditions.append(f"these stop: {code(*assumptions.faults)}")
+    if assumptions.fair:
+        conditions.append(f"these are weakly fair: {code(*assumptions.fair)}")
+    return "; ".join(dict.fromkeys(conditions))
 
 
-def _describe_entry(entry: Entry) -> tuple[str, ...]:
-    match entry.row:
-        case Hypothesis(name=name):
-            coverage = f"hypothesis `{name}`"
-        case Irrelevant(reason=reason):
-            coverage = f"irrelevant. {reason}"
-        case _:
-            coverage = "modelled"
-    return entry.type.rpartition(".")[2], _abridge_paths(entry.paths), coverage
+def _list_all_hypotheses(spec: Specification) -> list[Hypothesis]:
+    return [*dict.fromkeys(each for target in select_targets(spec, None) for each in list_hypotheses(spec, target))]
 
 
-def _abridge_paths(paths: Iterable[str]) -> str:
-    """Write the fields of one struct together, as in `spec.{suspend, managedBy}`."""
-    structs: dict[str, list[str]] = {}
-    for path in paths:
-        struct, dot, name = path.rpartition(".")
-        structs.setdefault(struct + dot, []).append(name)
-    return code(*(struct + (f"{{{', '.join(names)}}}" if len(names) > 1 else names[0]) for struct, names in structs.items()))
-
-
-def _describe_read(spec: Specification, guard: str) -> tuple[str, ...]:
-    row = explain_read(spec, guard)
-    assert row is not None
-    return f"`{guard}`", f"hypothesis `{row.name}`" if isinstance(row, Hypothesis) else row.value
-
-
-def _theorem(spec: Specification, theorem: Theorem) -> Iterator[str]:
-    yield f"### {theorem.name}"
-    yield f"{state_claim(spec, theorem)} Source: {theorem.source}."
-    yield f"`{state_theorem(theorem)}`"
-    yield _table(("assumes",), ((assumption,) for assumption in list_assumptions(spec, theorem)))
-    if theorem.lemmas:
-        yield _table(("lemma", "what it says"), ((f"`{lemma.name}`", lemma.sentence) for lemma in theorem.lemmas))
-
-
-def _symbol(symbol: Symbol) -> tuple[str, ...]:
-    marks = [mark for mark, has in (("rigid", symbol.rigid), ("ghost", symbol.ghost)) if has]
-    return f"`{format_signature(symbol)}`", ", ".join(marks), symbol.says
-
-
-def _axiom(axiom: Axiom) -> tuple[str, ...]:
-    shown = "" if axiom.shown_by is None else f"`{text(axiom.shown_by)}`"
-    return f"`{axiom.name}`", axiom.because, f"`{text(axiom.formula)}`", shown
-
-
-def _action(spec: Specification, action: Action) -> Iterator[str]:
-    yield f"### {action.name}"
-    if action.says:
-        yield action.says
-    yield f"`{format_action_heading(action)}`" + (
-        f" changes {code(*(symbol.name for symbol in action.updates))}." if action.updates else "."
-    )
-    guards = (
-        (f"`{guard}`", f"`{text(formula)}`", _mark_guard(spec, f"{action.name}.{guard}"))
-        for guard, formula in action.guards.items()
-    )
-    if action.guards:
-        yield _table(("guard", "formula", ""), guards)
-
-
-def _mark_guard(spec: Specification, guard: str) -> str:
-    if guard in spec.assumed:
-        return "assumed"
-    return "redundant" if guard in spec.redundant else ""
-
-
-def _helper(spec: Specification, each: Property) -> tuple[str, ...]:
-    layer = str(each.layer) if each.kind is Kind.INVARIANT else each.kind.value
-    assumes = "" if each.using is None else code(*each.using) or "only itself"
-    return f"`{each.name}`", each.sentence or f"`{text(build_statement(spec, each))}`", layer, assumes
-
-
-def _lemma(lemma: Lemma) -> tuple[str, ...]:
-    return f"`{lemma.name}`", f"`{lemma.action}`", lemma.sentence or f"`{text(lemma.formula)}`", code(*lemma.using)
-
-
-def _mutant(spec: Specification, mutant: Mutant) -> tuple[str, ...]:
-    changes = [
-        *(f"without the guard `{guard}`" for guard in mutant.without),
-        *(
-            f"another action `{action.name}`" if action.name in spec.actions else f"also an action `{action.name}`"
-            for action in mutant.actions
-        ),
-        *(f"axiom `{axiom.name}`: `{text(axiom.formula)}`" for axiom in mutant.axioms),
-    ]
-    shown = "a step from a state where all invariants hold" if mutant.script is None else _run(mutant.script)
-    if mutant.breaks in spec.theorems:
-        shown = "a premise that fails" if mutant.script is None else _lasso(mutant.script)
-    return f"`{mutant.name}`", mutant.sentence, "; ".join(changes), f"`{mutant.breaks}`", shown
-
-
-def _run(script: Script) -> str:
-    return f"a run of {len(script.steps)} steps"
-
-
-def _lasso(script: Script) -> str:
-    return f"{_run(script)}, then " + (f"a fair cycle of {len(script.cycle)}" if script.cycle else "no step")
-
-
-def _outside_epr(spec: Specification, names: Iterable[str]) -> Iterator[str]:
-    outside: dict[tuple[str, str], list[str]] = {}
-    for each in (obligation(spec, name) for name in names):
-        if edges := cycle(each):
-            outside.setdefault((each.target, "; ".join(map(str, edges))), []).append(each.action)
-    if not outside:
-        yield "All are in EPR: there is no cycle of quantifier alternations and functions."
-        return
-    yield f"{sum(map(len, outside.values()))} are outside EPR, because of a cycle of quantifier alternations and functions:"
-    rows = (
-        (f"`{target}`", code(*actions), edges, spec.outside_epr.get(target, "")) for (target, edges), actions in outside.items()
-    )
-    yield _table(("property", "obligations", "cycle", "why"), rows)
+def _describe_assumptions(spec: Specification) -> Iterator[str]:
+    """Name the specifications below this one, and state the hypotheses that it adds to theirs."""
+    below = {link.lower.name: link.lower for link in list_direct_links(spec)}
+    inherited = {each for lower in below.values() for each in list_hypotheses(lower)}
+    if below:
+        yield f"It rests on {', '.join(f'[{name}]({name}.md)' for name in below)}, whose assumptions apply too."
+    if added := [each for each in _list_all_hypotheses(spec) if each not in inherited]:
+        yield "\n".join(f"- `{each.name}`{' (**unmet**)' if each.unmet else ''}: {each.sentence}." for each in added)
+    elif not below:
+        yield "It has no hypothesis."
 
 
 def _table(heads: tuple[str, ...], rows: Iterable[tuple[str, ...]]) -> str:

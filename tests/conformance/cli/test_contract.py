@@ -15,6 +15,7 @@ from xml.etree import ElementTree
 
 import click
 import pytest
+from click.testing import CliRunner
 
 from kubeproof.conformance.cli.annotations import annotate
 from kubeproof.conformance.cli.junit import write_junit
@@ -132,11 +133,10 @@ def every_command(group: click.Group = cli, name: str = "") -> Iterator[tuple[st
 
 @pytest.mark.parametrize(("name", "command"), [*every_command()], ids=lambda each: each if isinstance(each, str) else "")
 def test_every_option_is_documented(name: str, command: click.Command) -> None:
-    sections = re.split(r"^## ", (ROOT / "docs" / "reference" / "commands.md").read_text(), flags=re.MULTILINE)
-    section = next(text for text in sections if text.startswith(f"{name}\n"))
-    shown = [each for each in command.params if isinstance(each, click.Option) and not each.hidden]
-    options = [option for each in shown for option in each.opts if option.startswith("--")]
-    assert [option for option in options if not re.search(rf"[` ]{option}[`, ]", section)] == [], "run python -m tools.manual"
+    assert f"| `{name}` |" in (ROOT / "docs/reference/commands.md").read_text(), "run python -m tools.manual"
+    text = CliRunner().invoke(cli, ["help", "--all", *name.split()]).stdout
+    options = [option for each in command.params if isinstance(each, click.Option) and not each.hidden for option in each.opts]
+    assert [option for option in options if not re.search(rf" {option}\b", text)] == []
 
 
 def test_an_exception_of_the_engine_is_code_4_and_hides_no_subject(capsys: pytest.CaptureFixture[str]) -> None:

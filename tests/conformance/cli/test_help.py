@@ -76,7 +76,7 @@ def list_reported_ids():
 @pytest.mark.long
 @pytest.mark.parametrize("list_ids", [list_declared_ids, list_reported_ids])
 def test_every_id_is_explained(list_ids):
-    entries = [entry for entry in manual.read_entries() if entry.kind not in ("guard", "setting") and entry.read_cells()]
+    entries = [entry for entry in manual.read_entries() if entry.kind not in ("guard", "setting") and entry.cells]
     ids = set(list_ids())
     assert len(ids) > 50
     others = ids.difference(*[entry.ids for entry in entries])
@@ -96,10 +96,22 @@ def test_every_id_is_explained(list_ids):
         ("failover", "run: kubeproof explore failover"),
         ("conform store", "--endpoint URL"),
         ("docs/reference/hazards.md", "# Hazards"),
+        ("reference/bugs.md", "vote_granted_twice: bug"),
+        ("reference/properties.md", "election_safety: property"),
+        ("reference/scenarios.md", "raft-crash: scenario"),
+        ("gives_up_in_time", "steps down at the renew deadline"),
+        ("job.create.below_parallelism", "more: kubeproof spec job  (create)"),
     ],
 )
 def test_topics(words, expected):
     assert expected in run(f"help {words}")
+
+
+def test_a_property_of_several_commands_is_one_entry():
+    text = run("help guarded_leader_holds")
+    assert text.count("guarded_leader_holds: property") == 1
+    assert text.count("A candidate that acts as leader is the holder") == 1
+    assert "also: kubeproof spec election" in text
 
 
 def test_a_specification_selects_among_namesakes():
