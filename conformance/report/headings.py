@@ -28,6 +28,12 @@ class Heading(Enum):
     """Such a state fails the check."""
     REPRODUCED = "reproduced", Verdict.UNKNOWN
     """A replay has shown the violation or the hazard again."""
+    CONDITIONAL = "conditional", Verdict.UNKNOWN
+    """A property is proven, but only under an assumption that Kubernetes does not meet."""
+    FOUND = "found", Verdict.HOLDS
+    """A check has found the mistake that was injected to test it."""
+    MISSED = "missed", Verdict.UNKNOWN
+    """It has not."""
 
     def __init__(self, word: str, colour: Verdict) -> None:
         self.word = word

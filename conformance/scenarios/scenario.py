@@ -61,12 +61,14 @@ class Bug(msgspec.Struct, forbid_unknown_fields=True):
     `reference` is the source, if the declaration of the scenario's bugs has none. For a bug in third-party code, the control
     run explores another `node`, in which the bug is fixed. `refused_by` maps specifications to the reason why they reject steps
     with the bug: a guard ("action.guard") that does not hold, or the relation or function that the step changes in another way.
+    `effect` says what happens at the end of the counterexample, as in "with the bug, a second pod is created after 5 steps".
     """
 
     reference: str | None = None
     control: dict[str, bool | int | str] = {}
     node: str | None = None
     refused_by: dict[str, str] = {}
+    effect: str | None = None
 
 
 class Scenario(msgspec.Struct, forbid_unknown_fields=True):

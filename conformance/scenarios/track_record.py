@@ -114,6 +114,8 @@ def check_bug_scenario(id_: str, scenario: Scenario, limits: Limits) -> Result:
         violation=on.message,
         story=[step.what for step in with_bug.evidence or ()],
         replay=with_bug.replay or None,
+        effect=(scenario.bug and scenario.bug.effect) or UNSET,
+        description=" ".join(load_known_bugs()[name].sentence for name in scenario.bugs if name in load_known_bugs()) or UNSET,
         release=with_bug.release,
     )
     result = decision.make_summary(id_, "bug", details, seconds=time.perf_counter() - started)
@@ -122,23 +124,23 @@ def check_bug_scenario(id_: str, scenario: Scenario, limits: Limits) -> Result:
 
 def _compare_runs(scenario: Scenario, off: Result, on: Result) -> Account:
     """Compare the explorations without and with the bug with what the scenario expects of them."""
-    for which, result in (("off", off), ("on", on)):
+    for which, result in (("without the bug", off), ("with the bug", on)):
         if result.verdict is Verdict.UNKNOWN:
             return Account(gaps=[result.gaps[0]._replace(reason=f"{which}: {result.message}")])
     account = Account([FOUND])
     if off.verdict is not Verdict.HOLDS:
-        account.findings.append(Finding(FOUND, f"off: expected holds, got {off.property}: {off.message}"))
+        account.findings.append(Finding(FOUND, f"even without the bug, {off.property} is violated: {off.message}"))
     if not scenario.expects(on.verdict, on.property):
-        message = f"on: expected a violation of {scenario.property}, got {on.property or on.verdict}: {on.message}"
-        account.findings.append(Finding(FOUND, message))
+        got = f"{on.property} is violated: {on.message}" if on.property else "nothing is violated"
+        account.findings.append(Finding(FOUND, f"the bug should violate {scenario.property}, but {got}"))
     if scenario.bug is None or account.findings:
         return account
     refines = on.get_details(ExplorationDetails).refines or {}
     for spec, reason in scenario.bug.refused_by.items():
         if spec not in refines:
             why = list_unchecked(on).get(spec) or on.gaps[0].reason
-            account.gaps.append(Gap(GapKind.UNCHECKED, f"on: not checked by {spec}: {why}"))
+            account.gaps.append(Gap(GapKind.UNCHECKED, f"with the bug, the steps were not checked against {spec}: {why}"))
         elif reason not in refines[spec].refused_by:
             got = ", ".join(refines[spec].refused_by) or "none"
-            account.findings.append(Finding(FOUND, f"on: expected steps rejected by {reason} of {spec}, got {got}"))
+            account.findings.append(Finding(FOUND, f"with the bug, expected steps rejected by {reason} of {spec}, got {got}"))
     return account

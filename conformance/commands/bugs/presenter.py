@@ -2,25 +2,26 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
 from kubeproof.conformance.report.annotations import Annotation
+from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.lines import detail, indent, keep_whole, make_printable
 from kubeproof.conformance.report.presenter import Presenter
 from kubeproof.conformance.report.results import format_verdict
 from kubeproof.conformance.run.details.evidence import Evidence
 from kubeproof.conformance.run.details.exploration import BugDetails
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.verdict import Verdict, format_step_count
 
 
 @dataclass
 class BugPresenter(Presenter[BugDetails]):
-    """One documented bug. If the user has named it, its effect is printed by default."""
+    """One documented bug. If the user has named it, its cause and its replay are printed by default."""
 
     is_named: bool = True
 
-    hidden_figures = ("violation",)
+    hidden_figures = ("violation", "effect", "description")
 
     @property
     def counterexample(self) -> str | None:
@@ -30,32 +31,50 @@ class BugPresenter(Presenter[BugDetails]):
     def replay(self) -> str | None:
         return self.details.replay or None
 
+    @property
+    def heading(self) -> Heading:
+        if self.result.verdict is Verdict.HOLDS:
+            return Heading.FOUND
+        return super().heading
+
+    def state_outcome(self) -> str:
+        details = self.details
+        if self.result.verdict is not Verdict.HOLDS:
+            return self.result.message
+        effect = details.effect or f"{self.result.property} is violated"
+        if details.steps is None:
+            return f"with the bug, {effect}"
+        return f"with the bug, {effect} after {format_step_count(details.steps)}"
+
+    def advise_on_violation(self) -> str:
+        return "next: report this to kubeproof, whose own check has failed; it says nothing about your cluster"
+
     def format_text(self) -> list[str]:
         result = self.result
         details = self.details
-        outcome = result.message
-        if result.verdict is Verdict.HOLDS:
-            outcome = f"found when injected ({result.property}), and nothing without it"
         figures = f"{details.reference}, {details.states:,} states, {result.seconds:.1f} s"
-        row = make_printable(f"{result.subject}  ({figures})  {outcome}")
-        steps = []
+        row = make_printable(f"{result.subject}  ({figures})  {self.state_outcome()}")
+        lines = [*self._explain()]
         if self.replay:
-            steps = [f"with the bug: {details.violation}", *detail(details.story, "step"), keep_whole(f"replay: {self.replay}")]
+            lines += [*detail(details.story, "step"), keep_whole(f"replay: {self.replay}")]
         if not self.is_named:
-            steps = detail(steps, "counterexample", 1)
-        return [f"{format_verdict(result.verdict)}  {row}", *indent(steps)]
+            lines = detail(lines, "counterexample", 1)
+        return [f"{format_verdict(self.heading)}  {row}", *indent([*lines, *filter(None, [self.advise()])])]
+
+    def _explain(self) -> Iterator[str]:
+        details = self.details
+        if details.description:
+            yield f"the injected bug: {details.description}"
+        else:
+            yield f"the bug comes with {details.fault}"
+        if self.result.verdict is Verdict.HOLDS:
+            yield f"kubeproof detects it as a violation of {self.result.property}, and finds no violation without it"
 
     def list_annotations(self) -> list[Annotation]:
         return [Annotation(self, story=self.details.story)]
 
     def list_opening_sentences(self) -> list[str]:
-        details = self.details
-        sentences = super().list_opening_sentences()
-        if not details.story:
-            return sentences
-        if self.result.verdict is Verdict.HOLDS:
-            sentences = [f"The documented bug is found: it violates {self.result.property}. Without it, nothing is found."]
-        return [*sentences, f"With the bug: {details.violation}", f"cause: {details.fault}; source: {details.reference}"]
+        return [*super().list_opening_sentences(), *self._explain(), f"source: {self.details.reference}"]
 
     def list_steps(self) -> Sequence[Evidence]:
         from kubeproof.conformance.report.pictures import cite_steps

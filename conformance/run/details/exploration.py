@@ -143,6 +143,8 @@ class ExplorationDetails(EvidenceDetails):
     """The refinement check for each specification."""
     bounds: dict[str, SearchBound] | UnsetType = UNSET
     """The bounds that have pruned transitions, by the names of their settings."""
+    sizes: dict[str, int] | UnsetType = UNSET
+    """For other systems than `failover`, all sizes that `--set` changes, also those that have pruned no transition."""
     distinct: int | UnsetType = UNSET
     """The number of distinct states."""
     generated: int | UnsetType = UNSET
@@ -218,5 +220,9 @@ class BugDetails(Details):
     """The steps of the counterexample."""
     replay: str | None
     """The command that replays them."""
+    effect: str | UnsetType = UNSET
+    """What happens at their end."""
+    description: str | UnsetType = UNSET
+    """What the injected bug does wrong."""
     release: str | UnsetType = UNSET
     """The release of Kubernetes that the reference has stood in for."""

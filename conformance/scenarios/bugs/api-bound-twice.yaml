@@ -6,4 +6,6 @@ expected: violated
 property: bound_once
 distinct:
   - {size: {}, states: 5}
-bug: {refused_by: {end_to_end: send_binding.not_bound}}
+bug:
+  effect: a pod is bound to a second node
+  refused_by: {end_to_end: send_binding.not_bound}

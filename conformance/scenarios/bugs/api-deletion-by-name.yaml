@@ -6,4 +6,6 @@ expected: violated
 property: deletes_what_was_meant
 distinct:
   - {size: {}, states: 9}
-bug: {refused_by: {api: delete.uid_precondition}}
+bug:
+  effect: a deletion removes a newer object of the same name
+  refused_by: {api: delete.uid_precondition}

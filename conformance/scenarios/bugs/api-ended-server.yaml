@@ -6,4 +6,5 @@ expected: violated
 property: living_servers
 distinct:
   - {size: {}, states: 4}
-bug: {}
+bug:
+  effect: the endpoints of the API servers keep one that has exited

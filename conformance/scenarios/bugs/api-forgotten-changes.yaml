@@ -6,4 +6,5 @@ expected: violated
 property: nothing_missed
 distinct:
   - {size: {}, states: 34}
-bug: {}
+bug:
+  effect: a watch misses a change

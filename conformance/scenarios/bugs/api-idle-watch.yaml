@@ -6,4 +6,5 @@ expected: violated
 property: watch_goes_on
 distinct:
   - {size: {}, states: 6}
-bug: {}
+bug:
+  effect: a watch cannot resume

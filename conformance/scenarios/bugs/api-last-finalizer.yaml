@@ -6,4 +6,5 @@ expected: violated
 property: removal_is_requested
 distinct:
   - {size: {}, states: 4}
-bug: {}
+bug:
+  effect: an object is removed that nobody has deleted

@@ -6,4 +6,6 @@ expected: violated
 property: no_lost_update
 distinct:
   - {size: {}, states: 5}
-bug: {refused_by: {api: update_unconditionally.version_is_optional}}
+bug:
+  effect: an update overwrites another one that its writer has not read
+  refused_by: {api: update_unconditionally.version_is_optional}

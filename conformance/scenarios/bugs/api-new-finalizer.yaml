@@ -6,4 +6,5 @@ expected: violated
 property: finalizers_delay_removal
 distinct:
   - {size: {}, states: 4}
-bug: {}
+bug:
+  effect: an object that has a finalizer is removed

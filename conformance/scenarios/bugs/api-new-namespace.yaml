@@ -6,4 +6,5 @@ expected: violated
 property: namespace_is_usable
 distinct:
   - {size: {}, states: 4}
-bug: {}
+bug:
+  effect: a request is rejected as if its new namespace did not exist

@@ -6,4 +6,6 @@ expected: violated
 property: no_orphans
 distinct:
   - {size: {}, states: 14}
-bug: {refused_by: {admission: admit.namespace_is_active}}
+bug:
+  effect: an object is created in a deleted namespace
+  refused_by: {admission: admit.namespace_is_active}

@@ -6,4 +6,6 @@ expected: violated
 property: quota_is_kept
 distinct:
   - {size: {}, states: 7}
-bug: {refused_by: {admission: write.quota_is_charged}}
+bug:
+  effect: an object is created beyond the ResourceQuota
+  refused_by: {admission: write.quota_is_charged}

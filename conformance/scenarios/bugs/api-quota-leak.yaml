@@ -6,4 +6,5 @@ expected: violated
 property: usage_is_right
 distinct:
   - {size: {}, states: 3}
-bug: {}
+bug:
+  effect: a ResourceQuota counts an object that does not exist

@@ -6,4 +6,5 @@ expected: violated
 property: lists_are_right
 distinct:
   - {size: {}, states: 35}
-bug: {}
+bug:
+  effect: a list contains a deleted object

@@ -6,4 +6,6 @@ expected: violated
 property: own_address
 distinct:
   - {size: {}, states: 4}
-bug: {refused_by: {admission: release.nobody_holds}}
+bug:
+  effect: two Services get the same cluster IP
+  refused_by: {admission: release.nobody_holds}

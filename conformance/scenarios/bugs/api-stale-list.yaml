@@ -6,4 +6,6 @@ expected: violated
 property: lists_are_newest
 distinct:
   - {size: {}, states: 4}
-bug: {refused_by: {api: list_consistent.is_consistent}}
+bug:
+  effect: a consistent list misses an acknowledged write
+  refused_by: {api: list_consistent.is_consistent}

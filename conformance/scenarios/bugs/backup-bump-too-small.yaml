@@ -6,4 +6,8 @@ expected: violated
 property: watchers_are_told
 distinct:
   - {size: {}, states: 588}
-bug: {reference: "etcd#16028", control: {bump: 4}, refused_by: {backup: restore.bump_exceeds_lost}}
+bug:
+  effect: a watch continues across a restore without an error
+  reference: "etcd#16028"
+  control: {bump: 4}
+  refused_by: {backup: restore.bump_exceeds_lost}

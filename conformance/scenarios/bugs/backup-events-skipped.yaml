@@ -6,4 +6,8 @@ leaves_out: [revision_never_falls, revisions_never_repeat, watchers_are_told, wa
 property: watchers_skip_nothing
 distinct:
   - {size: {}, states: 878}
-bug: {reference: "kubernetes#107457, etcd#14303", control: {bump: 4}, refused_by: {backup: restore.bump_exceeds_lost}}
+bug:
+  effect: a watch misses a write
+  reference: "kubernetes#107457, etcd#14303"
+  control: {bump: 4}
+  refused_by: {backup: restore.bump_exceeds_lost}

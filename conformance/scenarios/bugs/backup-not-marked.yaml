@@ -7,4 +7,8 @@ leaves_out: [watchers_are_told]
 property: watchers_believe_what_is_there
 distinct:
   - {size: {}, states: 422}
-bug: {reference: "kubernetes#118501", control: {mark_compacted: true}, refused_by: {backup: compact_revision}}
+bug:
+  effect: a client keeps data that the restore has discarded
+  reference: "kubernetes#118501"
+  control: {mark_compacted: true}
+  refused_by: {backup: compact_revision}

@@ -6,4 +6,8 @@ expected: violated
 property: watchers_are_told
 distinct:
   - {size: {}, states: 877}
-bug: {reference: "found here", control: {bump: 6}, refused_by: {backup: restore.bump_exceeds_lost}}
+bug:
+  effect: a watch continues across a restore without an error
+  reference: "found here"
+  control: {bump: 6}
+  refused_by: {backup: restore.bump_exceeds_lost}

@@ -5,4 +5,8 @@ expected: violated
 property: revision_never_falls
 distinct:
   - {size: {}, states: 219}
-bug: {reference: "found here", control: {restores: 1}, refused_by: {backup: restore.bump_exceeds_lost}}
+bug:
+  effect: the revision of the store falls
+  reference: "found here"
+  control: {restores: 1}
+  refused_by: {backup: restore.bump_exceeds_lost}

@@ -6,4 +6,8 @@ leaves_out: [revision_never_falls]
 property: revisions_never_repeat
 distinct:
   - {size: {}, states: 206}
-bug: {reference: "etcd#16028", control: {bump: 4}, refused_by: {backup: restore.bump_exceeds_lost}}
+bug:
+  effect: a second write gets the same revision
+  reference: "etcd#16028"
+  control: {bump: 4}
+  refused_by: {backup: restore.bump_exceeds_lost}

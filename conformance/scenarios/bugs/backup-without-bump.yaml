@@ -5,4 +5,8 @@ expected: violated
 property: revision_never_falls
 distinct:
   - {size: {}, states: 80}
-bug: {reference: "etcd#16028", control: {bump: 4}, refused_by: {backup: restore.bump_exceeds_lost}}
+bug:
+  effect: the revision of the store falls
+  reference: "etcd#16028"
+  control: {bump: 4}
+  refused_by: {backup: restore.bump_exceeds_lost}

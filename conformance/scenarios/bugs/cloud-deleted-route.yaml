@@ -6,4 +6,5 @@ expected: violated
 property: routes_stay
 distinct:
   - {size: {}, states: 117}
-bug: {}
+bug:
+  effect: the route of an existing node is deleted

@@ -6,4 +6,6 @@ expected: violated
 property: balancers_go
 distinct:
   - {size: {}, states: 94}
-bug: {refused_by: {cloud: request_balancer.has_finalizer}}
+bug:
+  effect: the load balancer of a deleted Service is left behind
+  refused_by: {cloud: request_balancer.has_finalizer}

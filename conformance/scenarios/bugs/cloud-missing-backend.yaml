@@ -5,6 +5,10 @@ options: {script: slow-balancers, slow_calls: true}
 forbid: [services_have_their_balancer]
 expected: violated
 property: services_have_their_balancer
-bug: {reference: "k/k#53462", control: {slow_calls: false}, refused_by: {load_balancers: update_backends.no_call_in_flight}}
+bug:
+  effect: a load balancer lacks a new node as backend
+  reference: "k/k#53462"
+  control: {slow_calls: false}
+  refused_by: {load_balancers: update_backends.no_call_in_flight}
 distinct:
   - {size: {}, states: 20}

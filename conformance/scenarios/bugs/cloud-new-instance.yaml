@@ -6,4 +6,6 @@ expected: violated
 property: new_nodes_stay
 distinct:
   - {size: {}, states: 5}
-bug: {refused_by: {cloud: look_up.not_found}}
+bug:
+  effect: a new node is deleted
+  refused_by: {cloud: look_up.not_found}

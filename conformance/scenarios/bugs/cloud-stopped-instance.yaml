@@ -6,4 +6,6 @@ expected: violated
 property: stopped_nodes_stay
 distinct:
   - {size: {}, states: 5}
-bug: {refused_by: {cloud: look_up.not_found}}
+bug:
+  effect: a node whose instance is only shut down is deleted
+  refused_by: {cloud: look_up.not_found}

@@ -6,4 +6,6 @@ expected: violated
 property: successors_stay
 distinct:
   - {size: {}, states: 40}
-bug: {refused_by: {cloud: delete_node.uid_precondition}}
+bug:
+  effect: a new node that has the name of a deleted one is deleted
+  refused_by: {cloud: delete_node.uid_precondition}

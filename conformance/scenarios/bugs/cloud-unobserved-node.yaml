@@ -6,4 +6,8 @@ expected: violated
 property: routes_stay
 distinct:
   - {size: {}, states: 13}
-bug: {reference: "k/k#60646", control: {fixed: true}, refused_by: {routes: delete_route.node_is_observed}}
+bug:
+  effect: the route of an existing node is deleted
+  reference: "k/k#60646"
+  control: {fixed: true}
+  refused_by: {routes: delete_route.node_is_observed}

@@ -6,4 +6,6 @@ expected: violated
 property: budgets_are_kept
 distinct:
   - {size: {}, states: 64}
-bug: {refused_by: {disruption: allow.is_healthy}}
+bug:
+  effect: a pod is evicted beyond its PodDisruptionBudget
+  refused_by: {disruption: allow.is_healthy}

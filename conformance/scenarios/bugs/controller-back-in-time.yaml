@@ -6,4 +6,6 @@ expected: violated
 property: no_more_pods
 distinct:
   - {size: {}, states: 58}
-bug: {refused_by: {replica_set: sees}}
+bug:
+  effect: a ReplicaSet creates a surplus pod
+  refused_by: {replica_set: sees}

@@ -6,4 +6,6 @@ expected: violated
 property: dependents_go
 distinct:
   - {size: {}, states: 19}
-bug: {refused_by: {ownership: queued}}
+bug:
+  effect: the dependents of a deleted owner are left behind
+  refused_by: {ownership: queued}

@@ -6,4 +6,6 @@ expected: violated
 property: recreated_after_the_end
 distinct:
   - {size: {}, states: 9}
-bug: {refused_by: {rolling_update: grow.pod_is_gone}}
+bug:
+  effect: a Deployment with the strategy Recreate starts new pods beside old ones
+  refused_by: {rolling_update: grow.pod_is_gone}

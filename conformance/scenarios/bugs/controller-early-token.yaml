@@ -6,4 +6,6 @@ expected: violated
 property: tokens_stay
 distinct:
   - {size: {}, states: 5}
-bug: {refused_by: {accounts: look_up.not_found}}
+bug:
+  effect: the token of an existing service account is deleted
+  refused_by: {accounts: look_up.not_found}

@@ -6,4 +6,5 @@ expected: violated
 property: endpoints_converge
 distinct:
   - {size: {}, states: 239}
-bug: {}
+bug:
+  effect: a Service is left with wrong endpoints

@@ -7,4 +7,6 @@ property: replica_set.replicas_are_kept
 refines: [replica_set]
 distinct:
   - {size: {}, states: 260}
-bug: {refused_by: {replica_set: queued}}
+bug:
+  effect: a ReplicaSet can lack a pod forever
+  refused_by: {replica_set: queued}

@@ -6,4 +6,6 @@ expected: violated
 property: enough_are_available
 distinct:
   - {size: {}, states: 30}
-bug: {refused_by: {availability: shrink.more_than_needed}}
+bug:
+  effect: a rolling update deletes the only available pod
+  refused_by: {availability: shrink.more_than_needed}

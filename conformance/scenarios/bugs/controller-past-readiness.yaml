@@ -6,4 +6,5 @@ expected: violated
 property: in_order
 distinct:
   - {size: {}, states: 213}
-bug: {}
+bug:
+  effect: a StatefulSet creates a pod although the previous one is not ready

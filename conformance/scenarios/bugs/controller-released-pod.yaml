@@ -6,4 +6,6 @@ expected: violated
 property: released_pods_stay
 distinct:
   - {size: {}, states: 56}
-bug: {refused_by: {ownership: delete_controlled.is_controller}}
+bug:
+  effect: a ReplicaSet deletes a pod that a user has taken from it
+  refused_by: {ownership: delete_controlled.is_controller}

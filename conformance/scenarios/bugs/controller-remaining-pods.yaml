@@ -6,4 +6,5 @@ expected: violated
 property: conditions_are_right
 distinct:
   - {size: {}, states: 22}
-bug: {}
+bug:
+  effect: a namespace that still has a pod is reported as empty

@@ -5,4 +5,7 @@ expected: violated
 property: replicas_come_back
 distinct:
   - {size: {}, states: 64}
-bug: {reference: "k/k#118501, etcd#16028", control: {cluster: restored-store-noticed}}
+bug:
+  effect: a ReplicaSet is left without its pods
+  reference: "k/k#118501, etcd#16028"
+  control: {cluster: restored-store-noticed}

@@ -7,4 +7,8 @@ expected: violated
 property: stateful_set.pods_converge
 distinct:
   - {size: {}, states: 20}
-bug: {reference: findings/statefulset-missing-pod.md, control: {fixed: true}, refused_by: {stateful_set: finish.nothing_to_do}}
+bug:
+  effect: a StatefulSet can lack a pod forever
+  reference: findings/statefulset-missing-pod.md
+  control: {fixed: true}
+  refused_by: {stateful_set: finish.nothing_to_do}

@@ -6,4 +6,8 @@ expected: violated
 property: completions_not_exceeded
 distinct:
   - {size: {}, states: 13}
-bug: {reference: "k/k#130103", control: {fixed: true}, refused_by: {job: create.status_is_observed}}
+bug:
+  effect: a Job starts a pod for work that is already done
+  reference: "k/k#130103"
+  control: {fixed: true}
+  refused_by: {job: create.status_is_observed}

@@ -6,4 +6,6 @@ expected: violated
 property: no_more_pods
 distinct:
   - {size: {}, states: 35}
-bug: {refused_by: {replica_set: sees}}
+bug:
+  effect: a second pod is created
+  refused_by: {replica_set: sees}

@@ -6,4 +6,5 @@ expected: violated
 property: one_daemon
 distinct:
   - {size: {}, states: 28}
-bug: {}
+bug:
+  effect: a DaemonSet creates a second pod for one node

@@ -6,4 +6,5 @@ expected: violated
 property: tokens_stay
 distinct:
   - {size: {}, states: 17}
-bug: {}
+bug:
+  effect: the token of an existing service account is deleted

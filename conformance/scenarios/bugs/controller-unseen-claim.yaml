@@ -6,4 +6,6 @@ expected: violated
 property: data_is_retained
 distinct:
   - {size: {}, states: 6}
-bug: {refused_by: {volume_binding: release.claim_is_gone}}
+bug:
+  effect: the volume of an existing claim is released
+  refused_by: {volume_binding: release.claim_is_gone}

@@ -6,4 +6,6 @@ expected: violated
 property: dependents_live
 distinct:
   - {size: {}, states: 16}
-bug: {refused_by: {ownership: look_up.not_found}}
+bug:
+  effect: the garbage collector deletes an object whose owner exists
+  refused_by: {ownership: look_up.not_found}

@@ -5,4 +5,7 @@ expected: violated
 property: no_version_skew
 distinct:
   - {size: {}, states: 10}
-bug: {reference: KEP-4355, control: {cluster: servers-first}}
+bug:
+  effect: the leading controller manager is newer than an API server
+  reference: KEP-4355
+  control: {cluster: servers-first}

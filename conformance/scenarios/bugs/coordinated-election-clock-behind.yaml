@@ -9,6 +9,7 @@ property: two_leaders_by_clock
 distinct:
   - {size: {}, states: 76}
 bug:
+  effect: two processes act as leader
   reference: "client-go leaderelection.go, package doc; kube-apiserver 1.34, isLeaseExpired"
   control: {fault: partition}
   refused_by: {coordinated_election: renew.clock_is_close}

@@ -5,4 +5,7 @@ expected: violated
 property: one_guarded_leader
 distinct:
   - {size: {}, states: 663}
-bug: {reference: "client-go NewLeaderElector, v0.37", control: {validated_timing: true}}
+bug:
+  effect: two candidates act as leader
+  reference: "client-go NewLeaderElector, v0.37"
+  control: {validated_timing: true}

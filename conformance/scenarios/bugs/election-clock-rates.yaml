@@ -5,4 +5,7 @@ expected: violated
 property: one_guarded_leader
 distinct:
   - {size: {}, states: 985}
-bug: {reference: "k/k#67651; client-go leaderelection.go, package doc", control: {validated_timing: true}}
+bug:
+  effect: two candidates act as leader
+  reference: "k/k#67651; client-go leaderelection.go, package doc"
+  control: {validated_timing: true}

@@ -6,4 +6,6 @@ expected: violated
 property: one_guarded_leader
 distinct:
   - {size: {}, states: 337}
-bug: {refused_by: {election: time_passes.gives_up_in_time}}
+bug:
+  effect: two candidates act as leader
+  refused_by: {election: time_passes.gives_up_in_time}

@@ -7,4 +7,5 @@ expected: violated
 property: release_is_tried
 distinct:
   - {size: {}, states: 14}
-bug: {}
+bug:
+  effect: a leader stops without trying to release its Lease

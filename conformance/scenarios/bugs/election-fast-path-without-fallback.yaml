@@ -7,4 +7,5 @@ expected: violated
 property: can_renew
 distinct:
   - {size: {}, states: 106}
-bug: {}
+bug:
+  effect: a leader that holds its Lease can no longer renew it

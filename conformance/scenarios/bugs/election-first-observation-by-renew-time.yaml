@@ -6,4 +6,6 @@ expected: violated
 property: one_guarded_leader
 distinct:
   - {size: {}, states: 379}
-bug: {refused_by: {election: observed_age}}
+bug:
+  effect: two candidates act as leader
+  refused_by: {election: observed_age}

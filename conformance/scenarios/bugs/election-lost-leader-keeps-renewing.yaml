@@ -6,4 +6,6 @@ expected: violated
 property: one_guarded_leader
 distinct:
   - {size: {}, states: 949}
-bug: {refused_by: {election: elector_renewed.accepted}}
+bug:
+  effect: two candidates act as leader
+  refused_by: {election: elector_renewed.accepted}

@@ -6,4 +6,8 @@ expected: violated
 property: no_write_of_a_former_leader
 distinct:
   - {size: {}, states: 19241}
-bug: {reference: "client-go leaderelection.go, package doc", control: {fencing: true}, refused_by: {election: resource_write.token_is_not_older}}
+bug:
+  effect: a write of a former leader is accepted
+  reference: "client-go leaderelection.go, package doc"
+  control: {fencing: true}
+  refused_by: {election: resource_write.token_is_not_older}

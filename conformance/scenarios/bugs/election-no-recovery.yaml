@@ -7,4 +7,7 @@ expected: violated
 property: leader_again
 distinct:
   - {size: {}, states: 357}
-bug: {reference: "KEP-6361", control: {lease_recovery: true, write_gate: true}}
+bug:
+  effect: no candidate can ever become leader again
+  reference: "KEP-6361"
+  control: {lease_recovery: true, write_gate: true}

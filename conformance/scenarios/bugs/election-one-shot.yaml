@@ -6,4 +6,7 @@ expected: violated
 property: leader_again
 distinct:
   - {size: {}, states: 357}
-bug: {reference: "client-go leaderelection.go, Run", control: {restart: true}}
+bug:
+  effect: no candidate can ever become leader again
+  reference: "client-go leaderelection.go, Run"
+  control: {restart: true}

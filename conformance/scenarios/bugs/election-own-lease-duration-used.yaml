@@ -6,4 +6,6 @@ expected: violated
 property: one_guarded_leader
 distinct:
   - {size: {}, states: 456}
-bug: {refused_by: {election: elector_try.free_or_own_or_expired}}
+bug:
+  effect: two candidates act as leader
+  refused_by: {election: elector_try.free_or_own_or_expired}

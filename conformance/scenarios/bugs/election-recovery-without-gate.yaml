@@ -7,4 +7,7 @@ expected: violated
 property: one_guarded_leader
 distinct:
   - {size: {}, states: 757}
-bug: {reference: "client-go leaderelection.go v0.38, WriteGate", control: {write_gate: true}}
+bug:
+  effect: two candidates act as leader
+  reference: "client-go leaderelection.go v0.38, WriteGate"
+  control: {write_gate: true}

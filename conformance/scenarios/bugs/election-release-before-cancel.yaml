@@ -6,4 +6,7 @@ expected: violated
 property: one_guarded_leader
 distinct:
   - {size: {}, states: 1817}
-bug: {reference: "k/k#139991, k/k#139504", control: {cancel_before_release: true}}
+bug:
+  effect: two candidates act as leader
+  reference: "k/k#139991, k/k#139504"
+  control: {cancel_before_release: true}

@@ -6,4 +6,8 @@ expected: violated
 property: one_working_leader
 distinct:
   - {size: {}, states: 747}
-bug: {reference: "client-go#728, KEP-5366", control: {drain_before_release: true}, refused_by: {election: elector_release.work_has_returned}}
+bug:
+  effect: the work of two leaders overlaps
+  reference: "client-go#728, KEP-5366"
+  control: {drain_before_release: true}
+  refused_by: {election: elector_release.work_has_returned}

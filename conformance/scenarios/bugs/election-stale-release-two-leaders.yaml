@@ -7,4 +7,8 @@ expected: violated
 property: one_guarded_leader
 distinct:
   - {size: {}, states: 86386}
-bug: {reference: "client-go 3633ea23d, v0.34", control: {release_only_own: true}, refused_by: {election: elector_release.own_record}}
+bug:
+  effect: two candidates act as leader
+  reference: "client-go 3633ea23d, v0.34"
+  control: {release_only_own: true}
+  refused_by: {election: elector_release.own_record}

@@ -6,4 +6,7 @@ expected: violated
 property: release_only_own
 distinct:
   - {size: {}, states: 55179}
-bug: {reference: "client-go 3633ea23d, v0.34", control: {release_only_own: true}}
+bug:
+  effect: a former leader releases the Lease of its successor
+  reference: "client-go 3633ea23d, v0.34"
+  control: {release_only_own: true}

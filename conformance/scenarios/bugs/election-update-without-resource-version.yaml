@@ -7,4 +7,6 @@ expected: violated
 property: one_guarded_leader
 distinct:
   - {size: {}, states: 1077}
-bug: {refused_by: {election: lease_update.resource_version}}
+bug:
+  effect: two candidates act as leader
+  refused_by: {election: lease_update.resource_version}

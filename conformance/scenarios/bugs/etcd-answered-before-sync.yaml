@@ -6,4 +6,6 @@ expected: violated
 property: acknowledged_writes_are_durable
 distinct:
   - {size: {}, states: 6}
-bug: {reference: "etcd#14370"}
+bug:
+  effect: an acknowledged write is lost
+  reference: "etcd#14370"

@@ -6,4 +6,7 @@ expected: violated
 property: applied_once
 distinct:
   - {size: {}, states: 49}
-bug: {reference: "etcd#14685", refused_by: {mvcc: stored_revision}}
+bug:
+  effect: a member applies an entry twice
+  reference: "etcd#14685"
+  refused_by: {mvcc: stored_revision}

@@ -8,4 +8,6 @@ expected: violated
 property: reads_are_linearizable
 distinct:
   - {size: {}, states: 24818}
-bug: {reference: "etcd#20418, raft#397"}
+bug:
+  effect: a read returns stale data
+  reference: "etcd#20418, raft#397"

@@ -7,4 +7,8 @@ expected: violated
 property: reads_are_linearizable
 distinct:
   - {size: {}, states: 767}
-bug: {reference: "raft#105", control: {serves_at_once: false}, refused_by: {mvcc: tell_revision.log_is_replayed}}
+bug:
+  effect: a read returns stale data
+  reference: "raft#105"
+  control: {serves_at_once: false}
+  refused_by: {mvcc: tell_revision.log_is_replayed}

@@ -6,4 +6,6 @@ expected: violated
 property: no_panic
 distinct:
   - {size: {}, states: 730}
-bug: {reference: "etcd#18055"}
+bug:
+  effect: a member panics
+  reference: "etcd#18055"

@@ -7,4 +7,6 @@ expected: violated
 property: more_pods
 distinct:
   - {size: {}, states: 33}
-bug: {refused_by: {control_plane: create.cache_is_fresh}}
+bug:
+  effect: a ReplicaSet has more pods than replicas
+  refused_by: {control_plane: create.cache_is_fresh}

@@ -7,4 +7,7 @@ expected: violated
 property: keepalive_is_honest
 distinct:
   - {size: {}, states: 801}
-bug: {reference: "etcd lessor.go, Renew", refused_by: {lease: ensure_leadership.checkpoint_is_cleared}}
+bug:
+  effect: a renewed lease gets less time than its client was promised
+  reference: "etcd lessor.go, Renew"
+  refused_by: {lease: ensure_leadership.checkpoint_is_cleared}

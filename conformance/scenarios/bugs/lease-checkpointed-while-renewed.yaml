@@ -7,4 +7,7 @@ expected: violated
 property: keepalive_is_honest
 distinct:
   - {size: {}, states: 1194}
-bug: {reference: "found here", refused_by: {lease: renew.no_checkpoint_meanwhile}}
+bug:
+  effect: a renewed lease gets less time than its client was promised
+  reference: "found here"
+  refused_by: {lease: renew.no_checkpoint_meanwhile}

@@ -6,4 +6,7 @@ expected: violated
 property: keepalive_is_honest
 distinct:
   - {size: {}, states: 588}
-bug: {reference: "etcd#6570", refused_by: {lease: renew.not_expired}}
+bug:
+  effect: a renewed lease gets less time than its client was promised
+  reference: "etcd#6570"
+  refused_by: {lease: renew.not_expired}

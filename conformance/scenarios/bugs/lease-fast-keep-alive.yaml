@@ -7,4 +7,7 @@ expected: violated
 property: no_renew_after_revoke
 distinct:
   - {size: {}, states: 343}
-bug: {reference: "etcd#20589", refused_by: {lease: renew.applied_revocations}}
+bug:
+  effect: a revoked lease is renewed
+  reference: "etcd#20589"
+  refused_by: {lease: renew.applied_revocations}

@@ -6,4 +6,7 @@ expected: violated
 property: not_found_is_honest
 distinct:
   - {size: {}, states: 87}
-bug: {reference: "etcd#13675, etcd#6978", refused_by: {lease: answer_not_found.applied_grants}}
+bug:
+  effect: a granted lease is reported as not found
+  reference: "etcd#13675, etcd#6978"
+  refused_by: {lease: answer_not_found.applied_grants}

@@ -6,4 +6,7 @@ expected: violated
 property: no_write_of_a_former_owner
 distinct:
   - {size: {}, states: 16299}
-bug: {reference: "Jepsen, etcd 3.4.3", control: {fencing: true}}
+bug:
+  effect: a write of the lock's former owner is accepted
+  reference: "Jepsen, etcd 3.4.3"
+  control: {fencing: true}

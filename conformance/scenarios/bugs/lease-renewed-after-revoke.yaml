@@ -7,4 +7,7 @@ expected: violated
 property: no_renew_after_revoke
 distinct:
   - {size: {}, states: 1989}
-bug: {reference: "etcd#7029", refused_by: {lease: ensure_leadership.quorum_confirms}}
+bug:
+  effect: a revoked lease is renewed
+  reference: "etcd#7029"
+  refused_by: {lease: ensure_leadership.quorum_confirms}

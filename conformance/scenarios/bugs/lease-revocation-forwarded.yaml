@@ -8,4 +8,7 @@ expected: violated
 property: keepalive_is_honest
 distinct:
   - {size: {}, states: 37471}
-bug: {reference: "found here", refused_by: {lease: revoke_expired.proposed_in_own_term}}
+bug:
+  effect: a renewed lease gets less time than its client was promised
+  reference: "found here"
+  refused_by: {lease: revoke_expired.proposed_in_own_term}

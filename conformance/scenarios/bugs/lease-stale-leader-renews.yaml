@@ -7,4 +7,7 @@ expected: violated
 property: keepalive_is_honest
 distinct:
   - {size: {}, states: 22859}
-bug: {reference: "etcd#12528, etcd#16822", refused_by: {lease: ensure_leadership.quorum_confirms}}
+bug:
+  effect: a renewed lease gets less time than its client was promised
+  reference: "etcd#12528, etcd#16822"
+  refused_by: {lease: ensure_leadership.quorum_confirms}

@@ -6,4 +6,7 @@ expected: violated
 property: revoked_only_if_expired
 distinct:
   - {size: {}, states: 3333}
-bug: {reference: "etcd#15247", refused_by: {lease: propose_expired.leadership_is_ensured}}
+bug:
+  effect: a lease that has not expired is revoked
+  reference: "etcd#15247"
+  refused_by: {lease: propose_expired.leadership_is_ensured}

@@ -6,4 +6,5 @@ expected: violated
 property: evicted_pods_stay
 distinct:
   - {size: {}, states: 9}
-bug: {}
+bug:
+  effect: an evicted pod is removed although its containers may still run

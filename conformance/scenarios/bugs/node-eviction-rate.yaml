@@ -6,4 +6,5 @@ expected: violated
 property: dead_nodes_are_evicted
 distinct:
   - {size: {}, states: 192}
-bug: {}
+bug:
+  effect: the pods of a dead node are left on it

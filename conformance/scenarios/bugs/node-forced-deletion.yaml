@@ -5,4 +5,8 @@ expected: violated
 property: one_of_a_name
 distinct:
   - {size: {}, states: 180}
-bug: {reference: "k8s.io/docs, force-delete-stateful-set-pod", control: {cluster: replaced-identity}, refused_by: {kubelets: confirm.containers_have_stopped}}
+bug:
+  effect: two pods of the same name run
+  reference: "k8s.io/docs, force-delete-stateful-set-pod"
+  control: {cluster: replaced-identity}
+  refused_by: {kubelets: confirm.containers_have_stopped}

@@ -6,4 +6,5 @@ expected: violated
 property: containers_end
 distinct:
   - {size: {}, states: 71}
-bug: {}
+bug:
+  effect: the containers of a deleted pod are left running

@@ -4,6 +4,10 @@ options: {script: outage}
 forbid: [outage_evicts_nobody]
 expected: violated
 property: outage_evicts_nobody
-bug: {reference: "k/k#111385", control: {fixed: true}, refused_by: {taint_eviction: taint.not_paused}}
+bug:
+  effect: a pod is evicted in an outage of all nodes
+  reference: "k/k#111385"
+  control: {fixed: true}
+  refused_by: {taint_eviction: taint.not_paused}
 distinct:
   - {size: {}, states: 130}

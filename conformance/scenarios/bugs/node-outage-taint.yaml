@@ -6,4 +6,5 @@ expected: violated
 property: no_eviction_in_an_outage
 distinct:
   - {size: {}, states: 22}
-bug: {}
+bug:
+  effect: a pod is evicted in an outage of all nodes

@@ -6,4 +6,5 @@ expected: violated
 property: silent_pods_are_marked
 distinct:
   - {size: {}, states: 452}
-bug: {}
+bug:
+  effect: the pods of an unreachable node are left marked as ready

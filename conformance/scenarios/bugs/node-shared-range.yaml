@@ -6,4 +6,6 @@ expected: violated
 property: own_range
 distinct:
   - {size: {}, states: 143}
-bug: {refused_by: {cloud: assign_range.range_is_free}}
+bug:
+  effect: two nodes get the same pod CIDR
+  refused_by: {cloud: assign_range.range_is_free}

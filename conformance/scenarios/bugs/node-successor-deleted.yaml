@@ -6,4 +6,5 @@ expected: violated
 property: successors_stay
 distinct:
   - {size: {}, states: 115}
-bug: {}
+bug:
+  effect: a new pod that has the name of a deleted one is deleted

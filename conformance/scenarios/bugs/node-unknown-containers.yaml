@@ -6,4 +6,5 @@ expected: violated
 property: running_pods_are_known
 distinct:
   - {size: {}, states: 205}
-bug: {}
+bug:
+  effect: a pod whose containers still run is removed

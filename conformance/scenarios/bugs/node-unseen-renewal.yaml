@@ -6,4 +6,6 @@ expected: violated
 property: alive_nodes_are_ready
 distinct:
   - {size: {}, states: 174}
-bug: {refused_by: {nodes: evict.seen_in_time}}
+bug:
+  effect: a node that renews its Lease is declared unreachable
+  refused_by: {nodes: evict.seen_in_time}

@@ -7,4 +7,7 @@ expected: violated
 property: commit_index_never_falls
 distinct:
   - {size: {}, states: 7092}
-bug: {reference: "pysyncobj#166", node: pysyncobj-0.3.12}
+bug:
+  effect: the commit index of a follower falls
+  reference: "pysyncobj#166"
+  node: pysyncobj-0.3.12

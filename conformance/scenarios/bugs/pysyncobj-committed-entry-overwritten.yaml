@@ -7,4 +7,7 @@ expected: violated
 property: state_machine_safety
 distinct:
   - {size: {}, states: 117140}
-bug: {reference: "pysyncobj#202", node: pysyncobj-0.3.17}
+bug:
+  effect: members disagree on a committed entry
+  reference: "pysyncobj#202"
+  node: pysyncobj-0.3.17

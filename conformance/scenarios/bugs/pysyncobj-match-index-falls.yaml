@@ -7,4 +7,7 @@ expected: violated
 property: match_index_never_falls
 distinct:
   - {size: {}, states: 66308}
-bug: {reference: "pysyncobj#167", node: pysyncobj-0.3.12}
+bug:
+  effect: a leader lowers the match index of a follower
+  reference: "pysyncobj#167"
+  node: pysyncobj-0.3.12

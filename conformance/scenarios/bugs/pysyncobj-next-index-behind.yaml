@@ -7,4 +7,7 @@ expected: violated
 property: next_index_above_match_index
 distinct:
   - {size: {}, states: 15208}
-bug: {reference: "pysyncobj#167", node: pysyncobj-0.3.12}
+bug:
+  effect: a leader is about to resend entries that a follower is known to have
+  reference: "pysyncobj#167"
+  node: pysyncobj-0.3.12

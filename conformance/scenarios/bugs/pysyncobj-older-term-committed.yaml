@@ -6,4 +6,7 @@ expected: violated
 property: own_term_committed
 distinct:
   - {size: {}, states: 2872}
-bug: {reference: "pysyncobj#169", node: pysyncobj-0.3.12}
+bug:
+  effect: a leader commits an entry of an older term by counting its replicas
+  reference: "pysyncobj#169"
+  node: pysyncobj-0.3.12

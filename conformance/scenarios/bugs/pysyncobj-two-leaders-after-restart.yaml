@@ -7,4 +7,7 @@ expected: violated
 property: election_safety
 distinct:
   - {size: {}, states: 4272}
-bug: {reference: "pysyncobj#202", node: pysyncobj-0.3.17}
+bug:
+  effect: a second leader is elected in the same term
+  reference: "pysyncobj#202"
+  node: pysyncobj-0.3.17

@@ -8,4 +8,6 @@ expected: violated
 property: state_machine_safety
 distinct:
   - {size: {}, states: 547366}
-bug: {refused_by: {membership: last}}
+bug:
+  effect: members disagree on a committed entry
+  refused_by: {membership: last}

@@ -7,4 +7,5 @@ expected: violated
 property: joint_is_left
 distinct:
   - {size: {}, states: 31202}
-bug: {}
+bug:
+  effect: the cluster is stuck in a joint membership

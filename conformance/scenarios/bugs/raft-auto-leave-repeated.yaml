@@ -8,4 +8,6 @@ expected: violated
 property: no_panic
 distinct:
   - {size: {}, states: 71042}
-bug: {refused_by: {membership: propose_leave.no_pending_change}}
+bug:
+  effect: a member panics
+  refused_by: {membership: propose_leave.no_pending_change}

@@ -7,4 +7,5 @@ expected: violated
 property: no_panic
 distinct:
   - {size: {}, states: 4541}
-bug: {}
+bug:
+  effect: a member panics

@@ -6,4 +6,6 @@ expected: violated
 property: no_panic
 distinct:
   - {size: {}, states: 1768}
-bug: {refused_by: {raft: send_heartbeat.within_match}}
+bug:
+  effect: a member panics
+  refused_by: {raft: send_heartbeat.within_match}

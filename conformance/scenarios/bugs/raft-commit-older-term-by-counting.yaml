@@ -7,4 +7,6 @@ expected: violated
 property: leader_completeness
 distinct:
   - {size: {}, states: 417930}
-bug: {refused_by: {raft: advance_commit.entry_of_own_term}}
+bug:
+  effect: a leader lacks a committed entry
+  refused_by: {raft: advance_commit.entry_of_own_term}

@@ -7,4 +7,6 @@ expected: violated
 property: no_panic
 distinct:
   - {size: {}, states: 10077}
-bug: {refused_by: {raft: send_append.previous}}
+bug:
+  effect: a member panics
+  refused_by: {raft: send_append.previous}

@@ -7,4 +7,6 @@ expected: violated
 property: leader_completeness
 distinct:
   - {size: {}, states: 1958}
-bug: {refused_by: {membership: advance_commit.incoming_half}}
+bug:
+  effect: a leader lacks a committed entry
+  refused_by: {membership: advance_commit.incoming_half}

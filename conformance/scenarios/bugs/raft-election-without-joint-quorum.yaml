@@ -7,4 +7,6 @@ expected: violated
 property: election_safety
 distinct:
   - {size: {}, states: 502329}
-bug: {refused_by: {membership: become_leader.outgoing_half}}
+bug:
+  effect: a second leader is elected in the same term
+  refused_by: {membership: become_leader.outgoing_half}

@@ -6,4 +6,6 @@ expected: violated
 property: election_safety
 distinct:
   - {size: {}, states: 7856}
-bug: {refused_by: {raft: current}}
+bug:
+  effect: a second leader is elected in the same term
+  refused_by: {raft: current}

@@ -7,4 +7,5 @@ expected: violated
 property: election_safety
 distinct:
   - {size: {}, states: 701229}
-bug: {}
+bug:
+  effect: a second leader is elected in the same term

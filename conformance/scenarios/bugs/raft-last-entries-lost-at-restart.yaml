@@ -7,4 +7,6 @@ expected: violated
 property: leader_completeness
 distinct:
   - {size: {}, states: 7712}
-bug: {refused_by: {raft: log}}
+bug:
+  effect: a leader lacks a committed entry
+  refused_by: {raft: log}

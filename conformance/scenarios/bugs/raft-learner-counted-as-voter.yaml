@@ -7,4 +7,6 @@ expected: violated
 property: commit_quorum
 distinct:
   - {size: {}, states: 7}
-bug: {refused_by: {raft: advance_commit.quorum_of_acks}}
+bug:
+  effect: a leader commits an entry that no majority of the voters has
+  refused_by: {raft: advance_commit.quorum_of_acks}

@@ -7,4 +7,5 @@ expected: violated
 property: commits_again
 distinct:
   - {size: {}, states: 38568}
-bug: {}
+bug:
+  effect: a running majority can no longer commit anything

@@ -7,6 +7,7 @@ property: reads_are_linearizable
 distinct:
   - {size: {}, states: 630}
 bug:
+  effect: a read returns stale data
   reference: etcd-io/raft v3.7.0, ReadOnlyLeaseBased
   control: {lease_based_reads: false}
   refused_by: {reads: read_by_lease.lease_holds}

@@ -5,4 +5,8 @@ expected: violated
 property: steps_down_in_time
 distinct:
   - {size: {}, states: 71}
-bug: {reference: "etcd#8450", control: {check_quorum: true}, refused_by: {lease_reads: grant_vote.not_protected}}
+bug:
+  effect: a leader without a quorum is still leader
+  reference: "etcd#8450"
+  control: {check_quorum: true}
+  refused_by: {lease_reads: grant_vote.not_protected}

@@ -8,4 +8,5 @@ expected: violated
 property: raft.entries_commit
 distinct:
   - {size: {}, states: 35}
-bug: {}
+bug:
+  effect: an entry can stay uncommitted forever

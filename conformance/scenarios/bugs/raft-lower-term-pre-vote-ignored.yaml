@@ -7,4 +7,5 @@ expected: violated
 property: commits_again
 distinct:
   - {size: {}, states: 12942}
-bug: {}
+bug:
+  effect: a running majority can no longer commit anything

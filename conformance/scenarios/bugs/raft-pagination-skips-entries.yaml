@@ -7,4 +7,5 @@ expected: violated
 property: applied_in_order
 distinct:
   - {size: {}, states: 1398}
-bug: {}
+bug:
+  effect: a member skips a committed entry

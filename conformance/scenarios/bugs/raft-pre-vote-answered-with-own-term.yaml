@@ -8,4 +8,6 @@ expected: violated
 property: raft.election_ends
 distinct:
   - {size: {}, states: 343}
-bug: {refused_by: {raft: grant_pre_vote.requested}}
+bug:
+  effect: elections can go on forever without a winner
+  refused_by: {raft: grant_pre_vote.requested}

@@ -7,4 +7,6 @@ expected: violated
 property: reads_are_linearizable
 distinct:
   - {size: {}, states: 61803}
-bug: {refused_by: {reads: receive_read.committed_in_own_term}}
+bug:
+  effect: a read returns stale data
+  refused_by: {reads: receive_read.committed_in_own_term}

@@ -8,4 +8,6 @@ expected: violated
 property: reads_are_linearizable
 distinct:
   - {size: {}, states: 106419}
-bug: {refused_by: {reads: send_heartbeat.given_number}}
+bug:
+  effect: a read returns stale data
+  refused_by: {reads: send_heartbeat.given_number}

@@ -7,4 +7,6 @@ expected: violated
 property: reads_are_linearizable
 distinct:
   - {size: {}, states: 2018}
-bug: {refused_by: {reads: serve_read.applied_enough}}
+bug:
+  effect: a read returns stale data
+  refused_by: {reads: serve_read.applied_enough}

@@ -7,4 +7,6 @@ expected: violated
 property: reads_are_linearizable
 distinct:
   - {size: {}, states: 22}
-bug: {refused_by: {reads: serve_read.answered}}
+bug:
+  effect: a read returns stale data
+  refused_by: {reads: serve_read.answered}

@@ -7,5 +7,6 @@ property: removed_leader_steps_down
 distinct:
   - {size: {}, states: 42616}
 bug:
+  effect: a removed member is stuck as leader
   reference: raft#77, raft#83, etcd#10563
   control: {step_down_on_removal: true}

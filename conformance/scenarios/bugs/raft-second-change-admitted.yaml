@@ -7,4 +7,6 @@ expected: violated
 property: one_change_at_a_time
 distinct:
   - {size: {}, states: 13}
-bug: {refused_by: {membership: propose_simple.no_pending_change}}
+bug:
+  effect: a leader accepts two overlapping membership changes
+  refused_by: {membership: propose_simple.no_pending_change}

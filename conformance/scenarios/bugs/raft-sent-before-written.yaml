@@ -7,4 +7,6 @@ expected: violated
 property: election_safety
 distinct:
   - {size: {}, states: 19479}
-bug: {refused_by: {membership: send_vote.written}}
+bug:
+  effect: a second leader is elected in the same term
+  refused_by: {membership: send_vote.written}

@@ -7,4 +7,6 @@ expected: violated
 property: acknowledged_writes_survive
 distinct:
   - {size: {}, states: 37}
-bug: {refused_by: {membership: acknowledge.entry_written}}
+bug:
+  effect: an acknowledged entry is lost
+  refused_by: {membership: acknowledge.entry_written}

@@ -7,4 +7,6 @@ expected: violated
 property: leader_completeness
 distinct:
   - {size: {}, states: 1327}
-bug: {refused_by: {raft: restart.not_above}}
+bug:
+  effect: a leader lacks a committed entry
+  refused_by: {raft: restart.not_above}

@@ -7,4 +7,5 @@ expected: violated
 property: all_follow
 distinct:
   - {size: {}, states: 145776}
-bug: {}
+bug:
+  effect: a member can no longer rejoin the others

@@ -7,4 +7,6 @@ expected: violated
 property: leader_completeness
 distinct:
   - {size: {}, states: 37923}
-bug: {refused_by: {raft: log}}
+bug:
+  effect: a leader lacks a committed entry
+  refused_by: {raft: log}

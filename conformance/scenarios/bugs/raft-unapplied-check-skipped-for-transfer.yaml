@@ -7,4 +7,6 @@ expected: violated
 property: campaigns_by_the_newest_membership
 distinct:
   - {size: {}, states: 1883}
-bug: {refused_by: {membership: campaign.no_unapplied_change}}
+bug:
+  effect: a member campaigns with an outdated membership
+  refused_by: {membership: campaign.no_unapplied_change}

@@ -8,4 +8,6 @@ expected: violated
 property: election_safety
 distinct:
   - {size: {}, states: 38315}
-bug: {refused_by: {raft: voted}}
+bug:
+  effect: a second leader is elected in the same term
+  refused_by: {raft: voted}

@@ -6,4 +6,6 @@ expected: violated
 property: leader_completeness
 distinct:
   - {size: {}, states: 2923}
-bug: {refused_by: {raft: grant_vote.up_to_date}}
+bug:
+  effect: a leader lacks a committed entry
+  refused_by: {raft: grant_vote.up_to_date}

@@ -6,4 +6,6 @@ expected: violated
 property: votes_are_kept
 distinct:
   - {size: {}, states: 100}
-bug: {refused_by: {raft: voted}}
+bug:
+  effect: a member forgets its vote
+  refused_by: {raft: voted}

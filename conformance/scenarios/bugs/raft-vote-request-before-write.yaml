@@ -8,6 +8,7 @@ property: leader_completeness
 distinct:
   - {size: {}, states: 42254}
 bug:
+  effect: a leader lacks a committed entry
   reference: etcd-io/raft v3.7.0, AsyncStorageWrites
   control: {vote_request_after_write: true}
   refused_by: {membership: request_votes.written}

@@ -6,4 +6,5 @@ expected: violated
 property: evicted_for_a_reason
 distinct:
   - {size: {}, states: 11}
-bug: {}
+bug:
+  effect: a pod is preempted for a volume claim that it does not use

@@ -6,4 +6,5 @@ expected: violated
 property: evicted_for_a_reason
 distinct:
   - {size: {}, states: 15}
-bug: {}
+bug:
+  effect: a pod is preempted for one that cannot run in its place

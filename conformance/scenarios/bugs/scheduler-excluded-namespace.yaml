@@ -6,4 +6,5 @@ expected: violated
 property: affinity_is_kept
 distinct:
   - {size: {}, states: 7}
-bug: {}
+bug:
+  effect: a pod is bound beside a pod of a namespace that its affinity excludes

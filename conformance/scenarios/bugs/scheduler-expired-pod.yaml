@@ -6,4 +6,6 @@ expected: violated
 property: nodes_have_room
 distinct:
   - {size: {}, states: 19}
-bug: {refused_by: {scheduling: forget.outcome_is_known}}
+bug:
+  effect: a node is given more pods than it has capacity for
+  refused_by: {scheduling: forget.outcome_is_known}

@@ -6,4 +6,6 @@ expected: violated
 property: capacity_is_kept
 distinct:
   - {size: {}, states: 14}
-bug: {refused_by: {filters: forget.is_not_bound, conditional_binding: request.names_version}}
+bug:
+  effect: a pod is bound to a node that has no capacity for it
+  refused_by: {filters: forget.is_not_bound, conditional_binding: request.names_version}

@@ -6,4 +6,5 @@ expected: violated
 property: memory_is_right
 distinct:
   - {size: {}, states: 26}
-bug: {}
+bug:
+  effect: the scheduler keeps capacity reserved for a deleted pod

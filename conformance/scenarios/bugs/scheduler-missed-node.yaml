@@ -6,4 +6,5 @@ expected: violated
 property: memory_is_right
 distinct:
   - {size: {}, states: 10}
-bug: {}
+bug:
+  effect: the scheduler's cache keeps a deleted node

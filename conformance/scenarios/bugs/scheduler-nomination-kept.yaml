@@ -6,4 +6,5 @@ expected: violated
 property: room_is_given_back
 distinct:
   - {size: {}, states: 263}
-bug: {}
+bug:
+  effect: a pod that cannot run keeps capacity reserved

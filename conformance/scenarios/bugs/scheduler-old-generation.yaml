@@ -6,4 +6,5 @@ expected: violated
 property: memory_is_right
 distinct:
   - {size: {}, states: 67}
-bug: {}
+bug:
+  effect: the scheduler takes a new node for the old one of that name

@@ -6,4 +6,5 @@ expected: violated
 property: pods_that_fit_run
 distinct:
   - {size: {}, states: 19}
-bug: {}
+bug:
+  effect: a pod that fits on a node is left pending

@@ -6,4 +6,5 @@ expected: violated
 property: memory_is_right
 distinct:
   - {size: {}, states: 139}
-bug: {}
+bug:
+  effect: the scheduler keeps the nomination of a deleted pod

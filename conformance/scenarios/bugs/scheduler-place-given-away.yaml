@@ -6,4 +6,5 @@ expected: violated
 property: promises_are_kept
 distinct:
   - {size: {}, states: 73}
-bug: {}
+bug:
+  effect: a pod is bound beside a nominated pod that must not run with it

@@ -6,4 +6,6 @@ expected: violated
 property: nodes_have_room
 distinct:
   - {size: {}, states: 12}
-bug: {refused_by: {scheduling: assume.fits}}
+bug:
+  effect: a node is given more pods than it has capacity for
+  refused_by: {scheduling: assume.fits}

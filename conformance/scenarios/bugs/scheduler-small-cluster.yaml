@@ -6,4 +6,5 @@ expected: violated
 property: important_pods_run
 distinct:
   - {size: {}, states: 10}
-bug: {}
+bug:
+  effect: a pod of higher priority is left pending

@@ -3,6 +3,10 @@ system: control-plane
 options: {cluster: two-schedulers}
 expected: violated
 property: nodes_have_room
-bug: {reference: "k/k#60469, k/k#65257", control: {cluster: one-scheduler}, refused_by: {scheduling: start.no_other_leader}}
+bug:
+  effect: a node is given more pods than it has capacity for
+  reference: "k/k#60469, k/k#65257"
+  control: {cluster: one-scheduler}
+  refused_by: {scheduling: start.no_other_leader}
 distinct:
   - {size: {}, states: 359}

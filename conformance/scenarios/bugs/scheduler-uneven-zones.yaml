@@ -6,4 +6,5 @@ expected: violated
 property: spread_evenly
 distinct:
   - {size: {}, states: 7}
-bug: {}
+bug:
+  effect: a pod is bound in a zone that already has too many

@@ -6,4 +6,5 @@ expected: violated
 property: least_used_first
 distinct:
   - {size: {}, states: 7}
-bug: {}
+bug:
+  effect: a pod is bound to the fuller node

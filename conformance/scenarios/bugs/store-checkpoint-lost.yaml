@@ -7,4 +7,5 @@ expected: violated
 property: leases_are_of_log
 distinct:
   - {size: {}, states: 5045}
-bug: {}
+bug:
+  effect: a lease has more time left than its checkpoint says

@@ -8,4 +8,7 @@ expected: violated
 property: revision_is_of_log
 distinct:
   - {size: {}, states: 1896}
-bug: {reference: "etcd#17780", refused_by: {mvcc: restart.scheduled_compaction}}
+bug:
+  effect: the revision of a member no longer matches its log
+  reference: "etcd#17780"
+  refused_by: {mvcc: restart.scheduled_compaction}

@@ -6,4 +6,6 @@ expected: violated
 property: revision_is_of_log
 distinct:
   - {size: {}, states: 42}
-bug: {refused_by: {mvcc: stored_revision}}
+bug:
+  effect: the revision of a member no longer matches its log
+  refused_by: {mvcc: stored_revision}

@@ -7,4 +7,6 @@ expected: violated
 property: revision_is_of_log
 distinct:
   - {size: {}, states: 7535}
-bug: {refused_by: {mvcc: stored_record}}
+bug:
+  effect: the revision of a member no longer matches its log
+  refused_by: {mvcc: stored_record}

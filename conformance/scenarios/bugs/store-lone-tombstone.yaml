@@ -6,4 +6,6 @@ expected: violated
 property: history_is_kept
 distinct:
   - {size: {}, states: 1899}
-bug: {refused_by: {mvcc: compact_remove_tombstone.before_compact_revision}}
+bug:
+  effect: a deletion that a watch still needs is missing from the history
+  refused_by: {mvcc: compact_remove_tombstone.before_compact_revision}

@@ -6,4 +6,6 @@ expected: violated
 property: no_panic
 distinct:
   - {size: {}, states: 152}
-bug: {reference: "found here"}
+bug:
+  effect: a member panics
+  reference: "found here"

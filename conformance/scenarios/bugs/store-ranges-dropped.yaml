@@ -7,4 +7,6 @@ expected: violated
 property: revision_is_of_log
 distinct:
   - {size: {}, states: 4164}
-bug: {refused_by: {mvcc: changed}}
+bug:
+  effect: the revision of a member no longer matches its log
+  refused_by: {mvcc: changed}

@@ -7,4 +7,7 @@ expected: violated
 property: reads_what_was_written
 distinct:
   - {size: {}, states: 2454}
-bug: {reference: "etcd#22376", refused_by: {mvcc: txn_put.once_in_transaction}}
+bug:
+  effect: a read misses an acknowledged write
+  reference: "etcd#22376"
+  refused_by: {mvcc: txn_put.once_in_transaction}

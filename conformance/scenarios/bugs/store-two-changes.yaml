@@ -6,4 +6,6 @@ expected: violated
 property: one_change_of_a_key
 distinct:
   - {size: {}, states: 152}
-bug: {refused_by: {mvcc: txn_put.once_in_transaction}}
+bug:
+  effect: one revision changes a key twice
+  refused_by: {mvcc: txn_put.once_in_transaction}

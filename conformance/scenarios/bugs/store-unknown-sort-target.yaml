@@ -6,4 +6,5 @@ expected: violated
 property: no_panic
 distinct:
   - {size: {}, states: 5}
-bug: {}
+bug:
+  effect: a member panics

@@ -7,4 +7,7 @@ options: {pre_vote: true}
 node_options: {priorities: true, initial_term: 0}
 expected: violated
 property: no_panic
-bug: {reference: "tikv/raft-rs#511", control: {node.initial_term: 1}}
+bug:
+  effect: a member panics
+  reference: "tikv/raft-rs#511"
+  control: {node.initial_term: 1}

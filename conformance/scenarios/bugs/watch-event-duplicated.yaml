@@ -7,4 +7,5 @@ expected: violated
 property: unique
 distinct:
   - {size: {}, states: 10}
-bug: {}
+bug:
+  effect: a watch receives an event twice

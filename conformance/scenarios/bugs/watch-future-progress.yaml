@@ -8,4 +8,5 @@ expected: violated
 property: from_start_revision
 distinct:
   - {size: {}, states: 15}
-bug: {}
+bug:
+  effect: a watch is sent a revision from before its start

@@ -6,4 +6,6 @@ expected: violated
 property: from_start_revision
 distinct:
   - {size: {}, states: 190}
-bug: {refused_by: {watch: min_revision}}
+bug:
+  effect: a watch is sent a revision from before its start
+  refused_by: {watch: min_revision}

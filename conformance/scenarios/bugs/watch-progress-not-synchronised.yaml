@@ -6,4 +6,6 @@ expected: violated
 property: bookmarkable
 distinct:
   - {size: {}, states: 45}
-bug: {refused_by: {watch: send_progress.synced}}
+bug:
+  effect: a progress notification overtakes the events that it covers
+  refused_by: {watch: send_progress.synced}

@@ -7,4 +7,5 @@ expected: violated
 property: progress_is_told
 distinct:
   - {size: {}, states: 413}
-bug: {}
+bug:
+  effect: a client can no longer get a progress notification

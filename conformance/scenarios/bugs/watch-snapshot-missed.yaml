@@ -6,4 +6,6 @@ expected: violated
 property: reliable
 distinct:
   - {size: {}, states: 241}
-bug: {refused_by: {watch: synced}}
+bug:
+  effect: a watch skips an event
+  refused_by: {watch: synced}

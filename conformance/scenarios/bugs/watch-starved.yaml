@@ -6,4 +6,6 @@ expected: violated
 property: reliable
 distinct:
   - {size: {}, states: 1393}
-bug: {refused_by: {watch: sync_nothing.not_compacted}}
+bug:
+  effect: a watch skips an event
+  refused_by: {watch: sync_nothing.not_compacted}

@@ -6,4 +6,6 @@ expected: violated
 property: unique
 distinct:
   - {size: {}, states: 784}
-bug: {refused_by: {watch: min_revision}}
+bug:
+  effect: a watch receives an event twice
+  refused_by: {watch: min_revision}

@@ -190,8 +190,8 @@ def test_bugs_are_listed_and_each_gets_a_line() -> None:
         line.split() == ["raft-vote-granted-twice", "section", "5.2", "vote_granted_twice", "election_safety"] for line in listed
     )
     row, *rest = run("bugs", "raft-vote-granted-twice").stdout.splitlines()
-    assert row.endswith("found when injected (election_safety), and nothing without it")
-    assert row.startswith("HOLDS     raft-vote-granted-twice  ")
+    assert row.endswith("with the bug, a second leader is elected in the same term after 6 steps")
+    assert row.startswith("FOUND     raft-vote-granted-twice  ")
     assert rest[0].split()[:3] == ["with", "the", "bug:"]
 
 

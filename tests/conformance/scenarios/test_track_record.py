@@ -29,6 +29,7 @@ def test_what_ships_says_whose_bug_it_is() -> None:
     for id_, scenario in bugs.load_bugs().items():
         assert bugs.get_bug_reference(scenario), id_
         assert bugs.describe_cause(scenario), id_
+        assert scenario.bug.effect, id_
 
 
 @pytest.mark.long
@@ -160,7 +161,10 @@ def test_a_limit_while_its_steps_are_judged_is_unknown(monkeypatch: pytest.Monke
 
     monkeypatch.setattr("kubeproof.conformance.scenarios.explore.refine", control_only)
     result = bugs.check_bug(TWICE, Limits())
-    assert (result.verdict, result.message) == (Verdict.UNKNOWN, "on: not checked by raft: too late")
+    assert (result.verdict, result.message) == (
+        Verdict.UNKNOWN,
+        "with the bug, the steps were not checked against raft: too late",
+    )
 
 
 @pytest.mark.long
@@ -170,7 +174,7 @@ def test_a_bug_that_is_refused_for_another_reason_is_no_pass() -> None:
     other = msgspec.structs.replace(twice.bug, refused_by={"raft": "grant_vote.up_to_date"})
     result = bugs.check_bug_scenario(TWICE, msgspec.structs.replace(twice, bug=other), Limits())
     assert result.verdict is Verdict.VIOLATED
-    assert result.message == "on: expected steps rejected by grant_vote.up_to_date of raft, got grant_vote.voted_for_no_other"
+    assert result.message.endswith("expected steps rejected by grant_vote.up_to_date of raft, got grant_vote.voted_for_no_other")
 
 
 def planted(**changes: Any) -> Scenario:
@@ -182,13 +186,13 @@ def planted(**changes: Any) -> Scenario:
 def test_a_control_that_is_violated_is_no_pass() -> None:
     result = bugs.check_bug_scenario("planted", planted(), Limits())
     assert (result.verdict, result.details["off"], result.details["on"]) == (Verdict.VIOLATED, "violated", "violated")
-    assert result.message.startswith("off: expected holds, got reads_a_write")
+    assert result.message.startswith("even without the bug, reads_a_write is violated")
 
 
 def test_a_bug_that_is_not_found_is_no_pass() -> None:
     result = bugs.check_bug_scenario("planted", planted(size={"servers": 1, "clients": 2}), Limits())
     assert (result.verdict, result.details["off"], result.details["on"]) == (Verdict.VIOLATED, "holds", "holds")
-    assert result.message.startswith("on: expected a violation of reads_a_write, got holds")
+    assert result.message.startswith("the bug should violate reads_a_write, but nothing is violated")
 
 
 @pytest.mark.long
@@ -205,7 +209,7 @@ def test_a_control_that_proves_nothing_is_no_pass() -> None:
     twice = bugs.load_bugs()[TWICE]
     result = bugs.check_bug_scenario(TWICE, msgspec.structs.replace(twice, size=twice.size | {"terms": 0}), Limits())
     assert (result.verdict, result.details["off"]) == (Verdict.UNKNOWN, "unknown")
-    assert result.message == "off: no step changes the initial state within terms=0"
+    assert result.message == "without the bug: no step changes the initial state within terms=0"
     result = bugs.check_bug_scenario(
         TWICE, msgspec.structs.replace(twice, size=twice.size | {"members": 4, "messages": 3}), Limits()
     )
