@@ -353,8 +353,8 @@ def one_writer(n: Node, m: Node):
     ("assumed", "hypotheses", "code", "line"),
     [
         ("", "()", 0, "lock has guards that read ghosts, which no implementation stores: acquire.quiet reads writes"),
-        ("'acquire.quiet'", "()", 0, "unproven links: acquire.quiet"),
-        ("'acquire.quiet'", "[Hypothesis('oracle', 'it knows', guards=('lock.acquire.quiet',))]", 0, "hypotheses: oracle"),
+        ("'acquire.quiet'", "()", 0, "without a proof:\n  acquire.quiet: "),
+        ("'acquire.quiet'", "[Hypothesis('oracle', 'it knows', guards=('lock.acquire.quiet',))]", 0, "oracle: it knows"),
     ],
     ids=["ghost", "open", "hypothesis"],
 )
@@ -438,8 +438,8 @@ def test_a_property_does_not_hold_above_a_broken_layer(monkeypatch: pytest.Monke
 @pytest.mark.long
 def test_a_result_lists_its_hypotheses_and_the_report_draws_them(tmp_path: Path) -> None:
     done = run(["prove", "conditional_binding", "lease", "--jobs", "1", "--report", str(tmp_path / "proof.html")])
-    assert "unproven links: atomic_writes, " in done.stdout
-    assert "assumed hypotheses: " in done.stdout
+    assert "without a proof:\n  atomic_writes: " in done.stdout
+    assert "Assumed of the system and its users:\n" in done.stdout
     assert "<p>Unproven links: atomic_writes</p>" in (tmp_path / "proof.html").read_text()
     assert "+-- unproven link atomic_writes: " in (tmp_path / "proof.html").read_text()
 

@@ -69,7 +69,8 @@ def prove(list_: bool, jobs: int | None, cluster: Cluster | None, report: Report
         print_listing(_list_properties(options.specs) if options.specs else _list_specifications(), as_json=report.as_json)
         return 0
     pending = prove_specifications(options, report.make_execution(jobs, cluster), report.make_limits(), resumes=True)
-    presenters = [report.print(result, partial(ProofPresenter, explain=options.explain)) for result in pending]
+    present = partial(ProofPresenter, explain=options.explain, named=[*options.specs, options.property or ""])
+    presenters = [report.print(result, present) for result in pending]
     results = [presenter.result for presenter in presenters]
     report.print_lines(summarize_proofs(results, options.explain))
     return report.end(presenters, format_strengthenings(results))

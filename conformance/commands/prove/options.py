@@ -23,6 +23,6 @@ class ProveOptions(Options):
         from kubeproof.conformance.proofs.custom_file import is_file_name
 
         if self.mutants and (self.property or self.second_opinion):
-            raise reject_option("--mutants", "expected no --property or --second-opinion with --mutants")
+            raise reject_option("--mutants", "--mutants cannot be combined with --property or --second-opinion")
         if (has_cluster or self.update_hints) and any(map(is_file_name, self.specs)):
-            raise reject_option("--update-hints", "expected no --ray or --update-hints with a file")
+            raise reject_option("--update-hints", "--ray and --update-hints work only for the specifications that ship")

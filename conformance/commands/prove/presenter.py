@@ -2,25 +2,31 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, NamedTuple
 
 from msgspec import UNSET
 
 from kubeproof.conformance.commands.prove.text import (
+    advise_on_proofs,
+    choose_heading,
     format_mutant,
     format_proof,
     format_strengthenings,
+    group_assumptions,
     is_exception,
     list_unmet,
+    state_proofs,
     summarize_proofs,
+    warn_of_ghosts,
 )
 from kubeproof.conformance.commands.requirements import decide_expectation
+from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.lines import list_brief
 from kubeproof.conformance.report.presenter import AnyPresenter, Presenter
 from kubeproof.conformance.run.details.evidence import Evidence
-from kubeproof.conformance.run.details.proof import MutantDetails, ProofDetails, SolverDetails, warn_of_unmet
+from kubeproof.conformance.run.details.proof import MutantDetails, NamedHypothesis, ProofDetails, SolverDetails, warn_of_unmet
 from kubeproof.conformance.run.verdict import Details, Result, Verdict, format_step_count
 
 if TYPE_CHECKING:
@@ -36,6 +42,7 @@ class Proofs(NamedTuple):
     summary: list[str]
     """What all proofs amount to, such as the theorem."""
     colour: str
+    assumptions: Mapping[str, list[NamedHypothesis]]
 
 
 @dataclass
@@ -43,6 +50,8 @@ class ProofPresenter(Presenter[Details]):
     """One property or mutant, or a specification that cannot be read. With `explain`, its meaning is printed by default."""
 
     explain: bool = False
+    named: Collection[str] = ()
+    """The specifications and the property for which the user has asked."""
 
     index_template = "commands/prove/index.html"
 
@@ -64,6 +73,10 @@ class ProofPresenter(Presenter[Details]):
         return verdict
 
     @property
+    def heading(self) -> Heading:
+        return choose_heading(self.result)
+
+    @property
     def counterexample(self) -> str | None:
         if self._proof is None:
             return None
@@ -76,7 +89,7 @@ class ProofPresenter(Presenter[Details]):
 
     def format_text(self) -> list[str]:
         if self._expected is None:
-            return format_proof(self.result, self.explain)
+            return format_proof(self.result, self.explain, self.named)
         return format_mutant(self.result, self.explain)
 
     def format_alone(self) -> list[str]:
@@ -94,8 +107,6 @@ class ProofPresenter(Presenter[Details]):
     def label_verdict(self) -> tuple[str, str]:
         if is_exception(self.result):
             return "exception", "unknown"
-        if self.warning:
-            return "conditional", "unknown"
         if self.result.verdict is self._expected:
             return f"{self.result.verdict.value} as expected", "holds"
         return super().label_verdict()
@@ -103,7 +114,7 @@ class ProofPresenter(Presenter[Details]):
     def list_opening_sentences(self) -> list[str]:
         sentences = super().list_opening_sentences()
         if self._proof is not None:
-            sentences += list_brief(summarize_proofs([self.result], explain=False))
+            sentences += _summarize_briefly([self.result])
         return sentences
 
     def draw(self, steps: Sequence[Evidence]) -> Picture:
@@ -134,6 +145,12 @@ class ProofPresenter(Presenter[Details]):
         summary = []
         for kind in ("proof", "mutant"):
             results = [presenter.result for presenter in presenters if presenter.result.kind == kind]
-            summary += list_brief(summarize_proofs(results, explain=False))
+            summary += _summarize_briefly(results)
         is_guaranteed = all(presenter.has_passed and not presenter.warning for presenter in presenters)
-        return Proofs(specs, exceptions, graphs, summary, "holds" if is_guaranteed else "unknown")
+        assumptions = group_assumptions([presenter.result for presenter in presenters])
+        return Proofs(specs, exceptions, graphs, summary, "holds" if is_guaranteed else "unknown", assumptions)
+
+
+def _summarize_briefly(results: Sequence[Result]) -> list[str]:
+    """Return the summary without the assumptions, which the page lists by themselves."""
+    return list_brief([*state_proofs(results), *warn_of_ghosts(results), *advise_on_proofs(results)])

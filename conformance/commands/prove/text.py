@@ -1,4 +1,4 @@
-"""Formats the results of `kubeproof prove`: a row for each property or mutant, and then what they amount to.
+"""Formats the results of `kubeproof prove`: each property or mutant with its sentence, and then what they assume.
 
 A mutant is a deliberately broken protocol, which must violate a property. An exception of the theorem is a harmful run that
 Kubernetes allows. Its result holds if that run exists, so it must not look like a guarantee.
@@ -6,17 +6,19 @@ Kubernetes allows. Its result holds if that run exists, so it must not look like
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 
 from msgspec import UNSET
 
-from kubeproof.conformance.report.lines import abridge, detail, indent, keep_whole, make_printable
+from kubeproof.conformance.report.headings import Heading
+from kubeproof.conformance.report.lines import abridge, detail, indent, keep_first, keep_whole, make_printable
 from kubeproof.conformance.report.results import format_verdict
 from kubeproof.conformance.run.details.proof import MutantDetails, NamedHypothesis, ProofDetails, SolverDetails, warn_of_unmet
 from kubeproof.conformance.run.properties import format_property_counts
 from kubeproof.conformance.run.verdict import Result, Verdict, format_step_count
 
 NAME_WIDTH = 44
+ASSUMPTIONS_SHOWN = 20
 
 
 def is_exception(result: Result) -> bool:
@@ -59,20 +61,61 @@ def state_theorem(results: Sequence[Result]) -> str:
     return theorem.sentence if is_whole and all(parts) else ""
 
 
-def format_proof(result: Result, explain: bool) -> list[str]:
-    """Return a property with its obligations. With `explain`, its sentence and dependencies are printed by default."""
+def choose_heading(result: Result) -> Heading:
+    """Return the first word. A proof that is no guarantee is not headed HOLDS, nor a mutant that was refuted VIOLATED."""
+    if list_unmet(result):
+        return Heading.CONDITIONAL
+    details = result.details
+    if isinstance(details, MutantDetails) and details.expected is Verdict.VIOLATED and not details.weakening:
+        if result.verdict is Verdict.VIOLATED:
+            return Heading.FOUND
+        if result.verdict is Verdict.HOLDS:
+            return Heading.MISSED
+    return Heading[result.verdict.name]
+
+
+def is_supporting(result: Result, named: Collection[str] = ()) -> bool:
+    """Return whether a result only supports the proofs of others: a link, or a check that they are not vacuous.
+
+    That is never so for one that has failed, or that the user has `named`.
+    """
+    from kubeproof.models.catalogue import LINKS
+
+    if result.verdict is not Verdict.HOLDS or not isinstance(result.details, ProofDetails) or is_exception(result):
+        return False
+    spec, _, name = result.subject.rpartition(" ")
+    if name in named:
+        return False
+    return result.details.strength is UNSET or (spec in LINKS and spec not in named)
+
+
+def format_proof(result: Result, explain: bool, named: Collection[str] = ()) -> list[str]:
+    """Return a property with its sentence. With `explain`, its obligations and dependencies are printed by default."""
     details = result.details
     if not isinstance(details, ProofDetails) or (details.evidence and result.verdict is Verdict.INVALID):
         return [f"{format_verdict(result.verdict)}  {make_printable(result.message)}"]
     if is_exception(result):
         return [f"EXCEPTION {result.subject}", *indent([f"can happen: {details.sentence}"])]
-    row = f"{format_verdict(result.verdict)}  {make_printable(result.subject):{NAME_WIDTH}}  {_count_obligations(details)}"
+    title = f"{format_verdict(choose_heading(result))}  {make_printable(result.subject):{NAME_WIDTH}}"
+    row = f"{title}  {_count_obligations(details)}"
     full_row = ", ".join(filter(None, (row, format_property_counts(result), f"{result.seconds:.1f} s")))
+    if result.verdict is Verdict.HOLDS and not explain and details.confirmed is UNSET:
+        row = title.rstrip()
     explanation = [*_explain_proof(details)]
     if not explain:
         explanation = detail(explanation, "explanation", 1)
     warning = filter(None, [warn_of_unmet(list_unmet(result))])
-    return [*abridge([full_row], [row]), *indent([*_format_failure(result), *warning, *explanation])]
+    lines = [*abridge([full_row], [row]), *indent([*_state_claim(result), *_format_failure(result), *warning, *explanation])]
+    if is_supporting(result, named) and not explain:
+        return detail(lines, "supporting check", 1)
+    return lines
+
+
+def _state_claim(result: Result) -> Iterator[str]:
+    """Yield what a property says, unless its message does."""
+    sentence = result.get_details(ProofDetails).sentence
+    if sentence and sentence not in result.message:
+        yield sentence if result.verdict is Verdict.HOLDS else f"the claim: {sentence}"
 
 
 def _count_obligations(details: ProofDetails) -> str:
@@ -88,8 +131,6 @@ def _count_obligations(details: ProofDetails) -> str:
 
 
 def _explain_proof(details: ProofDetails) -> Iterator[str]:
-    if details.sentence:
-        yield details.sentence
     if details.source:
         # The prover sets the strength, and never gets a custom property that a run has refuted.
         strength = f"; strength: {details.strength}" if details.strength else ""
@@ -115,13 +156,18 @@ def format_mutant(result: Result, explain: bool) -> list[str]:
     if details.weakening:
         return [f"{format_verdict(result.verdict)}  {make_printable(f'{result.subject}: {result.message}')}"]
     is_expected = result.verdict is details.expected
-    outcome = f"{result.property or 'nothing breaks'}, {'as expected' if is_expected else 'NOT AS EXPECTED'}"
+    outcome = "nothing breaks"
+    if result.verdict is Verdict.VIOLATED:
+        outcome = f"violates {result.property}"
+    elif result.verdict is not Verdict.HOLDS:
+        outcome = "not decided"
+    outcome += ", as expected" if is_expected else ", NOT AS EXPECTED"
     reason = _format_failure(result)
     if details.sentence:
         reason.append(details.sentence)
     if is_expected and not explain:
         reason = detail(reason, "explanation", 1)
-    return [f"{format_verdict(result.verdict)}  {make_printable(f'{result.subject}: {outcome}')}", *indent(reason)]
+    return [f"{format_verdict(choose_heading(result))}  {make_printable(f'{result.subject}: {outcome}')}", *indent(reason)]
 
 
 def _format_failure(result: Result) -> list[str]:
@@ -132,7 +178,12 @@ def _format_failure(result: Result) -> list[str]:
 
 
 def summarize_proofs(results: Sequence[Result], explain: bool) -> list[str]:
-    """Return what follows the rows: what they mean, what they rest on, and what to do."""
+    """Return what follows the rows: what they mean, what they assume, and what to do."""
+    return [*state_proofs(results, explain), *format_assumptions(results, explain), *advise_on_proofs(results)]
+
+
+def state_proofs(results: Sequence[Result], explain: bool = False) -> list[str]:
+    """Return what the results amount to."""
     if mutants := [(result.verdict, result.details) for result in results if isinstance(result.details, MutantDetails)]:
         return [*_summarize_mutants(mutants)]
     lines = []
@@ -143,12 +194,19 @@ def summarize_proofs(results: Sequence[Result], explain: bool) -> list[str]:
         graph = ["", *draw_graph(catalogue.load(catalogue.THEOREM)), ""]
         lines += [f"Theorem. {theorem}", *(graph if explain else detail(graph))]
     elif results and all(results):
-        lines.append("Proven of the specification, for systems of any size.")
-    lines += filter(None, [count_conditional(results)])
-    lines += map(make_printable, _summarize_assumptions(results, explain))
-    if any(result.verdict is Verdict.VIOLATED for result in results):
-        lines.append("next: strengthen the guard of one of these steps, or correct the property, and prove it again")
-    return lines
+        lines.append("This is proven for systems of any size. The proof is about the specification, not about any code.")
+    return [*lines, *filter(None, [count_conditional(results)])]
+
+
+def advise_on_proofs(results: Sequence[Result]) -> Iterator[str]:
+    """Yield what to do about properties that are violated or no guarantee."""
+    proofs = [result for result in results if isinstance(result.details, ProofDetails)]
+    if any(result.verdict is Verdict.VIOLATED for result in proofs):
+        yield "next: strengthen the guard of one of these steps, or correct the property, and prove it again"
+    elif any(result.verdict is Verdict.UNKNOWN and result.get_details(ProofDetails).picture for result in proofs):
+        yield "next: add an invariant that rules out the state before this step, or strengthen the step's guard"
+    elif any(map(list_unmet, proofs)):
+        yield "next: rely on a conditional property only if your system meets its assumptions; --explain lists them for each"
 
 
 def _summarize_mutants(mutants: Sequence[tuple[Verdict, MutantDetails]]) -> Iterator[str]:
@@ -159,22 +217,42 @@ def _summarize_mutants(mutants: Sequence[tuple[Verdict, MutantDetails]]) -> Iter
         yield f"{fates.count('survives')} of {len(fates)} weakened properties survive{advice}."
 
 
-def _summarize_assumptions(results: Sequence[Result], explain: bool) -> Iterator[str]:
-    """Yield the hypotheses, the unproven links, and the guards that read ghosts. Those that ship do so on purpose."""
-    from kubeproof.models.catalogue import LINKS, NAMES
+def group_assumptions(results: Sequence[Result]) -> dict[str, list[NamedHypothesis]]:
+    """Return the hypotheses of the proofs under their titles, first those that Kubernetes does not meet."""
+    from kubeproof.models.catalogue import LINKS
 
-    proofs = [
-        (result.subject.partition(" ")[0], result.details) for result in results if isinstance(result.details, ProofDetails)
-    ]
+    proofs = [result.details for result in results if isinstance(result.details, ProofDetails)]
     # A link that proves guards a second time has hypotheses on which no property rests.
-    claims = [proof for name, proof in proofs if name not in LINKS] or [proof for _, proof in proofs]
-    hypotheses = [hypothesis for proof in claims for hypothesis in proof.hypotheses or ()]
-    for title, is_link in (("assumed hypotheses", False), ("unproven links", True)):
-        if names := dict.fromkeys(hypothesis.name for hypothesis in hypotheses if hypothesis.unproven_link == is_link):
-            yield f"{title}: {', '.join(names)}"
-    guards = {proof.spec: proof.ghost_guards for name, proof in proofs if proof.ghost_guards and (explain or name not in NAMES)}
-    for spec, ghost_guards in guards.items():
-        yield f"{spec} has guards that read ghosts, which no implementation stores: {', '.join(ghost_guards)}"
+    claims = [proof for proof in proofs if proof.spec not in LINKS] or proofs
+    hypotheses = {hypothesis.name: hypothesis for proof in claims for hypothesis in proof.hypotheses or ()}.values()
+    groups = {
+        "Assumed, although Kubernetes does not ensure it": [each for each in hypotheses if each.unmet],
+        "Assumed of a layer below, without a proof": [each for each in hypotheses if each.unproven_link and not each.unmet],
+        "Assumed of the system and its users": [each for each in hypotheses if not (each.unproven_link or each.unmet)],
+    }
+    return {title: group for title, group in groups.items() if group}
+
+
+def format_assumptions(results: Sequence[Result], explain: bool) -> Iterator[str]:
+    """Yield the hypotheses as sentences, and the guards that read ghosts."""
+    for title, group in group_assumptions(results).items():
+        yield f"{title}:"
+        lines = indent([f"{hypothesis.name}: {hypothesis.sentence}" for hypothesis in group], "  ")
+        yield from keep_first(lines, ASSUMPTIONS_SHOWN, "more assumption")
+    yield from warn_of_ghosts(results, explain)
+
+
+def warn_of_ghosts(results: Sequence[Result], explain: bool = False) -> Iterator[str]:
+    """Yield a line for each specification whose guards read ghosts. Those that ship do so on purpose."""
+    from kubeproof.models.catalogue import NAMES
+
+    guards = {}
+    for result in results:
+        is_shipped = result.subject.partition(" ")[0] in NAMES
+        if isinstance(result.details, ProofDetails) and result.details.ghost_guards and (explain or not is_shipped):
+            guards[result.details.spec] = result.details.ghost_guards
+    for spec, names in guards.items():
+        yield make_printable(f"{spec} has guards that read ghosts, which no implementation stores: {', '.join(names)}")
 
 
 def format_strengthenings(results: Sequence[Result]) -> Iterator[str]:

@@ -43,6 +43,10 @@ def test_prove_warns_in_the_terminal_and_in_its_files(tmp_path, flags: list[str]
     done = run(["prove", "conditional_binding", "--jobs", "1", "--report", str(page), "--junit", str(junit), *flags])
     assert done.returncode == 0
     assert done.stdout.count(PROPOSAL) == 1
+    assert "CONDITIONAL  conditional_binding capacity_is_kept" in done.stdout
+    assert catalogue.load("conditional_binding").properties["capacity_is_kept"].sentence in done.stdout
+    assert re.search(r"Kubernetes does not ensure it:\n  versioned_bindings: \w+ \w+ \w+", done.stdout)
+    assert ("every_action_can_happen" in done.stdout) == bool(flags)
     assert f"{WARNING}: 1 of these needs hypotheses" in done.stdout
     assert PROPOSAL in junit.read_text()
     summary = re.search(r"<summary>((?!</summary>).)*<b>capacity_is_kept</b>.*?</summary>", page.read_text(), re.DOTALL)[0]
