@@ -34,7 +34,7 @@ def make_jobs(options: SimulateOptions, execution: Execution) -> list[Job]:
     def simulate_subject(subject: str, limits: Limits) -> Result:
         return simulate(seeds[subject], limits)
 
-    present = prefer(partial(SimulationPresenter, hunts_bug=bool(options.bugs) and options.seeds == 1), SimulationDetails)
+    present = prefer(partial(SimulationPresenter, is_only_seed=options.seeds == 1), SimulationDetails)
     jobs = [Job(options.kind, subject, simulate_subject, present) for subject in seeds]
     if len(jobs) == 1:
         return execution.distribute(jobs, execution.cluster)

@@ -49,7 +49,7 @@ class SimulateOptions(Options):
         if self.out is None:
             return
         if self.system and (self.seeds > 1 or has_cluster):
-            raise reject_option("--out", "expected no --out with --seeds or --ray: only the Runs of violations are kept")
+            raise reject_option("--out", "--out saves one run: omit --seeds and --ray. Each violation is saved anyway")
         if self.seeds > 1 and "{seed}" not in self.out:
             raise reject_option("--out", "expected {seed} in the name of --out, since each seed has its own file")
 

@@ -4,40 +4,90 @@ from __future__ import annotations
 
 import shlex
 from collections.abc import Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
+from msgspec import UNSET, structs
+
+from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.lines import keep_whole
-from kubeproof.conformance.report.opening import point_to_help
+from kubeproof.conformance.report.opening import list_amounts, point_to_help
 from kubeproof.conformance.report.presenter import Presenter
 from kubeproof.conformance.run.details.simulation import SimulationDetails
 from kubeproof.conformance.run.verdict import Verdict
-
-MISSED = "          this run did not expose the injected bug; other seeds or faults may: try --seeds 100, and --faults"
 
 
 @dataclass
 class SimulationPresenter(Presenter[SimulationDetails]):
     """The run of one seed."""
 
-    hunts_bug: bool = False
-    """Whether this is the only run with which the user tries to expose an injected bug."""
+    is_only_seed: bool = False
+    """If so, a run without a violation says how little that means. Of many seeds, each gets one line."""
 
     @property
     def run(self) -> str | None:
         return self.details.run or None
 
+    @property
+    def heading(self) -> Heading:
+        if self.result.verdict is Verdict.HOLDS and self.details.hazard:
+            return Heading.HAZARD
+        if self.result.verdict is Verdict.HOLDS and self.details.bugs:
+            return Heading.MISSED
+        return super().heading
+
     def list_work(self, *, has_statistics: bool) -> Iterator[str]:
+        details = self.details
+        if details.bugs:
+            yield f"injected bug {' and '.join(details.bugs)}"
+        if details.faults is not UNSET:
+            yield f"faults {','.join(details.faults)}" if details.faults else "no faults"
+        if details.nodes is not UNSET:
+            yield "1 node" if details.nodes == 1 else f"{details.nodes:,} nodes"
+        if details.elections != 0:
+            yield from super().list_work(has_statistics=has_statistics)
+            return
+        # The entries of the initial membership are committed without a leader, which would read as a contradiction.
+        early = replace(self.result, details=structs.replace(details, elections=UNSET, commit=UNSET))
+        yield from list_amounts(early, has_statistics=has_statistics)
+        yield "no leader elected yet"
+
+    def state_outcome(self) -> str:
+        details = self.details
+        if self.result.verdict is Verdict.HOLDS and self.result.message and not details.spec:
+            return f"no violation, but {self.result.message}"
+        if details.rules == "etcd" and details.expected:
+            what = f"node {details.node}: {details.reason}; expected {details.expected}, got {details.seen}"
+            return f"{self.result.property}: event {details.event}, {what}"
+        return super().state_outcome()
+
+    def state_claim(self) -> str:
+        if not self.is_only_seed:
+            return ""
         if self.details.bugs:
-            yield f"injected bug {' and '.join(self.details.bugs)}"
-        if self.details.faults:
-            yield f"faults {','.join(self.details.faults)}"
-        yield from super().list_work(has_statistics=has_statistics)
+            return "this run did not expose the injected bug"
+        return "no property is violated in this one random run"
+
+    def advise(self) -> str:
+        details = self.details
+        if self.result.verdict is not Verdict.HOLDS or not self.is_only_seed:
+            return super().advise()
+        if details.spec:
+            return "next: try more runs with --seeds 100, or cover all of them with `kubeproof prove`"
+        if details.hazard:
+            return "next: save the run with --out FILE; `kubeproof check FILE` then shows the writes of the former leader"
+        if details.faults:
+            return "next: try more runs with --seeds 100"
+        return "next: inject faults with --faults crash,partition, and try more runs with --seeds 100"
 
     def advise_on_violation(self) -> str:
         if self.details.spec:
             step = "strengthen a guard of the specification, or correct the property"
-            return f"next: {step}; `kubeproof prove` finds the shortest run"
-        step = "with --bug or an unsafe setting this is expected, otherwise report the seed to kubeproof"
+            return f"next: {step}; `kubeproof prove` finds a short run"
+        step = "report this command to kubeproof, as its reference should keep the property"
+        if self.details.bugs:
+            step = "run the same seed without --bug, to confirm that the injected bug is the cause"
+        elif self.details.elections is not UNSET:
+            step = f"if you have used --set, try the seed without it; otherwise {step}"
         return f"next: {step}; {point_to_help(self.result)}"
 
     def format_evidence(self) -> Iterator[str]:
@@ -48,9 +98,3 @@ class SimulationPresenter(Presenter[SimulationDetails]):
         if self.details.spec:
             words = ["check", self.run, "--spec", self.details.spec]
         yield keep_whole(f"replay: kubeproof {shlex.join(words)}")
-
-    def format_text(self) -> list[str]:
-        lines = super().format_text()
-        if self.hunts_bug and self.result.verdict is Verdict.HOLDS:
-            lines.append(MISSED)
-        return lines

@@ -71,3 +71,5 @@ class SimulationDetails(RejectionDetails):
     """The release of Kubernetes that the reference has stood in for."""
     without_writes_s: float | UnsetType = UNSET
     """For a cluster, the longest simulated time in which no write was committed."""
+    hazard: str | UnsetType = UNSET
+    """For a cluster, the id of a hazard that has occurred."""

@@ -22,7 +22,7 @@ def test_either_name_is_accepted(name, tmp_path):
 def test_bugs_prints_the_counterexample():
     done = commands.run(["bugs", "-v", SWITCH])
     assert done.returncode == 0
-    assert "with the bug: There are never more pods than replicas." in done.stdout
+    assert "with the bug, a second pod is created after 5 steps" in done.stdout
     assert "3. controller-manager crashes" in done.stdout
     assert "replay: kubeproof replay " in done.stdout
 
@@ -41,6 +41,8 @@ def test_a_misspelt_bug_gets_no_table():
 def test_a_run_that_misses_its_bug_says_so():
     arguments = ["simulate", "raft", "--events", "300"]
     done = commands.run([*arguments, "--bug", "raft-vote-not-stored"])
-    assert (done.returncode, "other seeds or faults may" in done.stdout) == (0, True)
+    assert (done.returncode, "did not expose the injected bug" in done.stdout) == (0, True)
+    assert done.stdout.startswith("MISSED    raft seed 1  (injected bug vote_not_stored, no faults, 3 nodes, ")
+    assert "next: inject faults with --faults" in done.stdout
     assert (" 1 election, " in done.stdout, " entries committed, " in done.stdout) == (True, True)
-    assert "other seeds" not in commands.run(arguments).stdout
+    assert "injected bug" not in commands.run(arguments).stdout

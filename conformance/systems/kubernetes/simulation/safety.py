@@ -124,10 +124,12 @@ class Safety:
         error_s = max(abs(process.machine.wall - now) for process in self._cluster.connections.processes.values())
         self.history.skew_s = max(self.history.skew_s, self._timeout_s + 2 * error_s)
 
-    def measure_longest_gap(self) -> float:
-        """Return the longest time without a committed write, from the first one until now."""
-        now = self._cluster.options.begin_s + self._cluster.world.now_ms / 1000
-        return max((later - earlier for earlier, later in pairwise([*self._times, now])), default=0.0)
+    def find_longest_gap(self) -> tuple[float, float]:
+        """Return the start and the length of the longest time without a committed write, in seconds of the run."""
+        begin_s = self._cluster.options.begin_s
+        now = begin_s + self._cluster.world.now_ms / 1000
+        gaps = ((earlier - begin_s, later - earlier) for earlier, later in pairwise([*self._times, now]))
+        return max(gaps, key=lambda gap: gap[1], default=(0.0, 0.0))
 
     def _take_failure(self, request: Request) -> None:
         if not request.path.endswith("/binding"):  # the reference's scheduler goes on assuming such a pod

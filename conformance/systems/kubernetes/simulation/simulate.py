@@ -12,6 +12,7 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Mapping, Sequence
 from functools import partial
 from math import inf
+from typing import NamedTuple
 
 from kubeproof.conformance.run.collector import pause_collector
 from kubeproof.conformance.run.decision import Account
@@ -61,6 +62,7 @@ RECORDED = "kube-controller-manager"
 """The component whose watches are recorded: it sees all objects."""
 FAULT_EVERY_S = 5.0
 """The mean time between two faults."""
+FAULTS_NAMED = 3
 OUTAGE_S = 10
 """Leases are renewed more often, so a longer time without any write is an outage."""
 RESPONSE_MS = 3000
@@ -101,6 +103,13 @@ def run_into(plan: Plan, limits: Limits, file: LineSink | None) -> Outcome:
         return _Simulation(plan, limits, file).run()
 
 
+class _InjectedFault(NamedTuple):
+    name: str
+    where: str
+    start_s: float
+    end_s: float
+
+
 class _Simulation:
     def __init__(self, plan: Plan, limits: Limits, file: LineSink | None) -> None:
         self._limits = limits
@@ -131,7 +140,8 @@ class _Simulation:
         self._asked: dict[str, int] = {}
         """When each simulated user got the last response before noticing a violation."""
         late = tuple(dict.fromkeys(name for workload in workloads.values() for name in workload.late)) or COLLECTIONS
-        self._faults = Faults(self._cluster, plan.faults, FAULT_EVERY_S, self._recording.fault, late)
+        self._faults = Faults(self._cluster, plan.faults, FAULT_EVERY_S, self._take_fault, late)
+        self._injected: list[_InjectedFault] = []
         self._people: dict[str, People] = {"users": Users(self._world.stream("users"), plan.nodes)}
         for name, workload in workloads.items():
             workload.happens(self._cluster, self._world.stream(name))
@@ -162,16 +172,33 @@ class _Simulation:
         violations = [*filter(None, [failure]), *self._safety.violations.values()]
         account.findings = [*logged, *(broken.finding for broken in violations)]
         remarks = []
+        details = self._collect_details()
         if hazard := next((found for found in logged if found.excuse is UNFENCED), None):
             account.outside[hazard.property] = f"not kept, which Kubernetes allows: {hazard.message}"
             remarks.append(f"{UNFENCED.effect}: {hazard.message}")
+            details.hazard = UNFENCED.id
         if first := next((found for found in logged if found.excuse is None), None):
             return self._report_violation(PropertyViolated(first.property, first.message), account, first.evidence)
         if violations:
             return self._report_violation(violations[0], account)
-        if (gap_s := self._safety.measure_longest_gap()) > OUTAGE_S:
-            remarks.append(f"the API accepted no write for {gap_s:.0f} s")
-        return conclude(account, self._collect_details(), "; ".join(remarks))
+        start_s, gap_s = self._safety.find_longest_gap()
+        if gap_s > OUTAGE_S:
+            remarks.append(self._describe_outage(start_s, gap_s))
+        return conclude(account, details, "; ".join(remarks))
+
+    def _take_fault(self, name: str, where: str, seconds: int) -> None:
+        now_s = self._world.now_ms / 1000
+        self._injected.append(_InjectedFault(name, where, now_s, now_s + seconds))
+        self._recording.fault(name, where, seconds)
+
+    def _describe_outage(self, start_s: float, gap_s: float) -> str:
+        """Say when no write was accepted, and under which faults. Which of them have caused it is not known."""
+        outage = f"the API accepted no write for {gap_s:.0f} s, from second {start_s:.0f} of the run"
+        active = [fault for fault in self._injected if fault.start_s <= start_s + gap_s and fault.end_s >= start_s]
+        faults = [f"{fault.name} ({fault.where}) at second {fault.start_s:.0f}" for fault in active[:FAULTS_NAMED]]
+        if len(active) > FAULTS_NAMED:
+            faults.append(f"and {len(active) - FAULTS_NAMED} later")
+        return f"{outage}, under these faults: {', '.join(faults)}" if faults else outage
 
     def _report_violation(self, broken: PropertyViolated, account: Account, log_evidence: Sequence[Evidence] = ()) -> Outcome:
         """Return a violation with its actor, time and line. The checker's evidence begins with the line that completes it."""
@@ -249,6 +276,6 @@ class _Simulation:
             requests=self._recording.requests,
             revision=self._safety.revision,
             simulated_s=self._world.now_ms // 1000,
-            without_writes_s=round(self._safety.measure_longest_gap(), 1),
+            without_writes_s=round(self._safety.find_longest_gap()[1], 1),
             environment=self._faults.happened,
         )

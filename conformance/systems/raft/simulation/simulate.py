@@ -64,7 +64,8 @@ def simulate_varied(seed: int, limits: Limits, events: int = VARIED_EVENTS) -> R
 
 def run_plan(plan: Plan, limits: Limits, out: str | None) -> Result:
     """Run a plan and return its result. The trace is written to the path `out`, if one is given."""
-    return run_simulation("raft", SimulationDetails(seed=plan.seed, nodes=plan.nodes), partial(run_into, plan), out, limits)
+    given = SimulationDetails(seed=plan.seed, nodes=plan.nodes, faults=tuple(plan.faults), bugs=tuple(plan.bugs))
+    return run_simulation("raft", given, partial(run_into, plan), out, limits)
 
 
 def run_into(plan: Plan, limits: Limits, file: LineSink | None) -> Outcome:

@@ -71,7 +71,7 @@ def load_stored_state(cluster: Cluster, node: Node, state: State | None) -> None
         if not disk.begun or (survivor.written.term == term and vote in (None, survivor.written.vote))
     ]
     if not possible:
-        raise _explain_lost_state(node, "state.term/vote", f"term {term}, vote {vote or 'none'}")
+        raise _explain_lost_state(node, "state.term/vote", f"term {term} with {_describe_vote(vote)}")
     if not node.commit <= commit <= node.log.last:
         reason = "after a start its commit index is beyond its log or before its snapshot"
         expected = f"{node.commit} to {node.log.last}"
@@ -116,11 +116,15 @@ def _fork_alternatives(
         cluster.alternatives[node.id] = fitting[1:]
 
 
+def _describe_vote(vote: str | None) -> str:
+    return f"a vote for node {vote}" if vote else "no vote"
+
+
 def _explain_lost_state(node: Node, field: str, got: object) -> WrongEvent:
     stored = node.storage.get_confirmed()
-    last = f"{stored.log.get_last_term()}/{stored.log.last}"
-    expected = f"at least term {stored.term}, vote {stored.vote or 'none'}, last entry {last}"
-    reason = "after a restart it lacks state stored before one of its responses was delivered"
+    log = f"a log up to entry {stored.log.last} of term {stored.log.get_last_term()}"
+    expected = f"at least term {stored.term} with {_describe_vote(stored.vote)} and {log}"
+    reason = "it has restarted without a term, vote or entry that it had confirmed as stored"
     what = f"a response of node {node.id} arrives, so the state that it acknowledges must be on disk"
     proof = Evidence(node.storage.proof, what) if node.storage.proof else None
     return WrongEvent(DURABLE_STATE, node.id, reason, field, expected, got, (proof,))

@@ -91,6 +91,7 @@ def test_the_result_says_how_long_the_api_was_down() -> None:
     assert outcome.details["release"] == "1.36"
     assert outcome.verdict is Verdict.HOLDS
     assert outcome.message.startswith("the API accepted no write for ")
+    assert "of the run, under these faults: machine_crash (" in outcome.message
     assert outcome.details["without_writes_s"] > 30
 
 
@@ -100,3 +101,4 @@ def test_a_paused_leader_of_a_real_release_writes_without_its_lease() -> None:
     result = next(result for result in results if "a former leader has written" in result.message)
     assert result.verdict is Verdict.HOLDS
     assert result.details["not_judged"]["one_active_leader"].startswith("not kept")
+    assert result.details["hazard"] == "former_leader_writes"
