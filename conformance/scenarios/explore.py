@@ -249,6 +249,8 @@ def _search_scenario(name: str, scenario: Scenario, limits: Limits, how: How) ->
     if scenario.system == "failover":
         account.details.settings = scenario.format_settings()
         account.details.assumed = [*OUTSIDE_FAILOVER] if model.is_whole else UNSET
+    else:
+        account.details.sizes = dict(scenario.size)
     if release := scenario.find_release():
         account.details.release = release.label
     result = account.make_result(name, [*coverage.list_property_ids(model), *specs, *goals], time.perf_counter() - started)
@@ -394,7 +396,8 @@ def _conclude(account: SearchAccount, scenario: Scenario, exploration: Search, l
         account.findings.append(Finding(NOT_AS_PINNED, f"expected {pinned} states at this size, got {distinct}{hint}"))
     witnesses = [witness.id for witness in exploration.model.sometimes if witness.id in account.checked]
     missed = [id_ for id_ in witnesses if id_ not in exploration.witnessed]
-    account.findings += [Finding(id_, f"never reached: {', '.join(missed)}", NOT_WITNESSED) for id_ in missed]
+    message = f"no explored state reaches {', '.join(missed)}, which must be possible"
+    account.findings += [Finding(id_, message, NOT_WITNESSED) for id_ in missed]
 
 
 def _make_refinement_check(
@@ -425,7 +428,7 @@ def _make_refinement_check(
             refines[name] = refined.make_details()
             if refined.refused:
                 lines = refined.describe_rejection(model)
-                summary = f"{len(refined.refused)} local steps are no steps of {name}: {lines[-1]}."
+                summary = f"the specification {name} forbids {format_step_count(len(refined.refused))}: {lines[-1]}."
                 message = " ".join([summary, *explain_hypotheses(mapping.specification, refined)])
                 sentences += [message, *lines]
                 account.findings.append(Finding(name, message, NOT_REFINED))
@@ -461,7 +464,8 @@ def _check_custom_mapping(
     elif any(compared.actions.values()):
         account.checked.append(file)
     else:
-        account.gaps.append(Gap(GapKind.UNCHECKED, f"{file} maps all states to the same one, so {spec} binds no step", ()))
+        reason = f"{file} maps all states to the same one, so no step was checked against {spec}"
+        account.gaps.append(Gap(GapKind.UNCHECKED, reason, ()))
 
 
 def _check_goals(
@@ -507,7 +511,7 @@ def _check_goals(
                 account.details |= save_counterexample(name, scenario, search.model, violation)
                 if isinstance(mapping, StateMapping):
                     account.details.replay = UNSET  # A replay imports no mapping, so it would not find this.
-                ending = "a fair loop follows" if violation.loop else "no step has to follow"
+                ending = "the steps after them can repeat forever" if violation.loop else "the system can then stay as it is"
                 message = f"{theorem.sentence} Violated after {format_step_count(len(violation.way))}: {ending}."
                 account.findings.insert(0, Finding(id_, message, step=len(violation.way)))
 

@@ -77,11 +77,18 @@ class ExplorationPresenter(Presenter[ExplorationDetails]):
 
     def state_claim(self) -> str:
         bounds = self.details.bounds
-        if not bounds:
+        sizes = dict(self.details.sizes or {})
+        of_model = {}
+        for name, bound in (bounds or {}).items():
+            (sizes if bound.is_size else of_model)[name] = bound.value
+        parts = []
+        if sizes:
+            parts.append(f"{_format_values(sizes)} (--set raises them)")
+        if of_model:
+            parts.append(f"{_format_values(of_model)} (written in the model)")
+        if not parts:
             return "no reachable state violates a checked property"
-        within = " ".join(f"{name}={bound.value}" for name, bound in bounds.items())
-        hint = " (--set raises them)" if all(bound.is_size for bound in bounds.values()) else ""
-        return f"no violation within the bounds {within}{hint}"
+        return f"no violation within the bounds {' and '.join(parts)}"
 
     def advise_on_gaps(self) -> str:
         return AFTER_RANDOM_WALKS if self.details.walked else ""
@@ -158,6 +165,10 @@ def _format_coverage(result: Result, details: ExplorationDetails) -> list[str]:
     elif details.needs_all_steps:
         lines += bounds
     return lines
+
+
+def _format_values(values: Mapping[str, int]) -> str:
+    return " ".join(f"{name}={value}" for name, value in values.items())
 
 
 def _format_statistics(details: ExplorationDetails) -> Iterator[str]:

@@ -42,7 +42,12 @@ def test_a_time_out_is_rejected_by_its_guard(model):
     [
         ("fenced: instances - targets", "fenced: set()", "violated", "the first state violates init idle"),
         ("fenced: instances - targets", "fenced: instances", "violated", "no action explains that now chosen("),
-        ("primaries, chosen: targets, fenced: instances - targets", "[], chosen: [], fenced: instances", "unknown", "binds no"),
+        (
+            "primaries, chosen: targets, fenced: instances - targets",
+            "[], chosen: [], fenced: instances",
+            "unknown",
+            "no step was",
+        ),
     ],
 )
 def test_a_wrong_mapping_does_not_hold(model, old, new, verdict, says):

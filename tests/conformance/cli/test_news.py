@@ -1,0 +1,23 @@
+"""The first word and the first sentence of `simulate` and `explore` tell what has happened."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+from tests.commands import run
+
+LOCK = Path(__file__).parents[3] / "docs/tutorial/lock.py"
+
+
+def test_a_lost_vote_is_told_without_the_fields_of_the_trace(tmp_path: Path) -> None:
+    done = run(["simulate", "raft", "--bug", "vote_not_stored", "--faults", "crash", "--out", str(tmp_path / "run.ndjson")])
+    first, finding, *_ = done.stdout.splitlines()
+    assert "no leader elected yet" in first
+    assert "committed" not in first
+    assert finding.endswith("got term 2 with no vote")
+    assert "state.term" not in finding
+
+
+def test_a_search_that_finds_nothing_names_a_size_that_has_pruned_nothing() -> None:
+    done = run(["explore", "--model", str(LOCK), "--jobs", "1"])
+    assert "no violation within the bounds clients=2 (--set raises them)" in done.stdout
