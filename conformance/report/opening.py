@@ -9,7 +9,6 @@ from msgspec import structs
 from kubeproof.conformance.run.verdict import Result
 
 AFTER_RANDOM_WALKS = "next: random steps can only find violations; for `holds`, search a small size exhaustively"
-REPORT_TO_MAKERS = "next: report it to the makers of the server, and do not rely on it until it is fixed"
 
 _NO_FIGURES = frozenset({"accepted", "event", "line", "nodes", "seed", "step", "cache_lag_s"})
 """Integers in the details of a result that are not amounts."""
@@ -26,6 +25,7 @@ _LABELS = {
     "masters": "control-plane nodes",
     "simulated_s": "simulated seconds",
     "walked": "random steps",
+    "local_transitions": "compared steps",
 }
 _SINGULAR = {"entries committed": "entry committed"} | {
     label: label[:-1] for label in ("states", "steps", "events", "tests", "elections", "attempts", "obligations", "directives")

@@ -68,13 +68,13 @@ def compare(
             raise InvalidInput(name, None, NOTHING_HAPPENS)
         account.checked.append(AGREEMENT)
     except LimitReached as limit:
-        account.gaps.append(Gap(GapKind.LIMIT, f"{limit} after {agreement.asked:,} local transitions", (AGREEMENT,)))
+        account.gaps.append(Gap(GapKind.LIMIT, f"{limit} after {agreement.asked:,} steps", (AGREEMENT,)))
     differences = agreement.differences
     if differences:
-        message = f"{_summarize_differences(differences, agreement.asked)}; {agreement.behind:,} behind them were not compared"
+        message = f"{_summarize_differences(differences, agreement.asked)}; {agreement.behind:,} later steps were not compared"
         account.findings.append(Finding(AGREEMENT, message, evidence=differences))
     states = exploration.statistics.distinct
-    summary = f"equal on all {agreement.asked:,} local transitions reachable in {states:,} global states"
+    summary = f"the library and the reference agree on all {agreement.asked:,} steps that one member can take in these states"
     details = ComparisonDetails(
         node, states=states, local_transitions=agreement.asked, differences=group_differences(differences)
     )
@@ -103,29 +103,29 @@ def compare_observable(
                 exploration.run()
                 account.checked.append(AGREEMENT)
             except LimitReached as limit:
-                reason = f"{limit} after {len(pairs.compared):,} local transitions"
+                reason = f"{limit} after {len(pairs.compared):,} steps"
                 account.gaps.append(Gap(GapKind.LIMIT, reason, (AGREEMENT,)))
             differences = pairs.list_differences()
             states = exploration.statistics.distinct
     compared = len(pairs.compared)
     if differences:
-        message = f"{_summarize_differences(differences, compared)}; nothing behind them was compared"
+        message = f"{_summarize_differences(differences, compared)}; no later step was compared"
         account.findings.append(Finding(AGREEMENT, message, evidence=differences))
     elif states == 1 and not account.gaps:
         raise InvalidInput(name, None, NOTHING_HAPPENS)
-    summary = f"equal in messages and public state on all {compared:,} local transitions reachable in {states:,} global states"
+    summary = f"the library and the reference have the same messages and public state after all {compared:,} steps of one member"
     details = ComparisonDetails(node, states=states, local_transitions=compared, differences=group_differences(differences))
     return _make_result(name, account, started_s, details, summary)
 
 
 def _summarize_differences(differences: Sequence[Difference], compared: int) -> str:
-    """Say how many initial states and local transitions differ."""
+    """Say how many initial states and steps differ between the library and the reference."""
     initial = sum(difference.state is None for difference in differences)
     parts = []
     if initial:
         parts.append(f"the first states of {initial} members differ" if initial > 1 else "the first state of a member differs")
     if len(differences) > initial:
-        parts.append(f"{len(differences) - initial:,} of {compared:,} local transitions differ")
+        parts.append(f"{len(differences) - initial:,} of {compared:,} steps differ between the library and the reference")
     return ", and ".join(parts)
 
 
@@ -137,7 +137,7 @@ def compare_at_random(name: str, settings: Iterable[str], node: str, steps: int,
     walks = RandomWalks(
         setup, make_compared_node(node, setup, {**collect_all_options(setup), "keeps_states": False}, node_options)
     )
-    reason = f"equal on {steps:,} random steps, which proves nothing"
+    reason = f"the library and the reference agree on {steps:,} random steps, which proves nothing"
     difference = None
     try:
         difference = walks.run(steps, seed, limits)
@@ -145,7 +145,7 @@ def compare_at_random(name: str, settings: Iterable[str], node: str, steps: int,
         reason = f"{limit} after {walks.taken:,} random steps"
     account = Account(gaps=[Gap(GapKind.LIMIT, reason, (AGREEMENT,))])
     if difference is not None:
-        message = f"a difference after {len(difference.history)} steps of one member; found by {walks.taken:,} random ones"
+        message = f"a difference after {len(difference.history)} steps of one member; found within {walks.taken:,} random steps"
         account.findings.append(Finding(AGREEMENT, message, evidence=[difference]))
     details = ComparisonDetails(
         node, walked=walks.taken, seed=seed, differences=[] if difference is None else group_differences([difference])

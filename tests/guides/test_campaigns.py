@@ -1,5 +1,6 @@
 """The blocks of the guides that test an operator or a component. Each runs a part of its campaign."""
 
+import re
 import shutil
 
 import pytest
@@ -15,6 +16,8 @@ BINDING = ROOT / "conformance/conform/plans/scheduler/binding.yaml"
 GATE = {"MyGate": "ContextualLogging"}
 ALL_PLANS, FORK, OWN_SCHEDULER, UPGRADE, SCRIPTS = fill_in(read_block("docs/conform.md", "--scripts"), GATE).splitlines()
 SERVERS, FORKED_SERVERS, KINE = fill_in(read_block("docs/conform-apiserver.md", "--store"), GATE).splitlines()
+PASSED = re.compile(r"^(HOLDS|HAZARD) ", re.MULTILINE)
+"""A release has known hazards, which fail no check."""
 
 
 def link(terminal, name, program):
@@ -64,7 +67,7 @@ def test_a_component(terminal, command, selection):
     link(terminal, "my-scheduler", "kube-scheduler")
     terminal.copy(BINDING, "my-plan.yaml")
     terminal.write("scheduler.yaml", {"apiVersion": "kubescheduler.config.k8s.io/v1", "kind": "KubeSchedulerConfiguration"})
-    assert "HOLDS" in terminal.run(add_options(command, selection))
+    assert PASSED.search(terminal.run(add_options(command, selection)))
 
 
 def test_the_scripts_are_listed(terminal):
@@ -84,7 +87,7 @@ def test_generated_plans(terminal):
     link(terminal, "old/kube-scheduler", "kube-scheduler")
     link(terminal, "my-scheduler", "kube-scheduler")
     for command in (read_block("docs/generated-plans.md", "--out"), read_block("docs/generated-plans.md", "--baseline")):
-        assert "HOLDS" in terminal.run(fill_in(command, {"300": 2}))
+        assert PASSED.search(terminal.run(fill_in(command, {"300": 2})))
 
 
 @needs_components
@@ -93,4 +96,4 @@ def test_generated_plans(terminal):
 )
 def test_api_servers(terminal, command):
     link(terminal, "my-fork", "kube-apiserver")
-    assert "HOLDS" in terminal.run(add_options(command, "--faults none --no-races --resource configmaps --seed 1"))
+    assert PASSED.search(terminal.run(add_options(command, "--faults none --no-races --resource configmaps --seed 1")))

@@ -32,7 +32,7 @@ class CompareOptions(Options):
         """Raise InvalidInput for options that exclude each other."""
         require_distinct_settings(list_assignments(self.settings))
         if self.observable and self.steps:
-            raise InvalidInput("--steps", None, "expected no --steps with --observable: random walks compare the whole state")
+            raise InvalidInput("--steps", None, "cannot be combined with --observable, as random walks compare the whole state")
 
 
 DEFAULTS = CompareOptions(scenarios=[], node="")

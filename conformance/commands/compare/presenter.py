@@ -11,6 +11,7 @@ from kubeproof.conformance.report.lines import detail, indent
 from kubeproof.conformance.report.opening import AFTER_RANDOM_WALKS
 from kubeproof.conformance.report.presenter import Presenter
 from kubeproof.conformance.run.details.raft import ComparisonDetails, DifferenceGroup
+from kubeproof.conformance.run.verdict import format_step_count
 
 CAUSES_SHOWN = 10
 TEXT_MAX = 400
@@ -33,20 +34,20 @@ class ComparisonPresenter(Presenter[ComparisonDetails]):
         return AFTER_RANDOM_WALKS if self.details.walked else ""
 
     def advise_on_violation(self) -> str:
-        return "next: for each difference, decide whether the implementation (theirs) or the reference (ours) is wrong"
+        return "next: for each difference, decide whether the library or kubeproof's reference is wrong; it need not be a bug"
 
 
 def format_differences(cause: DifferenceGroup) -> Iterator[str]:
     """Yield the lines of one group of differences."""
     first = cause.first
-    yield f"{cause.count:,} times: {', '.join(cause.fields)}"
+    yield f"{format_step_count(cause.count)} with a difference in {', '.join(cause.fields)}; for example:"
     for step, event in enumerate(first.history or (), 1):
         yield f"  {step}. member {first.member}: {_format_value(event)}"
     yield f"  member {first.member}: {_format_value(first.event)}"
     for field in cause.fields:
         ours = _format_value(_get_path(first.ours, field))
         theirs = _format_value(_get_path(first.theirs, field))
-        yield f"    {field}: ours {ours}, theirs {theirs}"
+        yield f"    {field}: the reference has {ours}, the library {theirs}"
 
 
 def _get_path(value: Any, field: str) -> Any:

@@ -10,6 +10,8 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 
 from kubeproof.conformance.report.annotations import Annotation, annotate_violation
+from kubeproof.conformance.report.hazards import name_hazards
+from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.lines import INDENT, abridge, detail, indent, keep_first, keep_whole
 from kubeproof.conformance.report.opening import format_release
 from kubeproof.conformance.report.presenter import Presenter
@@ -39,11 +41,25 @@ class OperatorPresenter(Presenter[CampaignDetails]):
     hidden_figures = ("covered",)
     is_of_component = False
 
+    @property
+    def heading(self) -> Heading:
+        if self.result.verdict is Verdict.HOLDS and self.details.hazards:
+            return Heading.HAZARD
+        return super().heading
+
     def format_text(self) -> list[str]:
-        return _format_campaign(self.result, self.details, self.advise())
+        first = f"{format_verdict(self.heading)}  {_describe_campaign(self.result, self.details)}"
+        if self.heading is Heading.HAZARD:
+            first += f"  {make_printable(name_hazards(hazard.id for hazard in self.details.hazards))}"
+        return [first, *indent(_format_campaign(self.result, self.details, self.advise()))]
 
     def advise_on_violation(self) -> str:
-        return "next: fix the program and run the replay; if an effect is intended, add its id to `accept` in the plan"
+        return "next: fix the operator and run the replay; if an effect is intended, add its id to `accept` in the plan"
+
+    def advise_on_gaps(self) -> str:
+        if self.details.groups:
+            return "next: run the replay a few times; a failure that does not recur may be a race, or a busy machine"
+        return ""
 
     def list_annotations(self) -> list[Annotation]:
         violations = self.details.violations
@@ -57,14 +73,18 @@ class OperatorPresenter(Presenter[CampaignDetails]):
         return annotate_violation(self, violation.property, violation.message, story, place)
 
 
-def _format_campaign(result: Result, details: CampaignDetails, advice: str) -> list[str]:
+def _describe_campaign(result: Result, details: CampaignDetails) -> str:
     groups = details.groups
     noun = "group" if len(groups) == 1 else "groups"
     failed = f", {details.failed:,} failed in {len(groups)} {noun}" if groups else ""
     tests = "1 test" if details.tests == 1 else f"{details.tests:,} tests"
     version = details.version if isinstance(details, ComponentDetails) else None
     figures = ", ".join(filter(None, (version, tests + failed, format_release(result), f"{result.seconds:.0f} s")))
-    first = f"{format_verdict(result.verdict)}  {make_printable(result.subject)}  ({figures})"
+    return f"{make_printable(result.subject)}  ({figures})"
+
+
+def _format_campaign(result: Result, details: CampaignDetails, advice: str) -> list[str]:
+    groups = details.groups
     lines = [] if result.verdict is Verdict.VIOLATED else [result.message]
     if lines and groups:
         lines.append("")
@@ -73,7 +93,7 @@ def _format_campaign(result: Result, details: CampaignDetails, advice: str) -> l
     if result.verdict is not Verdict.HOLDS and details.coverage:
         lines += label_lines("covered", [details.covered])
     if result.verdict is Verdict.VIOLATED:  # Otherwise the gaps are the message.
-        lines += label_lines("doubts", details.gaps)
+        lines += label_lines("unclear", details.gaps)
     if not isinstance(details, ComponentDetails):  # A component has many, which its presenter tabulates.
         lines += [line for hazard in details.hazards for line in describe_hazard(hazard)]
     denied = label_lines("denied", [request.message for request in details.denied])
@@ -83,7 +103,7 @@ def _format_campaign(result: Result, details: CampaignDetails, advice: str) -> l
     lines += keep_first(label_lines("notes", details.notes), _count_shown_notes(details), "more note")
     if advice:
         lines.append(advice)
-    return [first, *indent([*lines, *format_unchecked(result)])]
+    return [*lines, *format_unchecked(result)]
 
 
 def _count_shown_notes(details: CampaignDetails) -> int:
@@ -101,17 +121,18 @@ def _format_group(group: FailureGroup) -> Iterator[str]:
     if len(group.faults) > 1:
         fault.append(f"{len(group.faults):,} tests have this effect: {', '.join(group.kinds)}")
     events = [event for event in group.timeline if event.kind not in ("log", "stub", "cluster")]
+    legend = ["(- is without the fault, + with it)"] if group.diff and group.fault else []
     parts = {
         "fault": fault,
         "writes": _limit_width(_format_writes(events)),
-        "diff": _limit_width(_truncate_lines(group.diff, DIFF_MAX)),
+        "diff": _limit_width(_truncate_lines(group.diff, DIFF_MAX)) + legend,
         "also": _limit_width(group.also),
         "denied": [] if group.property == NO_DENIED_REQUEST else _limit_width(group.denied),
         "log": _limit_width(group.log if len(group.log) <= LOG_MAX else [*group.log[:3], "...", *group.log[-2:]]),
         "advice": [group.advice] if group.advice else [],
         "file": [group.file] if group.file else [],
     }
-    whole = parts | {"writes": _mark_events(events), "diff": group.diff, "also": group.also, "log": group.log}
+    whole = parts | {"writes": _mark_events(events), "diff": group.diff + legend, "also": group.also, "log": group.log}
     lines = abridge(_label_parts(whole), _label_parts(parts))
     lines += map(keep_whole, label_lines("replay", [group.replay]))
     lines += label_lines("related", [line for other in group.related or () for line in _format_related(other)])

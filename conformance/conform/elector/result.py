@@ -102,7 +102,7 @@ def build_result(subject: str, campaign: Campaign, out: Path | None, seconds: fl
     if decision.verdict is Verdict.HOLDS:
         message = "the elector keeps each checked guarantee" + (" in the tests that --only selects" if plan.only else "")
     elif decision.verdict is Verdict.UNKNOWN and len(decision.gaps) > 1:
-        message = f"{decision.gaps[0].reason}; {len(decision.gaps) - 1} more are undecided"
+        message = f"{decision.gaps[0].reason}; {len(decision.gaps) - 1} more checks are undecided"
     return decision.make_result(subject, KIND, details, message=message, seconds=seconds)
 
 

@@ -104,6 +104,7 @@ def test_what_client_go_allows_is_a_hazard(run_campaign, tmp_path, options, id_)
     assert [hazard.id for hazard in result.details.hazards] == [id_] * is_late
     assert (PROPERTY in result.details.not_judged) == is_late
     assert (f"hazard:   {id_}" in "\n".join(present(result).format_text())) == is_late
+    assert present(result).format_text()[0].startswith("HAZARD ") == is_late
 
 
 @pytest.mark.slow

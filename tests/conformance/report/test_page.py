@@ -153,7 +153,7 @@ def test_nodes_and_differences_are_shown(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("arguments", "texts"),
     [
-        (["bugs", "controller-stale-leader"], ["With the bug: ", 'data-step="0">1. ', "states <b>"]),
+        (["bugs", "controller-stale-leader"], ["ith the bug, a second pod is created", 'data-step="0">1. ', "states <b>"]),
         (["failover-time"], ["slow API server        0 to 11.8 s", "shorter than 8 s"]),
     ],
 )
@@ -385,4 +385,4 @@ def test_a_comparison_has_its_differences(tmp_path: Path) -> None:
     first = {"member": 1, "state": {}, "event": {}, "ours": {"term": 1}, "theirs": {"term": 2}}
     details = {"node": "n", "differences": [{"count": 1, "others": [], "fields": ["term"], "first": first}]}
     page = write(tmp_path / "page.html", Result("a", "comparison", Verdict.VIOLATED, details=details)).read_text()
-    assert "term: ours 1, theirs 2" in page
+    assert "term: the reference has 1, the library 2" in page

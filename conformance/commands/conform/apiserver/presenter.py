@@ -9,10 +9,11 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Sequence
 from functools import partial
 
-from kubeproof.conformance.report.hazards import tabulate_hazards
+from kubeproof.conformance.report.hazards import name_hazards, tabulate_hazards
+from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.lines import INDENT, abridge, detail, indent, set_layout, wrap
-from kubeproof.conformance.report.opening import REPORT_TO_MAKERS
 from kubeproof.conformance.report.presenter import Presenter
+from kubeproof.conformance.report.results import format_heading
 from kubeproof.conformance.report.tables import tabulate
 from kubeproof.conformance.run.details.apiserver import ApiServerDetails, Guarantee, LaneStep, ShrunkViolation
 from kubeproof.conformance.run.verdict import Verdict
@@ -24,8 +25,22 @@ STEPS_MAX = 40
 class ApiServerPresenter(Presenter[ApiServerDetails]):
     """The tests of API servers."""
 
+    @property
+    def heading(self) -> Heading:
+        if self.result.verdict is Verdict.HOLDS and self.details.hazards:
+            return Heading.HAZARD
+        if self._has_only_forbidden_hazards:
+            return Heading.FAILING_HAZARD
+        return super().heading
+
+    @property
+    def _has_only_forbidden_hazards(self) -> bool:
+        violations = self.details.violations
+        return bool(violations) and all(violation.effect for violation in violations)
+
     def format_text(self) -> list[str]:
-        lines = super().format_text()
+        hazards = name_hazards(hazard.id for hazard in self.details.hazards) if self.heading is Heading.HAZARD else ""
+        lines = [*format_heading(self, hazards), *indent([*self.format_findings(), *self.format_unchecked()])]
         if self.details.requests:
             lines += format_guarantees(self.details, draws_hazards=False)
         return lines
@@ -34,7 +49,9 @@ class ApiServerPresenter(Presenter[ApiServerDetails]):
         return format_guarantees(self.details, draws_hazards=True)
 
     def advise_on_violation(self) -> str:
-        return REPORT_TO_MAKERS
+        if self._has_only_forbidden_hazards:
+            return "next: Kubernetes itself has this flaw; make your clients safe against it, or omit --forbid"
+        return "next: report the example below to the maintainers of this API server, or of its store"
 
 
 def format_guarantees(details: ApiServerDetails, *, draws_hazards: bool) -> list[str]:
@@ -49,7 +66,7 @@ def format_guarantees(details: ApiServerDetails, *, draws_hazards: bool) -> list
         "faults": ", ".join(dict.fromkeys(details.faults)) or "none",
         "not offered": ", ".join(details.not_offered),
         "seed": str(details.seed),
-        "whole Runs": ", ".join(details.runs),
+        "whole recordings": ", ".join(details.runs),
     }
     lines += detail(["", *(f"{name}: {text}" for name, text in facts.items() if text)])
     hazards = []
@@ -59,7 +76,7 @@ def format_guarantees(details: ApiServerDetails, *, draws_hazards: bool) -> list
             hazards += _format_example(hazard)
     lines += abridge(hazards, tabulate_hazards((hazard.id, hazard.effect or "") for hazard in details.hazards))
     for violation in details.violations:
-        lines += ["", f"VIOLATED  {violation.id}", *_format_example(violation)]
+        lines += ["", f"{'HAZARD' if violation.effect else 'VIOLATED':10}{violation.id}", *_format_example(violation)]
     return indent(lines, "")
 
 
@@ -81,11 +98,11 @@ def _format_example(example: ShrunkViolation) -> Iterator[str]:
     if len(steps) > STEPS_MAX:
         evidence = {step.line for step in steps if step.note or step.kind == "fault"}
         steps = [step for step in steps if step.line in evidence]
-        yield f"{INDENT}{len(example.steps) - len(steps):,} further steps are only in the Run"
+        yield f"{INDENT}{len(example.steps) - len(steps):,} further steps are only in the recording"
     if steps:
         yield from draw_lanes(steps)
     if example.run:
-        yield f"{INDENT}Run: {example.run}"
+        yield f"{INDENT}recording: {example.run}"
 
 
 def draw_lanes(steps: Sequence[LaneStep]) -> Iterator[str]:

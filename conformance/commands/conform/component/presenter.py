@@ -26,6 +26,11 @@ class ComponentPresenter(OperatorPresenter):
     def details(self) -> ComponentDetails:
         return self.result.get_details(ComponentDetails)
 
+    def advise_on_violation(self) -> str:
+        if any("--forbid" in group.replay.split() for group in self.details.groups):
+            return "next: --forbid makes a known hazard of Kubernetes count; run it without --forbid to see whether more is wrong"
+        return "next: fix the component and run the replay, or report it to its maintainers; -v prints more writes and log lines"
+
     def format_text(self) -> list[str]:
         details = self.details
         if not details.table:

@@ -8,9 +8,9 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 
-from kubeproof.conformance.report.hazards import tabulate_hazards
+from kubeproof.conformance.report.hazards import name_hazards, tabulate_hazards
+from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.lines import abridge, detail, indent, keep_whole
-from kubeproof.conformance.report.opening import REPORT_TO_MAKERS
 from kubeproof.conformance.report.presenter import Presenter
 from kubeproof.conformance.report.results import format_guard, format_heading
 from kubeproof.conformance.report.tables import tabulate
@@ -23,23 +23,46 @@ TESTS_SHOWN = 4
 class ElectorPresenter(Presenter[ElectorDetails]):
     """The tests of an elector."""
 
+    @property
+    def heading(self) -> Heading:
+        if self.result.verdict is Verdict.HOLDS and self.details.hazards:
+            return Heading.HAZARD
+        if self._has_only_forbidden_hazards:
+            return Heading.FAILING_HAZARD
+        return super().heading
+
+    @property
+    def _has_only_forbidden_hazards(self) -> bool:
+        violations = self.details.violations
+        return bool(violations) and not any(violation.fix for violation in violations)
+
     def format_text(self) -> list[str]:
         if not self.details.tests:
             return super().format_text()
-        return [*format_heading(self), *indent([self.state_outcome()]), *self.format_block()]
+        hazards = name_hazards(hazard.id for hazard in self.details.hazards) if self.heading is Heading.HAZARD else ""
+        opening = filter(None, (self.state_outcome(), self.advise()))
+        return [*format_heading(self, hazards), *indent(opening), *self.format_block()]
 
     def format_block(self) -> Iterable[str]:
         return format_elector_findings(self.details)
 
     def advise_on_violation(self) -> str:
-        return REPORT_TO_MAKERS
+        if self._has_only_forbidden_hazards:
+            return "next: client-go allows this, too; make the leader's work safe against it, or omit --forbid"
+        return "next: apply each fix below to the election library or to your use of it, or report it to its maintainers"
+
+    def advise_on_gaps(self) -> str:
+        if any(test.verdict == Verdict.UNKNOWN for test in self.details.results):
+            return "next: -v lists the undecided tests; repeat them with --only, and with a lower --jobs on a busy machine"
+        return ""
 
 
 def format_elector_findings(details: ElectorDetails) -> list[str]:
     """Return the guarantees, the findings, the hazards and the tests."""
     lines = ["", *_tabulate_guarantees(details)]
     for violation in details.violations:
-        lines += ["", f"VIOLATED  {violation.id}: {violation.title}", *indent(_format_finding(violation))]
+        word = "VIOLATED" if violation.fix else "HAZARD"
+        lines += ["", f"{word:10}{violation.id}: {violation.title}", *indent(_format_finding(violation))]
     hazards = []
     for hazard in details.hazards:
         hazards += ["", f"hazard    {hazard.id}: {hazard.title}", *indent(_format_finding(hazard))]
@@ -74,6 +97,6 @@ def _format_finding(finding: ElectorFinding) -> Iterator[str]:
         yield f"fix: {finding.fix}"
     yield keep_whole(f"replay: {finding.replay}")
     if finding.run:
-        yield keep_whole(f"Run: {finding.run}")
+        yield keep_whole(f"recording: {finding.run}")
     if finding.report_file:
         yield keep_whole(f"to file upstream: {finding.report_file}")

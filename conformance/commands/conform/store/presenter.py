@@ -10,7 +10,6 @@ from collections.abc import Iterable, Sequence
 from functools import partial
 
 from kubeproof.conformance.report.lines import INDENT, abridge, detail, indent, set_layout, wrap
-from kubeproof.conformance.report.opening import REPORT_TO_MAKERS
 from kubeproof.conformance.report.presenter import Presenter
 from kubeproof.conformance.report.results import make_printable
 from kubeproof.conformance.run.details.store import StoreDetails, StoreNeed
@@ -27,7 +26,7 @@ class StorePresenter(Presenter[StoreDetails]):
         return format_needs(self.details)
 
     def advise_on_violation(self) -> str:
-        return REPORT_TO_MAKERS
+        return "next: report each violated row to the maintainers of this store, or try a later release of it"
 
 
 def format_needs(details: StoreDetails) -> list[str]:
@@ -36,7 +35,7 @@ def format_needs(details: StoreDetails) -> list[str]:
         return []
     needs = [row for row in details.needs if row.required]
     unmet = [row for row in needs if row.verdict != Verdict.HOLDS]
-    heads = "verdict", "need", "without it"
+    heads = "verdict", "need", "what breaks without it"
     lines = abridge(_tabulate_needs(heads, needs), _tabulate_needs(heads, unmet), "met need", len(needs) - len(unmet))
     differences = [row for row in details.needs if not row.required and row.verdict != Verdict.HOLDS]
     heads = "verdict", "differs from etcd", "why it does not matter"

@@ -171,6 +171,9 @@ def test_what_client_go_allows_is_a_hazard_unless_it_is_forbidden(hazard):
     assert hazard in list_ids(allowed.details.hazards)
     assert forbidden.verdict is Verdict.VIOLATED
     assert list_ids(forbidden.details.violations) == [hazard]
+    assert re.match(rf"HAZARD .*hazards?: .*{hazard}", present(allowed).format_text()[0])
+    assert present(forbidden).format_text()[0].startswith("HAZARD ")
+    assert "omit --forbid" in present(forbidden).advise()
 
 
 @pytest.mark.parametrize(
@@ -265,6 +268,7 @@ def test_a_finding_has_a_timeline_the_seconds_and_a_text_for_upstream(tmp_path):
     assert "kubeproof conform elector --only '^partition-silent$' -- ./driver" in report
     assert "\n".join(finding.timeline) in report
     assert "driver-1  LEADING" in (tmp_path / "partition-silent.log").read_text()
+    assert "the election library" in present(result).advise()
     assert "guard gives_up_in_time fails" in "\n".join(present(result).format_text())
 
 
