@@ -12,6 +12,7 @@ from kubeproof.impl.apiserver import metadata, storage
 from kubeproof.impl.apiserver.context import Admission, Context, Write
 from kubeproof.impl.apiserver.custom.conversion import in_version
 from kubeproof.impl.apiserver.delete_options import FINALIZERS, DeleteOptions
+from kubeproof.impl.apiserver.errors import ApiError
 from kubeproof.impl.apiserver.paths import Target
 from kubeproof.impl.apiserver.schema import encode
 from kubeproof.impl.apiserver.storage import NotFound, Operation, PreconditionFailed, Preconditions
@@ -36,6 +37,8 @@ def delete(target: Target, options: DeleteOptions, admission: Admission, context
                 return _dry_answer(
                     target, old, (yield from in_version(target.kind, last, context)) if stays else last, stays=stays
                 ), not stays
+            if not stays and options.resource_version is not None and _drops_last_finalizer(old, last):
+                raise _report_lost_version(target, old)
             if last is not old:
                 last = yield from storage.replace(target.key, last, old)
             if stays:
@@ -108,11 +111,26 @@ def _finalizers(default: str | None, present: list[str], wanted: str | None) -> 
     return present if {*others, *added} == {*present} else others + added
 
 
+def _drops_last_finalizer(old: Object, last: Object) -> bool:
+    """Whether an object that does not stay goes with its finalizer, without a write that marks it (errDeleteNow)."""
+    return last is old and bool(old["metadata"].get("finalizers"))
+
+
+def _report_lost_version(target: Target, old: Object) -> ApiError:
+    """Store.Delete replaces the client's precondition by the version that the marking has written, which is none here."""
+    found = old["metadata"]["resourceVersion"]
+    return conflict(
+        target,
+        f"StorageError: invalid object, Code: 4, Key: /registry{target.key}, ResourceVersion: 0, AdditionalErrorMsg: "
+        f"Precondition failed: ResourceVersion in precondition: , ResourceVersion in object meta: {found}",
+    )
+
+
 def _dry_answer(target: Target, old: Object, last: Object, *, stays: bool) -> Object:
     """The answer to a dry run. The real server shows an empty object for one that would go with its last finalizer."""
     if stays:
         return encode(last)
-    if last is old and old["metadata"].get("finalizers"):
+    if _drops_last_finalizer(old, last):
         return encode(target.kind.empty({}))
     return _answer(target, encode(last))
 

@@ -93,6 +93,42 @@ def test_a_dry_run_of_a_deletion_shows_nothing_of_an_object_whose_last_finalizer
     assert client.send("DELETE", f"{MAPS}/a", {"propagationPolicy": "Background"})[1]["status"] == "Success"
 
 
+@pytest.mark.parametrize("finalizer", ["orphan", "foregroundDeletion"])
+@pytest.mark.parametrize("policy", [{"propagationPolicy": "Background"}, {"orphanDependents": False}])
+def test_a_deletion_that_drops_the_last_finalizer_fails_with_any_version(client: Client, finalizer: str, policy: Any) -> None:
+    """The message is that of kube-apiserver 1.34.3."""
+    created = client.create("a", metadata={"finalizers": [finalizer]})
+    version = created["metadata"]["resourceVersion"]
+    options = policy | {"preconditions": {"resourceVersion": version}}
+    code, status = client.send("DELETE", f"{MAPS}/a", options)
+    assert (code, status["reason"]) == (409, "Conflict")
+    assert status["message"] == (
+        'Operation cannot be fulfilled on configmaps "a": StorageError: invalid object, Code: 4, '
+        "Key: /registry/configmaps/default/a, ResourceVersion: 0, AdditionalErrorMsg: "
+        f"Precondition failed: ResourceVersion in precondition: , ResourceVersion in object meta: {version}"
+    )
+    assert client.get(f"{MAPS}/a") == created
+    assert client.send("DELETE", f"{MAPS}/a", options | {"dryRun": ["All"]})[0] == 200
+    assert client.send("DELETE", f"{MAPS}/a", policy)[1]["status"] == "Success"
+
+
+@pytest.mark.parametrize(
+    ("path", "finalizers", "fields", "afterwards"),
+    [
+        (MAPS, ["orphan", "example.com/keep"], {}, 200),
+        ("/api/v1/namespaces/default/pods", ["orphan"], {"spec": {"containers": [{"name": "a", "image": "a"}]}}, 404),
+    ],
+)
+def test_a_deletion_that_marks_the_object_may_name_its_version(
+    client: Client, path: str, finalizers: list[str], fields: Any, afterwards: int
+) -> None:
+    client.create("default", "/api/v1/namespaces/default/serviceaccounts")
+    version = client.create("a", path, metadata={"finalizers": finalizers}, **fields)["metadata"]["resourceVersion"]
+    options = {"propagationPolicy": "Background", "preconditions": {"resourceVersion": version}}
+    assert client.send("DELETE", f"{path}/a", options)[0] == 200
+    assert client.send("GET", f"{path}/a")[0] == afterwards
+
+
 def test_only_pods_keep_a_grace_period_that_a_new_object_brings(client: Client) -> None:
     ending = {"deletionTimestamp": "2025-01-01T00:00:00Z", "deletionGracePeriodSeconds": 5}
     client.create("a", metadata=KEEP | ending)

@@ -185,7 +185,8 @@ def classify_failure(verb: str, code: int, reason: str, message: str, name: str)
         return facts.EXISTS
     if code == 409 and is_about_it and (not message or "the object has been modified" in message):
         return facts.CONFLICT
-    if code == 409 and is_about_it and verb == "delete" and "precondition" in message:
+    # A deletion that drops the last finalizer fails with an empty precondition, whichever version it has named (Store.Delete).
+    if code == 409 and is_about_it and verb == "delete" and "precondition" in message and "precondition: ," not in message:
         return facts.CONFLICT
     return facts.REJECTED
 

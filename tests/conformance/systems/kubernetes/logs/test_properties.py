@@ -397,3 +397,19 @@ def test_a_node_is_back_before_it_gets_the_taint(tmp_path: Path, silent_s: int, 
     taint = {"key": "node.kubernetes.io/unreachable", "effect": "NoExecute", "timeAdded": time(logs.now)}
     logs.write("controllers", "nodes", "/node-2", spec={"taints": [taint]}, status={"conditions": [unknown]})
     assert judged(tmp_path, logs).verdict is verdict
+
+
+@pytest.mark.parametrize(("drops_finalizer", "violated"), [(True, None), (False, "rejection_is_justified")])
+def test_a_deletion_that_drops_the_last_finalizer_conflicts_with_the_latest_version(
+    tmp_path: Path, drops_finalizer: bool, violated: str | None
+) -> None:
+    """kube-apiserver 1.34.3 then reports an empty precondition."""
+    logs = story()
+    logs.write("admin", "services", "team/web", spec={"clusterIP": "10.0.0.1"}, metadata={"finalizers": ["orphan"]})
+    version = str(logs.revision)
+    logs.reject("admin", "delete", "services", "team/web", 409, "Conflict", {"preconditions": {"resourceVersion": version}})
+    problem = f"ResourceVersion in precondition: {'' if drops_finalizer else version}, ResourceVersion in object meta: {version}"
+    logs.audit[-1]["responseStatus"]["message"] = f'Operation cannot be fulfilled on services "web": {problem}'
+    for _ in range(2):
+        logs.lease("kubelet", "kube-node-lease/node-2", "node-2", 40)
+    assert judged(tmp_path, logs).property == violated
