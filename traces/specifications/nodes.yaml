@@ -1,6 +1,9 @@
 recordings:
   - files: &log audit/lost-node.log.gz
     actions: [time_passes, renew, observe, start, evict]
+  # The plan lost-node, with --node-monitor-grace-period=12s and --node-monitor-period=2s.
+  - files: audit/short-grace.log.gz
+    actions: [evict]
 guards:
   evict.grace_period: &alive
     says: A node is declared unreachable two seconds after a renewal of its Lease, and twelve after another.

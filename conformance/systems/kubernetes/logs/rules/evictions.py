@@ -19,6 +19,14 @@ from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Rule, Share
 
 ID = "no_evict_healthy"
 UNREACHABLE = "node.kubernetes.io/unreachable"
+RENEWALS_PER_DURATION = 4
+"""A kubelet renews its Lease so often within the Lease's duration (nodeLeaseRenewIntervalFraction)."""
+JITTER_S = 1
+
+
+def is_overdue(age_s: float, duration_s: int) -> bool:
+    """Whether a node has missed a renewal. No log has the grace period, which may be so short that this is enough."""
+    return age_s > duration_s / RENEWALS_PER_DURATION + JITTER_S
 
 
 class _Renewal(Struct, gc=False):
@@ -30,7 +38,8 @@ class _Renewal(Struct, gc=False):
 class Evictions(Rule):
     """A node is alive if it has renewed its Lease twice within the Lease's duration: one renewal may not have been observed yet.
 
-    One that was marked as unknown while it was unreachable may still get the taint when it is back, until it reports its state.
+    Its next renewal must not be overdue. One that was marked as unknown while it was unreachable may still get the taint when
+    it is back, until it reports its state.
     """
 
     resources = ("leases", "nodes")
@@ -79,9 +88,11 @@ class Evictions(Rule):
         renewals = self._renewals.get(IN_NODE_LEASES + name, deque())
         if len(renewals) < 2:
             return False
-        lease = renewals[0].lease
-        passed = measure_seconds_between(lease.renew_time or "", time or "")
-        return passed is not None and passed + CLOCKS_DIFFER_S < (lease.lease_duration_seconds or 0)
+        duration_s = renewals[0].lease.lease_duration_seconds or 0
+        first_age_s, last_age_s = (measure_seconds_between(each.lease.renew_time or "", time or "") for each in renewals)
+        if first_age_s is None or last_age_s is None:
+            return False
+        return first_age_s + CLOCKS_DIFFER_S < duration_s and not is_overdue(last_age_s, duration_s)
 
     def _check(self, name: str, version: Version, time: str | None) -> None:
         renewals = self._renewals.get(IN_NODE_LEASES + name, deque())

@@ -482,7 +482,10 @@ def _has_held(leases, user, identity):
 
 
 def no_evict_healthy(logs: Logs) -> bool:
-    """A node is alive if its last renewal but one is fresh: the last one may not have been seen yet."""
+    """A node is alive if its last renewal but one is fresh: the last one may not have been seen yet.
+
+    A short grace period explains the taint of a node whose next renewal is more than a second late.
+    """
     everything, differ = changes(logs), bound(logs)
     for node in [change for change in everything if change.resource == "nodes" and change.spec.get("taints")]:
         before = last(everything, node.version, node.object)
@@ -493,7 +496,9 @@ def no_evict_healthy(logs: Logs) -> bool:
         ]
         if (before is None or before.removed or not before.spec.get("taints")) and len(renewals) > 1:
             silent = seconds(node.spec["taints"][0]["timeAdded"]) - seconds(renewals[-2]["renewTime"])
-            if silent + differ < renewals[-2]["leaseDurationSeconds"]:
+            duration = renewals[-2]["leaseDurationSeconds"]
+            due = seconds(renewals[-1]["renewTime"]) + duration / 4
+            if silent + differ < duration and seconds(node.spec["taints"][0]["timeAdded"]) <= due + 1:
                 return True
     return False
 

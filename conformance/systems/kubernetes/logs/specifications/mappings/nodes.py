@@ -15,7 +15,7 @@ from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Request
 from kubeproof.conformance.systems.kubernetes.logs.facts.objects import IN_NODE_LEASES, Lease, Node
 from kubeproof.conformance.systems.kubernetes.logs.history.history import Life, Version
 from kubeproof.conformance.systems.kubernetes.logs.history.tallies import LONGEST_LAG_S
-from kubeproof.conformance.systems.kubernetes.logs.rules.evictions import UNREACHABLE
+from kubeproof.conformance.systems.kubernetes.logs.rules.evictions import UNREACHABLE, is_overdue
 from kubeproof.conformance.systems.kubernetes.logs.rules.hazards import TOLERATED, UNFENCED
 from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Rule, Shared
 from kubeproof.conformance.systems.kubernetes.logs.specifications.mappings.judge import Judge, Suspicion
@@ -29,8 +29,8 @@ from kubeproof.models import nodes as spec
 SHORT_GRACE_S = 25
 """This is half the default of --node-monitor-grace-period, which no log has. A kubelet renews twice within it."""
 CHOICES = (
-    f"the grace period may be as short as {SHORT_GRACE_S} s, or a Lease's duration if that is less, and the controller may have "
-    "missed a node's last renewal"
+    f"the grace period may be as short as {SHORT_GRACE_S} s, or a Lease's duration if that is less, or any time after which a "
+    "renewal is overdue, and the controller may have missed a node's last renewal"
 )
 NEEDS = "a node that is declared unreachable, after two renewals of its Lease with their bodies"
 
@@ -124,6 +124,8 @@ class _Heartbeats(Rule):
             return
         first_age_s = max(ceil(write.ended - first.began + self.clocks.compute_margin(first.clock, write.clock)), 1)
         last_age_s = min(max(ceil(write.ended - last.began), 0), first_age_s - 1)
+        if is_overdue(write.ended - last.began, duration_s):
+            grace_s = min(grace_s, first_age_s)
         if error := self._judge.check(_explain(grace_s, first_age_s, last_age_s)):
             what = f"{write.sender} declares {version.what} unreachable {write.ended - last.began:.0f} s after a renewal"
             evidence = [(first.place, "it renews its Lease"), (last.place, "it renews its Lease again")]
