@@ -146,8 +146,12 @@ class RealCluster:
             "audit-log-maxsize": 100_000,  # By default, it is rotated at 100 MB.
             "service-cluster-ip-range": "10.96.0.0/16,fd00:96::/112",
         }
-        self._start(API_SERVER, SERVER_DEFAULTS | flags)
+        self._start(API_SERVER, SERVER_DEFAULTS | flags | self._choose_server_flags(member.client_port))
         self.wait_until_served("/readyz")
+
+    def _choose_server_flags(self, _store_port: int) -> dict[str, object]:
+        """A subclass may give the API server further flags."""
+        return {}
 
     def _start_controllers(self, further_flags: Mapping[str, object]) -> None:
         manager_flags: dict[str, object] = {

@@ -4,10 +4,12 @@ recordings:
     actions: [time_passes, lease_get, elector_try, lease_update, elector_acquired, elector_renewed, elector_retry, elector_lose,
               elector_stop, elector_release, lease_release, elector_work_returned]
   # tools/audit_logs/pause.py has paused a leader, which then writes a pod. The translation infers the pause from that write.
-  # It also lets the candidate start again. That does not count as `elector_start`, since the real scheduler exits instead.
   - files: audit/pause.log.gz
     outside: true
     actions: [process_pause, work_write]
+  # tools/audit_logs/candidates.py has recorded the elector of an API server, which starts again after its release.
+  - files: audit/restart.log.gz
+    actions: [elector_start]
 guards:
   elector_try.free_or_own_or_expired:
     says: A standby takes the Lease two seconds after its renewal.

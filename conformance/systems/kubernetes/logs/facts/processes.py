@@ -24,6 +24,9 @@ COMPONENTS = frozenset({"kube-controller-manager", "cloud-controller-manager", "
 API_SERVER = "kube-apiserver"
 NO_ELECTORS = frozenset({"kubectl", "helm", API_SERVER})
 """These clients may write a Lease without taking part in its election."""
+LEASE_OF_API_SERVERS = "kube-system/leader-election-controller"
+"""With coordinated leader election, API servers are its electors. A process survives its loss. Where that also runs other
+components, as k3s does, their work is unrelated."""
 LOOPBACK = ("127.", "::1")
 COMPONENTS_OF_USERS = {
     "system:apiserver": API_SERVER,

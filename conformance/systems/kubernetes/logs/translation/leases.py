@@ -17,7 +17,7 @@ from kubeproof.conformance.systems.kubernetes.logs.facts import facts
 from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import CLOCKS_DIFFER_S, Moment, Window, measure_seconds_between
 from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Outcome, Request
 from kubeproof.conformance.systems.kubernetes.logs.facts.objects import LeaseSpec
-from kubeproof.conformance.systems.kubernetes.logs.facts.processes import NO_ELECTORS
+from kubeproof.conformance.systems.kubernetes.logs.facts.processes import API_SERVER, LEASE_OF_API_SERVERS, NO_ELECTORS
 from kubeproof.conformance.systems.kubernetes.logs.history.history import Version
 from kubeproof.conformance.systems.kubernetes.logs.rules.elections import get_election_spec
 from kubeproof.conformance.systems.kubernetes.logs.rules.leaders import UNGUARDED
@@ -152,7 +152,7 @@ class Leases(Rule):
             previous = sequence.writes[-1]
             if spec.strategy and write.holder != previous.holder:
                 self.interferences.append(Interference(lease, "the API server elects its holder", place))
-            elif request is not None and not self._is_of_elector(request) and spec != previous.spec:
+            elif request is not None and not self._is_of_elector(request, lease) and spec != previous.spec:
                 self.interferences.append(Interference(lease, f"{self._name(request)} changes it by {request.verb}", place))
             else:
                 self._latest[lease] = sequence
@@ -171,8 +171,10 @@ class Leases(Rule):
         write.sender = write.holder or self._identify_releaser(sequence, write)
         sequence.writes.append(write)
 
-    def _is_of_elector(self, request: Request) -> bool:
-        return request.verb in ("create", "update") and self.processes.actors[request.actor].product not in NO_ELECTORS
+    def _is_of_elector(self, request: Request, lease: str) -> bool:
+        product = self.processes.actors[request.actor].product
+        is_candidate = product not in NO_ELECTORS or (product, lease) == (API_SERVER, LEASE_OF_API_SERVERS)
+        return is_candidate and request.verb in ("create", "update")
 
     def _name(self, request: Request | None) -> str:
         return str(self.processes.actors[request.actor if request else facts.NO_ACTOR])

@@ -57,6 +57,8 @@ class Election:
         self._tenures: dict[str, _Tenure] = {}
         self._observed: dict[str, int] = {}
         self._passages: set[int] = set()
+        self._returned: set[str] = set()
+        """The candidates that have released the Lease, which ends their run."""
         first, *later = sequence.writes
         self._write = first
         self._label = f"{first.holder} holds Lease {self._lease}"
@@ -97,6 +99,9 @@ class Election:
         self._write = write
         candidate = write.sender
         subject = f"Lease {self._lease} at resourceVersion {write.over}"
+        if write.holder and candidate in self._returned:
+            self._label = f"{candidate} updates {subject}"
+            self._start_again(candidate)
         if not write.holder:
             self._label = f"{candidate} releases {subject}"
             self._pass_time(write.interval_ms)
@@ -158,6 +163,12 @@ class Election:
         self._emit("elector_work_returned", {"n": candidate})
         request = self._request("elector_release", write, write.over)
         self._emit("lease_release", {"r": request, "w": write.at})
+        self._returned.add(candidate)
+
+    def _start_again(self, candidate: str) -> None:
+        self._emit("elector_start", {"n": candidate})
+        self._returned.discard(candidate)
+        self._observed.pop(candidate, None)
 
     # ---- time
 
@@ -222,9 +233,8 @@ class Election:
         tenure.activity = None
         if tenure.is_paused:
             self._emit("elector_stop", {"n": candidate})
-            self._emit("elector_start", {"n": candidate})
             del self._tenures[candidate]
-            self._observed.pop(candidate, None)
+            self._start_again(candidate)
 
 
 def _list_durations(writes: list[LeaseWrite]) -> dict[str, int]:

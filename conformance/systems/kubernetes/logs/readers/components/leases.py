@@ -16,6 +16,7 @@ from dataclasses import dataclass
 from itertools import pairwise
 
 from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import CLOCKS_DIFFER_S
+from kubeproof.conformance.systems.kubernetes.logs.facts.processes import LEASE_OF_API_SERVERS
 from kubeproof.conformance.systems.kubernetes.logs.facts.properties import ONE_LEADER
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.entries import Entry, Log
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.messages import Kind
@@ -23,8 +24,6 @@ from kubeproof.conformance.systems.kubernetes.logs.readers.components.names impo
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.outcomes import Outcomes
 
 _ENDS = (Kind.FAILS, Kind.EXITS, Kind.STOPS)
-_OF_API_SERVERS = "kube-system/leader-election-controller"
-"""A process survives the loss of this Lease. Where it also runs other components, as k3s does, their work is unrelated."""
 ZONES_DIFFER_S = 14 * 60
 """An overlap of this length may be the difference of two time zones, which is at least a quarter of an hour."""
 
@@ -108,7 +107,7 @@ def _track_beliefs(entries: Iterable[Entry]) -> Iterator[Belief]:
                     belief.restart = entry
             held.pop(key, None)
             latest.pop(entry.pid, None)
-        elif entry.kind is Kind.WORKS and (own_belief := latest.get(entry.pid)) and own_belief.lease != _OF_API_SERVERS:
+        elif entry.kind is Kind.WORKS and (own_belief := latest.get(entry.pid)) and own_belief.lease != LEASE_OF_API_SERVERS:
             # A request that was in flight may be logged just after the process has stepped down.
             if not own_belief.is_given_up or entry.time > own_belief.last.time + CLOCKS_DIFFER_S:
                 own_belief.last = entry
