@@ -4,8 +4,10 @@ recordings:
               list_request, list_consistent, list_not_older, list_any]
   - files: &ranges audit/ranges.log.gz
     actions: [delete_by_name]
-  - files: [audit/overtaken.log.gz, &watch audit/overtaken-watch.ndjson.gz]
-    actions: [watch_event, remove_overtaken]
+  - files: &overtaken audit/overtaken.log.gz
+    actions: [remove_overtaken]
+  - files: [*overtaken, &watch audit/overtaken-watch.ndjson.gz]
+    actions: [watch_event]
 guards:
   create.new_uid:
     says: A Service is created again with the UID of the removed one.
@@ -134,6 +136,18 @@ guards:
     says: A removal that names a version gets the resourceVersion of another object.
     file: *ranges
     changes: [{line: 13, replace: {'"268"': '"278"'}}, *by_version]
+  remove_overtaken.exists:
+    says: An object is removed twice with its finalizer.
+    file: *overtaken
+    changes: [{line: 6, copy_after: 6, replace: {'"265"': '"266"'}}]
+  remove_overtaken.keeps_uid:
+    says: A deletion that a patch overtakes removes another object than the one that has the name.
+    file: *overtaken
+    changes: [{line: 6, replace: {'"265"': '"261"'}, set: {responseObject.metadata.uid: other}}]
+  remove_overtaken.next_version:
+    says: A removal that a patch overtakes gets the resourceVersion of another object.
+    file: *overtaken
+    changes: [{line: 3, replace: {'"249"': '"265"', "T13:52:55": "T13:53:04"}}]
   watch_event.in_order:
     says: A watch skips the patch that adds a finalizer.
     file: *watch

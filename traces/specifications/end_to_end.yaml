@@ -57,6 +57,18 @@ guards:
     says: A deletion that a patch overtakes removes an object that has always had a finalizer.
     file: *overtaken
     changes: [{line: 4, set: {responseObject.metadata.finalizers: [example.com/first]}}]
+  send_overtaken_removal.resource_version:
+    says: A deletion is accepted although a patch has overtaken the resourceVersion that it names.
+    file: *overtaken
+    changes: [{line: 6, replace: {'"265"': '"261"'}, set: {requestObject: {preconditions: {resourceVersion: "254"}}}}]
+  send_overtaken_removal.keeps_uid:
+    says: A deletion that a patch overtakes removes another object than the one that has the name.
+    file: *overtaken
+    changes: [{line: 6, replace: {'"265"': '"261"'}, set: {responseObject.metadata.uid: other}}]
+  send_creation.resource_version:
+    says: A creation is accepted although its object has a resourceVersion.
+    file: *objects
+    changes: [{line: 4, set: {requestObject.metadata.resourceVersion: "251"}, end: true}]
 unseen:
   - names: [reject, install_snapshot, "deliver.*", apply.is_transaction, apply.only_once, apply.in_order, apply.committed,
             acknowledge.was_applied, "request_read.*", "confirm_read.*", serve_read.confirmed]

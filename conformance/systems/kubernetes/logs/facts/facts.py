@@ -72,6 +72,8 @@ class Request(Struct, array_like=True, gc=False):
     admission: Admission | None = None
     options: bytes = b""
     """The body of an accepted deletion or eviction, if the audit policy logs it."""
+    brings_version: bool = False
+    """Whether it creates an object whose body has a resourceVersion."""
 
 
 class Sighting(Struct, array_like=True, gc=False, tag=0):

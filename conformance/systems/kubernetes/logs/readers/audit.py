@@ -497,6 +497,7 @@ def _read_write(
     if verb == "create" or (code == 201 and request.at):
         change = facts.ADDED
         request.is_new = True
+        request.brings_version = verb == "create" and parse_resource_version(body.version) > 0
     else:
         if body is not NOTHING_SENT or reference.resource_version:
             _note_preconditions(request, reference, body)

@@ -53,7 +53,8 @@ def _choose_action(change: Change) -> Proposal:
         return "update" if change.version else "update_unconditionally", versions | {"read": change.version or STORED}
     if change.verb in (changes.PATCH, changes.BIND):
         return "patch", versions
-    if change.read and not change.read.is_kept:
+    meets_preconditions = change.version != EARLIER and change.uid != changes.OTHER
+    if change.read and not change.read.is_kept and meets_preconditions:
         return "remove_overtaken", versions | {"read": EARLIER}
     if change.verb == changes.FINALIZE or change.version == EARLIER or (change.version and not change.uid):
         return "remove_unchanged", versions | {"read": change.version or STORED}

@@ -32,7 +32,7 @@ from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.objects.states import make_object_key
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
 from kubeproof.conformance.systems.kubernetes.oracles.deciding import Decision
-from kubeproof.conformance.systems.kubernetes.refinement.api import is_kept
+from kubeproof.conformance.systems.kubernetes.refinement.api import COLLECTOR_FINALIZERS, is_kept
 
 CREATE, PUT, PATCH, BIND, DELETE, FINALIZE = "creates", "updates", "changes", "binds", "deletes", "finalizes"
 """The verbs of changes. DELETE and FINALIZE remove the object, the second by an update."""
@@ -235,7 +235,9 @@ def _describe_version(version: Version, known: Version | None, request: Request 
     if version.change == facts.ADDED or (follows and not (is_same or is_update) and version.change & facts.ADDED):
         # An object that has left the selector of a watch may have been removed.
         is_known = before is not None and follows and (before.exists or was_removed)
-        return Change(CREATE, Content() if is_known else None, new, was_removed=is_known and was_removed)
+        # A webhook may have cleared the version.
+        given = EARLIER if request and request.brings_version and not request.admission else NO_VERSION
+        return Change(CREATE, Content() if is_known else None, new, given, was_removed=is_known and was_removed)
     if before is None or not follows or (request is None and not version.streams and not was_removed):
         return None
     named = _find_named(version, before, request)
@@ -245,7 +247,9 @@ def _describe_version(version: Version, known: Version | None, request: Request 
         named_uid = _compare(request.expected_uid, version.life.uid)
         if version.change == facts.DELETED or named_uid == OTHER:
             node = SAME if get_logged_node(version) else ""
-            return Change(DELETE, Content(node=node), new._replace(node=node), named, named_uid, was_removed)
+            # Whether an earlier version had no finalizer is for `decide_removal` to say.
+            read = Content(node=node) if named != STORED and _is_kept(version) else None
+            return Change(DELETE, Content(node=node), new._replace(node=node), named, named_uid, was_removed, read=read)
         new = new._replace(is_terminating=True)
     if not version.exists:
         return None
@@ -257,6 +261,11 @@ def _describe_version(version: Version, known: Version | None, request: Request 
     is_put = request is not None and request.verb == "update" and not request.subresource and version.first.loss is not None
     requires_version = version.life.resource == "leases"
     return Change(PUT if is_put or named else PATCH, old, new, named, "", was_removed, False, requires_version)
+
+
+def _is_kept(version: Version) -> bool:
+    """Whether a version has a finalizer that no DELETE drops."""
+    return version.object is not None and not COLLECTOR_FINALIZERS.issuperset(version.object.metadata.finalizers or ())
 
 
 def _find_named(version: Version, before: Version, request: Request | None) -> int | None:
