@@ -56,6 +56,10 @@ guards:
     file: *log
     changes: [{line: 27, copy_after: 27, replace: {'"559"': '"563"', "T12:21:56": "T12:21:59"}}]
 unseen:
+  - names: [reboot]
+    because: >-
+      It is not recorded. A real kubelet reports a reboot by a new bootID, but the recordings have the kubelets of the reference,
+      which never change theirs.
   - names: [restart, observe.exists, "run.*"]
     because: No log shows what a kubelet remembers, or a container that runs without its pod.
   - names: [remove_unbound.not_bound]

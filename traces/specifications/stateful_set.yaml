@@ -32,6 +32,9 @@ guards:
     changes:
       - {line: 10, copy_after: 20, replace: {'"1367"': '"1411"', "T12:19:58": "T12:20:23"}, end: true}
 unseen:
+  - names: [create.new_pod]
+    because: >-
+      It reads a history variable, and a log is checked without those. `api` and `kubelets` reject a pod with the UID of a removed one.
   - names: [finish, lose_request, "*.syncs", create.claim_is_not_stale]
     because: No log shows the cache or the queue of a controller.
   - names: [start, stop]

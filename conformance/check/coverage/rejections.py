@@ -1,4 +1,7 @@
-"""Maps the requests of controllers that admission has forbidden. They change nothing, so no mapping of writes has them."""
+"""Maps what changes no object of a specification, so that no mapping of writes has it.
+
+These are the requests of controllers that admission has forbidden, and the calls to the cloud that only an Event reports.
+"""
 
 from __future__ import annotations
 
@@ -8,17 +11,29 @@ from collections.abc import Iterator
 from kubeproof.conformance.run.ndjson import read_text
 from kubeproof.conformance.systems.kubernetes.logs.specifications.mappings.runs import Run
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at
-from kubeproof.models import cloud, replica_set, scheduling
+from kubeproof.models import cloud, load_balancers, replica_set, scheduling
 
+CREATED = 201
 FORBIDDEN = 403
+CLOUD_CALLS = {"UpdatedLoadBalancer": "update_backends", "UpdateLoadBalancerFailed": "fail", "SyncLoadBalancerFailed": "fail"}
+"""By the reason of an Event of the Service controller, its action."""
 
 
 def iter_rejections(specification: str, path: str) -> Iterator[tuple[str, Run]]:
-    """Yield the runs of a specification for the forbidden requests in an audit log, each with its URI."""
+    """Yield the runs of a specification for such requests in an audit log, each with its URI."""
     for event in map(json.loads, read_text(path).splitlines()):
-        run = _explain(event) if at(event, "responseStatus", "code") == FORBIDDEN else None
+        run = _explain(event) if at(event, "responseStatus", "code") == FORBIDDEN else _explain_report(event)
         if run and run.specification.name == specification:
             yield event["requestURI"], run
+
+
+def _explain_report(event: Object) -> Run | None:
+    reported = event.get("responseObject") if at(event, "responseStatus", "code") == CREATED else None
+    action = CLOUD_CALLS.get(at(reported, "reason"))
+    if action is None or at(reported, "source", "component") != "service-controller":
+        return None
+    call = action, {"s": "service", "nodes": "nodes"}
+    return Run.of(load_balancers.load_balancers, {load_balancers.eligible: [("nodes",)]}, [call])
 
 
 def _explain(event: Object) -> Run | None:
