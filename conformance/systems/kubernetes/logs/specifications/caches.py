@@ -25,6 +25,7 @@ from kubeproof.conformance.systems.kubernetes.oracles.excerpt import Oracle
 
 MAX_STATES = 2000
 """So many states are tried for one write."""
+ANY_LAG = "a cache may have any earlier version of each object, unless --cache-lag limits its age"
 SET_LAG = "--cache-lag limits the age of caches"
 
 
@@ -36,7 +37,10 @@ def describe_lacking_version(kind: str, key: Key) -> str:
 def adapt_oracle(oracle: Oracle) -> WriteOracle:
     """Return the oracle for logs that accepts a write if any state of the caches justifies it."""
     decide = partial(_decide, oracle)
-    return WriteOracle(oracle.name, decide, oracle.needs, oracle.kinds, oracle.controllers, oracle.changes, oracle.monotone)
+    choices = ANY_LAG if oracle.cached else ""
+    return WriteOracle(
+        oracle.name, decide, oracle.needs, oracle.kinds, oracle.controllers, oracle.changes, oracle.monotone, choices
+    )
 
 
 def _decide(oracle: Oracle, checker: StepChecker, write: Write, history: History) -> Decision | None:

@@ -11,6 +11,7 @@ from kubeproof.conformance.systems.kubernetes.logs.bundles.check import check_in
 from kubeproof.conformance.systems.kubernetes.logs.check import replay_recordings
 from kubeproof.conformance.systems.kubernetes.logs.judge import LogChecker
 from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Rule, Shared
+from kubeproof.conformance.systems.kubernetes.logs.specifications.caches import ANY_LAG
 from kubeproof.conformance.systems.kubernetes.logs.specifications.oracle import VersionOracle, WriteOracle
 from kubeproof.conformance.systems.kubernetes.logs.specifications.registry import NOT_SHOWN, OF_VERSIONS, OF_WRITES
 from kubeproof.conformance.systems.kubernetes.logs.specifications.score import Score
@@ -24,7 +25,7 @@ from kubeproof.models.logic.specification import Specification
 
 ELECTION = "election"
 """It has no oracle. Each Lease is translated to a trace, for which a run is searched (translation/)."""
-CHOSEN = "what no log shows is chosen in the writers' favour, and --spec NAME says how"
+CHOSEN = f"what no log shows is chosen in the writers' favour, and --spec NAME says how; {ANY_LAG}"
 _ORACLES: tuple[WriteOracle | VersionOracle, ...] = (*OF_WRITES, *OF_VERSIONS)
 _NEEDS = {oracle.name: oracle.needs for oracle in _ORACLES}
 

@@ -10,12 +10,16 @@ import json
 import msgspec
 import pytest
 
+from kubeproof.conformance.check import check_file
 from kubeproof.conformance.check.coverage.claims import FOLDER
 from kubeproof.conformance.check.coverage.edits import Change, apply_changes
 from kubeproof.conformance.check.specification import check_against
 from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.systems.kubernetes.logs.specifications.caches import ANY_LAG
+from kubeproof.conformance.systems.kubernetes.logs.specifications.mappings.cloud import OWN_CONTROLLER
+from kubeproof.conformance.systems.kubernetes.logs.specifications.mappings.coordinated_election import NO_RESPONSE
 from kubeproof.conformance.systems.kubernetes.logs.specifications.registry import NOT_SHOWN, OF_VERSIONS, OF_WRITES
 from kubeproof.conformance.systems.kubernetes.rules.jobs import TRACKING
 from kubeproof.models import catalogue
@@ -60,6 +64,55 @@ def test_a_specification_that_no_log_shows_says_why(check):
 
 def test_the_choices_are_named(check):
     assert "chosen in the writers' favour: the grace period may be as short as 25 s" in check("nodes", "lost-node").message
+
+
+@pytest.mark.parametrize(
+    ("specification", "recording"), [("surge", "rollout"), ("replica_set", "replicas"), ("cloud", "ranges"), ("all", "ranges")]
+)
+def test_the_age_of_caches_is_named_as_a_choice(check, specification, recording):
+    assert ANY_LAG in check(specification, recording).message
+
+
+@pytest.mark.parametrize(("is_punctual", "verdict"), [(False, Verdict.HOLDS), (True, Verdict.VIOLATED)])
+def test_a_short_grace_period_explains_only_a_node_whose_renewal_is_overdue(check, tmp_path, is_punctual, verdict):
+    """The controller has a grace period of 12 s. The last renewals of the lost node are lines 19 and 21."""
+    changes = [{"lines": [22, 23], "replace": {"node-2": "node-1"}}] if is_punctual else []
+    assert check("nodes", "short-grace", *changes, {"line": 27, "end": True}).verdict is verdict
+    assert check_file(str(tmp_path / "audit.log"), None, Limits()).verdict is verdict
+
+
+@pytest.mark.parametrize(("specification", "guard"), [("cloud", "has_finalizer"), ("load_balancers", "is_wanted")])
+@pytest.mark.parametrize("is_own", [True, False])
+def test_a_provider_may_have_a_service_controller_with_its_own_finalizer(check, specification, guard, is_own):
+    """A finalizer that another client has added is no sign of one."""
+    renamed = {"replace": {FINALIZER: "example.com/resources"}}
+    of_class = {"lines": [9, 13], "set": {"responseObject.spec.loadBalancerClass": "example.com/other"}}
+    added = [] if is_own else [{"line": 10, "set": {"userAgent": "kubectl"}}]
+    result = check(specification, "clouded", renamed, of_class, *added)
+    counts = count(result, specification)
+    assert (counts.outside, counts.rejected) == ((1, 0) if is_own else (0, 1))
+    assert (OWN_CONTROLLER if is_own else guard) in result.message
+
+
+def test_a_creation_may_bring_a_version_that_a_webhook_clears(check):
+    annotations = {"mutation.webhook.admission.k8s.io/round_0_index_0": '{"configuration":"a","webhook":"a.b.c","mutated":true}'}
+    changed = {"line": 4, "set": {"requestObject.metadata.resourceVersion": "251", "annotations": annotations}, "end": True}
+    assert check("end_to_end", "objects", changed).verdict is Verdict.HOLDS
+
+
+def test_a_candidate_may_respond_to_its_ping_in_a_log_that_is_missing(check):
+    """Without line 49, the better candidate seems to be silent when the API server prefers it."""
+    late = {"lines": [50, 53], "replace": {"T16:40:57": "T16:41:03"}, "end": True}
+    result = check("coordinated_election", "candidates", {"line": 49, "drop": True}, late)
+    assert (result.verdict, count(result, "coordinated_election").undecided) == (Verdict.HOLDS, 1)
+    assert NO_RESPONSE in result.message
+
+
+def test_a_former_leader_that_releases_the_lease_of_another_is_outside_the_claim(check):
+    release = {"replace": {"T16:41:08": "T16:41:12", '"269"': '"277"', '"257"': '"276"'}, "end": True}
+    result = check("coordinated_election", "candidates", {"line": 73, "copy_after": 82, **release})
+    assert (result.verdict, count(result, "coordinated_election").outside) == (Verdict.UNKNOWN, 1)
+    assert "orderly_release" in result.message
 
 
 def test_steps_without_a_visible_guard_earn_no_verdict(check):

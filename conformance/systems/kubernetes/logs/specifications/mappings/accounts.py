@@ -6,6 +6,7 @@ from functools import partial
 
 from kubeproof.conformance.refinement.judge import StepChecker
 from kubeproof.conformance.systems.kubernetes.logs.history.history import Version
+from kubeproof.conformance.systems.kubernetes.logs.specifications.caches import ANY_LAG
 from kubeproof.conformance.systems.kubernetes.logs.specifications.mappings.cached import Cached, add_doubt, find_creation
 from kubeproof.conformance.systems.kubernetes.logs.specifications.mappings.changes import CREATE, DELETE, SAME, Change, Changes
 from kubeproof.conformance.systems.kubernetes.logs.specifications.mappings.runs import Run, decide, follow, list_if
@@ -19,7 +20,7 @@ from kubeproof.conformance.systems.kubernetes.refinement.abstraction import Prop
 from kubeproof.models import accounts as spec
 
 NEEDS = "a new default ServiceAccount, or writes of the token controller with the bodies of Secrets"
-CHOICES = "the token controller may have looked up an account at any time since the creation of its Secret"
+CHOICES = f"the token controller may have looked up an account at any time since the creation of its Secret; {ANY_LAG}"
 EDITED = "a Secret has named another account before, which the hypothesis unedited_secrets excludes"
 ACCOUNTS = "serviceaccounts"
 TOKEN_CONTROLLER = "tokens-controller"

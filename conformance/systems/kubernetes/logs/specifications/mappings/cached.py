@@ -14,8 +14,6 @@ from kubeproof.conformance.systems.kubernetes.objects.states import Key, Version
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
 from kubeproof.conformance.systems.kubernetes.oracles.deciding import Decision
 
-ANY_LAG = "a cache may have any earlier version of each object, unless --cache-lag limits its age"
-
 
 class Cached:
     """What a name has had before the latest write, from the state with the number `since` on. Raises Unrecorded."""

@@ -6,6 +6,7 @@ from functools import lru_cache
 from ipaddress import IPv4Network, IPv6Network, ip_network
 
 from kubeproof.conformance.refinement.judge import StepChecker
+from kubeproof.conformance.systems.kubernetes.logs.specifications.caches import ANY_LAG
 from kubeproof.conformance.systems.kubernetes.logs.specifications.mappings.cached import Cached, add_doubt, find_creation
 from kubeproof.conformance.systems.kubernetes.logs.specifications.mappings.runs import Run, decide, follow, list_if
 from kubeproof.conformance.systems.kubernetes.logs.specifications.oracle import WriteOracle
@@ -21,12 +22,14 @@ from kubeproof.models import cloud as spec
 
 NEEDS = "a range that a controller gives to a node, or a finalizer for a load balancer, with their bodies"
 CHOICES = (
-    "the cloud may have lost the instance of a node that is not ready, and has deleted the load balancer of a released Service"
+    "the cloud may have lost the instance of a node that is not ready, and has deleted the load balancer of a released Service; "
+    f"{ANY_LAG}"
 )
 SHARED_ACCOUNT = "cloud-controller-manager"
 """Without --use-service-account-credentials, all controllers of the manager usually have this one."""
 SERVICE_CONTROLLERS = "service-controller", SHARED_ACCOUNT
 NODE_CONTROLLERS = *CLOUD_NODES, SHARED_ACCOUNT
+OWN_CONTROLLER = "the provider has a Service controller of its own, with another finalizer"
 INGRESS = "status", "loadBalancer", "ingress"
 _ARGUMENTS = {"c": "controller", "s": "service", "n": "node", "seen": "node", "i": "instance", "r": "range"}
 
@@ -65,7 +68,22 @@ def _decide_addresses(checker: StepChecker, write: Write, history: History) -> D
     if not (is_protected or find_creation(write, history)):
         return None
     state: Tuples = {spec.present: ["service"], spec.finalizer: list_if(is_protected, "service")}
-    return add_doubt(decide(checker, [_explain(state, "start", "request_balancer", "create_balancer")]), services)
+    decision = decide(checker, [_explain(state, "start", "request_balancer", "create_balancer")])
+    return qualify_rejection(decision, write, services)
+
+
+def qualify_rejection(decision: Decision, write: Write, services: Cached) -> Decision:
+    """Return the decision about a write of a Service, which may be that of a provider's own controller under the same account.
+
+    Such a controller gives itself away by a finalizer that the manager's own never adds.
+    """
+    if not decision.rejection:
+        return decision
+    writes = [version.write for version in iter_version_chain(services.latest) if uid(version.write.value) == uid(write.value)]
+    for each in (write, *writes):
+        if each.actor == write.actor and {*finalizers(each.new)} - {*finalizers(each.old), FINALIZER}:
+            return Decision(caveat=OWN_CONTROLLER)
+    return add_doubt(decision, services)
 
 
 def _decide_node(checker: StepChecker, write: Write, history: History) -> Decision | None:

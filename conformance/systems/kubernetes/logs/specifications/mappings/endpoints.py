@@ -10,7 +10,8 @@ from itertools import dropwhile
 from typing import NamedTuple
 
 from kubeproof.conformance.refinement.judge import NotAllowed, StepChecker
-from kubeproof.conformance.systems.kubernetes.logs.specifications.mappings.cached import ANY_LAG, Cached, add_doubt
+from kubeproof.conformance.systems.kubernetes.logs.specifications.caches import ANY_LAG
+from kubeproof.conformance.systems.kubernetes.logs.specifications.mappings.cached import Cached, add_doubt
 from kubeproof.conformance.systems.kubernetes.logs.specifications.mappings.runs import Run, decide, list_if
 from kubeproof.conformance.systems.kubernetes.logs.specifications.oracle import WriteOracle
 from kubeproof.conformance.systems.kubernetes.objects.fields import (

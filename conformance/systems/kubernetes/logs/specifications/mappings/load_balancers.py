@@ -9,8 +9,13 @@ from __future__ import annotations
 from functools import cache
 
 from kubeproof.conformance.refinement.judge import StepChecker
-from kubeproof.conformance.systems.kubernetes.logs.specifications.mappings.cached import ANY_LAG, Cached, add_doubt
-from kubeproof.conformance.systems.kubernetes.logs.specifications.mappings.cloud import SERVICE_CONTROLLERS, sets_addresses
+from kubeproof.conformance.systems.kubernetes.logs.specifications.caches import ANY_LAG
+from kubeproof.conformance.systems.kubernetes.logs.specifications.mappings.cached import Cached
+from kubeproof.conformance.systems.kubernetes.logs.specifications.mappings.cloud import (
+    SERVICE_CONTROLLERS,
+    qualify_rejection,
+    sets_addresses,
+)
 from kubeproof.conformance.systems.kubernetes.logs.specifications.mappings.runs import Run, decide, follow
 from kubeproof.conformance.systems.kubernetes.logs.specifications.oracle import WriteOracle
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, finalizers, is_deleted
@@ -47,7 +52,7 @@ def _decide(checker: StepChecker, write: Write, history: History) -> Decision | 
     # The controller removes only a finalizer that it has read.
     read = [service for service in services if service and (FINALIZER in finalizers(service) or "start_ensure" in actions)]
     runs = (_explain(*actions, is_wanted=_wants_balancer(service)) for service in read or [write.value])
-    return add_doubt(decide(checker, runs), services)
+    return qualify_rejection(decide(checker, runs), write, services)
 
 
 def _follow_node(checker: StepChecker, _write: Write, _history: History) -> Decision:

@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 from kubeproof.conformance.refinement.judge import StepChecker
-from kubeproof.conformance.systems.kubernetes.logs.specifications.mappings.cached import ANY_LAG, Cached, add_doubt
+from kubeproof.conformance.systems.kubernetes.logs.specifications.caches import ANY_LAG
+from kubeproof.conformance.systems.kubernetes.logs.specifications.mappings.cached import Cached, add_doubt
 from kubeproof.conformance.systems.kubernetes.logs.specifications.mappings.cloud import SHARED_ACCOUNT
 from kubeproof.conformance.systems.kubernetes.logs.specifications.mappings.runs import Run, decide, follow, list_if
 from kubeproof.conformance.systems.kubernetes.logs.specifications.oracle import WriteOracle

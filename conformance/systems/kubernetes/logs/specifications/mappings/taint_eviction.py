@@ -6,7 +6,8 @@ from fractions import Fraction
 from math import ceil, inf
 
 from kubeproof.conformance.refinement.judge import StepChecker
-from kubeproof.conformance.systems.kubernetes.logs.specifications.mappings.cached import ANY_LAG, Cached, add_doubt
+from kubeproof.conformance.systems.kubernetes.logs.specifications.caches import ANY_LAG
+from kubeproof.conformance.systems.kubernetes.logs.specifications.mappings.cached import Cached, add_doubt
 from kubeproof.conformance.systems.kubernetes.logs.specifications.mappings.runs import Run, decide, follow, list_if
 from kubeproof.conformance.systems.kubernetes.logs.specifications.oracle import WriteOracle
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, has, items, node_of, taints, uid
