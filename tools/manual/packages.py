@@ -7,6 +7,8 @@ from pathlib import Path
 
 ROOT = Path(__file__).parents[2]
 FOLDERS = ("models", "impl", "conformance", "tools")
+DEPTH = 2
+"""Deeper packages are not listed, but need a docstring too."""
 
 
 def list_tree(folder: str) -> str:
@@ -14,8 +16,10 @@ def list_tree(folder: str) -> str:
     top = ROOT / folder
     lines = [_summarise(top), ""]
     for package in sorted(file.parent for file in top.glob("*/**/__init__.py")):
-        indent = "    " * (len(package.relative_to(top).parts) - 1)
-        lines.append(f"{indent}- **{package.name}/** {_summarise(package)}")
+        summary = _summarise(package)
+        depth = len(package.relative_to(top).parts)
+        if depth <= DEPTH:
+            lines.append(f"{'    ' * (depth - 1)}- **{package.name}/** {summary}")
     return "\n".join(lines) + "\n"
 
 

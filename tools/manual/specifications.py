@@ -54,6 +54,8 @@ def index(specs: list[Specification]) -> Iterator[str]:
         "A proof is about its specification. It rests on the specifications below it, and on [hypotheses](#hypotheses)."
         " A property that needs an unmet one is no guarantee of the release; each page says which properties do."
         " `kubeproof explore --refines` checks the reference against a specification, in the models that the table names."
+        " A *refinement mapping* turns each step of the code into actions of the specification, whose guards must hold."
+        " The section Refinement of a page says what that covers."
     )
     yield (
         "The last two columns count what [real traces](../../traces/specifications/README.md) cover."
@@ -66,7 +68,7 @@ def index(specs: list[Specification]) -> Iterator[str]:
         "The evidence for `membership` and `reads` is weaker: their recordings are"
         " [replayed](../../traces/specifications/README.md#replayed-recordings)."
         " The reference reproduces a digest of each step of etcd-io/raft, and the refinement mapping turns steps into actions."
-        " Storage, network and application are ours, and `check --spec` takes no such recording."
+        " Storage, network and application are kubeproof's, and `check --spec` takes no such recording."
         " An edit changes what a member has received, held or sent in one replayed step, and only that step is checked:"
         " it shows that the guard is needed to reject the step, not that a whole run leads there."
     )

@@ -1,4 +1,4 @@
-"""The flaws that released components are known to have, each as an Excuse whose cause is tied to the object that is wrong.
+"""The flaws that released components are known to have, each with a cause that is tied to the object that is wrong.
 
 scene.py has what a cause may look at, and applies excuses to the findings of a test. declaration.py declares them.
 bugs/ has the known bugs, which only generated plans tolerate.
