@@ -39,7 +39,7 @@ from kubeproof.models.logic import (
     number,
 )
 from kubeproof.models.logic.specification import Axiom, Script
-from kubeproof.models.raft import Node, Quorum, Term, raft
+from kubeproof.models.raft import Node, Quorum, Term
 
 
 class Heartbeat(Element):
@@ -77,7 +77,7 @@ TIMING = Hypothesis("read_lease_timing", "clock_ratio * lease_timeout <= electio
 
 # ---- rigid symbols
 
-member = lease_reads.relation("member", Node, Quorum, rigid=True, says="the member belongs to the quorum")
+member = lease_reads.quorums("member", Node, Quorum, says="the member belongs to the quorum")
 election_timeout = lease_reads.constant("election_timeout", Real, "the time without votes after a message from a leader")
 lease_timeout = lease_reads.constant(
     "lease_timeout", Real, "the time for which a leader trusts a response, since it sent the heartbeat"
@@ -86,12 +86,6 @@ clock_ratio = lease_reads.constant("clock_ratio", Real, "the rate of the fastest
 ticks = lease_reads.function("ticks", Passage, Node, to=Real, rigid=True, says="how far a clock advances")
 
 zero = number(0)
-lease_reads.axiom(
-    "quorums_intersect",
-    forall(Quorum, lambda q, r: exists(Node, lambda n: member(n, q) & member(n, r))),
-    raft.axioms["quorums_intersect"].because,
-    raft.axioms["quorums_intersect"].shown_by,
-)
 lease_reads.axiom(
     "clocks",
     (number(1) <= clock_ratio)

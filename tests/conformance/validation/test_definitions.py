@@ -15,6 +15,7 @@ from kubeproof.conformance.validation.evaluation import majorities
 from kubeproof.conformance.validation.evaluation.initial import list_starts
 from kubeproof.conformance.validation.evaluation.trace import resolve_trace
 from kubeproof.conformance.validation.events import Header
+from kubeproof.models import catalogue
 from kubeproof.models.logic.definitions import add_definitions
 from kubeproof.models.logic.evaluator import solutions
 from kubeproof.models.logic.formulas import Variable
@@ -261,3 +262,12 @@ def test_the_shortcut_finds_the_same_majorities_as_trying_all_subsets():
         some = {*start.compiler.compile_query(formula, (), (n, q), frozenset([q]))()}
         assert some <= expected
         assert {node for node, _ in some} == {node for node, _ in expected}
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(("voters", "verdict"), [("ab", "violated"), ("abc", "holds")])
+def test_a_leader_of_lease_reads_needs_a_majority(voters, verdict):
+    sorts = {"node": [*"abcde"], "term": [0, 1], "heartbeat": ["h"], "passage": ["p"]}
+    initial = {"election_timeout": 10, "lease_timeout": 5, "clock_ratio": 1, "since_heard": dict.fromkeys("abcde", 10)}
+    events = [*[event("grant_vote", n=voter, t=1) for voter in voters], event("become_leader", n="a", t=1)]
+    assert check(catalogue.load("lease_reads"), [{"sorts": sorts, "initial": initial}, *events])[0].verdict == verdict
