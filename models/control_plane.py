@@ -156,6 +156,7 @@ control_plane.axiom("one_effect", forall(Version, Pod, Pod, one_effect), "a writ
 # ---- configuration
 
 role = control_plane.function("role", Process, to=Role, rigid=True)
+# Role is no enumeration: a cluster has further roles, and users' traces give each a name of their own.
 controllers = control_plane.constant("controllers", Role, "the role of the controller manager")
 schedulers = control_plane.constant("schedulers", Role, "the role of the scheduler")
 control_plane.axiom("roles", controllers != schedulers, "each has a Lease of its own")

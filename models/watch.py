@@ -117,6 +117,7 @@ removed = watch.relation("removed", Member, Revision, Key, says="the member has 
 # ---- watchers at their members
 
 served_by = watch.function("served_by", Watcher, to=Member, says="the member at the other end of the stream")
+# These four exclude each other. They are no enumeration, because users' traces name the relations.
 synced = watch.relation("synced", Watcher, says="it is notified of each revision when the member applies it")
 unsynced = watch.relation("unsynced", Watcher, says="it is behind, and reads the history")
 victim = watch.relation("victim", Watcher, says="its last response waits until the channel has capacity")
