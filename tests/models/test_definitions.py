@@ -38,7 +38,7 @@ from kubeproof.models.logic.specification import Axiom
 from kubeproof.models.logic.tla.instance import choose_instance
 from kubeproof.models.logic.unbounded import Status
 from tests.models import tlc
-from tests.models.test_tla import list_definitions, write_files
+from tests.models.test_tla import list_definitions, needs_tlc, write_files
 
 pytestmark = pytest.mark.filterwarnings("ignore:int argument support:DeprecationWarning")  # how the grammar is packaged
 
@@ -215,22 +215,62 @@ def test_tla_has_sets_and_strings():
     assert re.findall(r"CONSTANT (\w+)", configuration) == ["Node", "MaxNumber"]
 
 
-def test_tla_starts_from_an_example_with_a_majority():
+def declare_backers():
     spec = Specification("example", "", (Node, Quorum, Phase))
-    spec.enumeration(Phase, "is open", "closed")
+    _, closed = spec.enumeration(Phase, "is open", "closed")
     spec.majorities("member", Node, Quorum)
-    spec.function("backers", Node, Phase, to=Quorum)
-    module, _ = write_files(spec).values()
+    backers = spec.function("backers", Node, Phase, to=Quorum)
+
+    @spec.action
+    def back(do, n: Node, q: Quorum):
+        do.assign(backers, (n, closed), q)
+
+    return spec
+
+
+def test_tla_starts_from_an_example_with_a_majority():
+    module, _ = write_files(declare_backers()).values()
     assert "Example" in list_definitions(module)
     assert re.search(r'<<"n1", "is open">> :> {"n\d", "n\d"', module)
 
 
 @pytest.mark.long
-@pytest.mark.skipif(not tlc.TLC, reason="KUBEPROOF_TLC is not set")
+@needs_tlc
 def test_tlc_counts_as_many_states_as_the_evaluator(tmp_path):
     spec = run_path(str(QUOTA))["quota"]
     del spec.actions["grant"]  # The evaluator lists no numbers.
     assert tlc.read_state_count(tlc.run_tlc(tmp_path, write_files(spec))) == tlc.count_states(spec, choose_instance(spec))
+
+
+@pytest.mark.long
+@needs_tlc
+def test_tlc_assigns_each_majority(tmp_path):
+    """Each of three nodes gets any of four majorities."""
+    assert tlc.read_state_count(tlc.run_tlc(tmp_path, write_files(declare_backers()))) == 4**3
+
+
+@pytest.mark.long
+@needs_tlc
+def test_tlc_takes_each_integer(tmp_path):
+    """2, 1 or 0 are left while it is busy, and 0 when it is done."""
+    assert tlc.read_state_count(tlc.run_tlc(tmp_path, write_files(declare_counter(Integer)))) == 4
+
+
+@pytest.mark.long
+@needs_tlc
+@pytest.mark.parametrize(
+    ("old", "new", "says"),
+    [
+        ("", "", "No error has been found"),
+        ("member(n, q) >> voted(n, c))", "(n == c) >> voted(n, c))", "Invariant OneLeader is violated"),
+        ("limit + 1", "limit + 2", "Invariant WithinLimit is violated"),
+    ],
+    ids=["as it is", "one vote wins", "one unit more"],
+)
+def test_tlc_finds_the_planted_bugs(old, new, says, tmp_path):
+    path = tmp_path / "quota.py"
+    path.write_text(QUOTA.read_text().replace(old, new))
+    assert says in tlc.run_tlc(tmp_path, write_files(run_path(str(path))["quota"]))
 
 
 def map_state(role, voters, used=0):
