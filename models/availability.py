@@ -190,3 +190,10 @@ availability.never(
     without=["delete.was_reduced"],
     script=Script((*both, "shrink", ("delete", FIRST), ("delete", SECOND)), one, all_needed),
 )
+availability.never(
+    "deleted_before_any_reduction",
+    "A ReplicaSet that was never reduced deletes the only pod, which is needed.",
+    breaks="enough_are_available",
+    without=["delete.was_reduced"],
+    script=Script((("become_available", FIRST), ("delete", FIRST)), one, all_needed),
+)

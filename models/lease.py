@@ -836,6 +836,13 @@ lease.never(
         {**pair, "lease": 1, "keepalive": 1},
     ),
 )
+lease.never(
+    "revocation_is_not_awaited",
+    "A leader confirms its leadership without taking note of the committed entries, and renews a revoked lease.",
+    breaks="no_renew_after_revoke",
+    forgets=["ensure_leadership.revoked_when_ensured"],
+    script=Script((*leads(0, 0), *grants(0, 0), "revoke", *keeps_alive(0, 0)), {**pair, "lease": 1, "keepalive": 1}),
+)
 
 # ---- guards that are redundant for safety
 

@@ -517,6 +517,15 @@ lease_reads.never(
     without=["become_leader.no_other_leader"],
     script=Script((*elects(0, 0, 1), ("become_leader", {"n": 1, "t": 0})), three, two_of_three),
 )
+lease_reads.never(
+    "votes_during_lease_of_later_term",
+    "A member votes directly after a message from a leader that is not of the first term.",
+    breaks="no_newer_leader_during_lease",
+    without=["grant_vote.not_protected"],
+    script=Script(
+        (*elects(0, 1, 1), *hears(0, 1), *trusts(0, 1), *elects(1, 2, 2)), {**three, "term": 3}, two_of_three & equal_clocks
+    ),
+)
 
 # ---- guards that are redundant for safety
 

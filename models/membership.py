@@ -28,7 +28,7 @@ sent. Writes in progress may be skipped, but none completes that is older than t
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from typing import Any
 
 from kubeproof.models.hypotheses import DURABLE_LOG
@@ -1699,6 +1699,42 @@ membership.never(
     breaks="every_write_is_justified",
     without=["hand_over.own_commit"],
     script=Script((*wins(0, 1), ("propose", {"e": 1}), ("hand_over", {"x": 1})), fixed),
+)
+
+
+def choose_at_random() -> Callable[..., None]:
+    """Return an action that replaces `advance_commit`, and so has its name."""
+
+    def advance_commit(do: Action, n: Node, t: Term, z: Entry, x: Entry, d: Entry, e: Entry, q: Quorum, by: Entry) -> None:  # noqa: ARG001
+        """Any entry is chosen by any configuration, and any other counts as two changes behind it."""
+        do.add(chosen, e)
+        do.assign(chosen_version, (e,), version(by))
+        do.add(outrun, t, d)
+
+    return advance_commit
+
+
+# These two properties say that a guard prevents no election, so the harm is that no entry satisfies the guard.
+one_choice = {**fixed, "node": 1, "quorum": 1, "append": 1, "entry": 3, "version": 5}
+membership.never(
+    "no_choice_is_a_witness",
+    "A configuration is outrun, and the only choice is too late, on another branch, too near, or counted by other voters.",
+    breaks="every_outrun_configuration_has_witness",
+    actions=[choose_at_random()],
+    script=Script(
+        ("advance_commit",),
+        one_choice,
+        ends=exists(Term, Entry, lambda t, d: outrun(t, d) & forall(Entry, lambda w: ~is_witness(w, d, t))),
+    ),
+)
+membership.never(
+    "no_choice_is_the_top",
+    "A configuration is outrun, and the only choice is too late, on another branch, or too near.",
+    breaks="every_term_has_top",
+    actions=[choose_at_random()],
+    script=Script(
+        ("advance_commit",), one_choice, ends=exists(Term, lambda t: (t != term_0) & forall(Entry, lambda e: ~is_top(e, t)))
+    ),
 )
 membership.never(
     "changes_without_witness",

@@ -1717,3 +1717,41 @@ raft.never(
     without=["receive_new_append.in_term"],
     script=Script((*has_entry, *elects(2, 2, 1), *proposes(2), *replicates(2, 0)), short, two_of_three),
 )
+raft.never(
+    "handed_over_before_any_election",
+    "A member transfers the leadership before the first campaign.",
+    breaks="leader_hands_over",
+    without=["send_timeout_now.is_leader"],
+    script=Script(("send_timeout_now",), short, two_of_three),
+)
+raft.never(
+    "last_entry_is_missing",
+    "The last index of a log advances, and there is no entry at it.",
+    breaks="logs_have_no_gaps",
+    forgets=["propose.log"],
+    script=Script(
+        has_entry,
+        short,
+        two_of_three,
+        ends=exists(Node, Index, lambda n, i: log_reaches(n, i) & ~exists(Term, lambda t: log(n, i, t))),
+    ),
+)
+raft.never(
+    "snapshot_before_any_commit",
+    "A leader sends a snapshot with its first entry, for which it has counted no quorum.",
+    breaks="snapshot_is_committed",
+    without=["send_snapshot.committed", "send_snapshot.justification"],
+    script=Script((*has_entry, "send_snapshot"), short, two_of_three & forall(Snapshot, lambda m: snapshot_index(m) != index_0)),
+)
+raft.never(
+    "leader_replaces_what_follower_committed",
+    "A leader writes another value at an index that a follower has committed in this term.",
+    breaks="leader_has_committed",
+    without=["propose.next_index"],
+    script=Script(
+        (*has_committed, ("send_heartbeat", {"n": 0}), ("receive_heartbeat", {"n": 1}), ("propose", {"n": 0, "j": 1})),
+        short,
+        two_of_three,
+        ends=values_differ,
+    ),
+)

@@ -238,3 +238,12 @@ volume_binding.never(
     without=["reserve.satisfies"],
     script=Script(("observe", *binding(0, 0)), one, ~exists(Volume, Claim, satisfies)),
 )
+volume_binding.never(
+    "released_for_another_claim",
+    "A volume is reserved for a second claim, and released when that is deleted. The first claim is still bound to it.",
+    breaks="data_is_retained",
+    without=["unreserve.has_another_volume"],
+    script=Script(
+        ("observe", *binding(0, 0), "unreserve", "observe", ("reserve", {"c": 1}), ("delete", {"c": 1}), "release"), one
+    ),
+)

@@ -1174,6 +1174,31 @@ watch.never(
     script=Script((*applies(1), "watch_create", "sync", "receive_events"), small, ~exists(Revision, Key, event)),
 )
 
+
+def invent_events() -> Callable[..., None]:
+    """Return an action that replaces `receive_events`, and so has its name."""
+
+    def receive_events(do: Action, w: Watcher, i: Place, r: Revision, n: Revision) -> None:
+        """A client takes a response for a change of every key."""
+        receive(do, w, i)
+        do.set(got, lambda x, s, k: got(x, s, k) | ((x == w) & (s == r)))
+        do.assign(next_revision, (w,), n)
+
+    return receive_events
+
+
+watch.never(
+    "client_invents_event",
+    "A member sends the right events, and the client reports one more, which has not happened.",
+    breaks="only_what_is_wanted",
+    actions=[invent_events()],
+    script=Script(
+        (*applies(1), "watch_create", "sync", "receive_events"),
+        small,
+        ends=exists(Watcher, Revision, Key, lambda w, r, k: got(w, r, k) & ~event(r, k)),
+    ),
+)
+
 # ---- guards that are redundant for safety
 
 for guard, because in {
