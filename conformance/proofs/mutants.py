@@ -4,8 +4,9 @@ A proof says little if the properties also hold for a broken protocol. So each g
 mutant is applied, and some property must then fail. A guard that is declared redundant must break none. models/logic/teeth.py
 does the checking. In a result, `verdict` is about the mutated protocol, and `expected` is what it must be.
 
-The properties and the links are mutated, too. A weakened property that survives shows where a run of `never` is missing, and is
-only counted: many exempt a case that no protocol has.
+The properties and the links are mutated, too. A weakened property that survives shows where a run of `never` may be missing.
+In a user's file it is only counted, since many exempt a case that no protocol has. One that ships needs a reason in
+models/harmless.py.
 """
 
 from __future__ import annotations
@@ -30,6 +31,7 @@ from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
 from kubeproof.conformance.workers.interruptions import INTERRUPTIONS, make_gap
+from kubeproof.models.harmless import list_harmless
 from kubeproof.models.logic import hints
 from kubeproof.models.logic.hints import Hints
 from kubeproof.models.logic.specification import Specification
@@ -48,7 +50,7 @@ def check_shipped_mutants(names: Sequence[str], how: ProofOptions, limits: Limit
             details = MutantDetails(name, expected=Verdict.HOLDS, spec=name, solver=SOLVER)
             yield error.make_result(name, "mutant", details)
     specs.update({link.name: link.product for spec in specs.values() for link in list_links(spec)})
-    yield from check_mutants(specs, how, limits, is_strict=True)
+    yield from map(_require_reason, check_mutants(specs, how, limits, is_strict=True))
     for link in filter(None, map(find_link, specs.values())):
         yield from check_link_mutants(link)
 
@@ -72,6 +74,18 @@ def check_mutants(
             save_hints(spec, [each for each in found.values() if each.change.spec == spec.name])
     for change in tasks:
         yield _build_result(specs[change.spec], change, found.get(change), missing)
+
+
+def _require_reason(result: Result) -> Result:
+    """Return a surviving weakening with the reason why it is harmless. Without one, it should have been noticed."""
+    details = result.get_details(MutantDetails)
+    if details.weakening != "survives":
+        return result
+    if reason := list_harmless(details.spec).get(details.mutant):
+        details.sentence = reason
+        return replace(result, message=f"survives, and is harmless: {reason}")
+    details.expected = Verdict.VIOLATED
+    return result
 
 
 def _list_changes(spec: Specification) -> list[Change]:

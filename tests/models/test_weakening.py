@@ -7,17 +7,21 @@ import pytest
 
 from kubeproof.conformance.commands.prove.text import format_mutant, summarize_proofs
 from kubeproof.conformance.proofs.link_mutants import check_link_mutants
-from kubeproof.conformance.proofs.mutants import check_mutants
+from kubeproof.conformance.proofs.mutants import check_mutants, check_shipped_mutants
 from kubeproof.conformance.proofs.prove import load_hints, prove
 from kubeproof.conformance.proofs.work import ProofOptions
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.models import catalogue
 from kubeproof.models import end_to_end as theorem
+from kubeproof.models.harmless import HARMLESS, list_harmless
 from kubeproof.models.logic import Action, Element, Script, Specification, exists, forall, ite
 from kubeproof.models.logic.teeth import Breaker, Change
 from kubeproof.models.logic.unbounded import Status
 from kubeproof.models.logic.weakening import list_weakenings
+
+COSTLY = {"raft", "membership", "mvcc", "watch", "lease", "backup", "election", "api", "control_plane", "end_to_end"}
+"""The specifications whose weakenings take a second or more."""
 
 
 class Guest(Element):
@@ -127,20 +131,28 @@ def test_a_history_that_makes_a_run_impossible_is_noticed():
     assert breaker(Change("cloud", "weakened delete_node.removed without x0 = n")).noticed_by == "deletion_by_name"
 
 
-@pytest.mark.slow
-def test_only_harmless_weakenings_of_the_theorem_survive():
-    """No request both binds and deletes. A write that was acknowledged before one read still is when another is requested."""
-    assert list_survivors(theorem.end_to_end) == [
-        "weakened finalizer_keeps_its_object unless binds(q)",
-        "weakened pod_is_bound_at_most_once unless deletes(q)",
-        "weakened pod_is_bound_at_most_once unless deletes(p)",
-        "weakened request_read.preceded without h != g",
+@pytest.mark.parametrize("name", HARMLESS)
+def test_each_harmless_weakening_exists(name):
+    assert list_harmless(name).keys() <= list_weakenings(catalogue.load(name)).keys()
+
+
+@pytest.mark.parametrize(
+    "name", [pytest.param(name, marks=pytest.mark.slow if name in COSTLY else pytest.mark.long) for name in catalogue.NAMES]
+)
+def test_exactly_the_harmless_weakenings_survive(name):
+    """Add a run of `never` for a survivor. If it still says its sentence, give the reason in models/harmless.py."""
+    assert set(list_survivors(catalogue.load(name))) == set(list_harmless(name))
+
+
+@pytest.mark.long
+def test_a_shipped_survivor_without_a_reason_is_not_as_expected(monkeypatch):
+    monkeypatch.setattr("kubeproof.conformance.proofs.mutants.changes", lambda _: [])
+    monkeypatch.setattr("kubeproof.conformance.proofs.mutants.list_links", lambda _: [])
+    reason, (unlisted, *listed) = next(iter(HARMLESS["admission"].items()))
+    monkeypatch.setitem(HARMLESS["admission"], reason, listed)
+    results = [*check_shipped_mutants(["admission"], ProofOptions(), Limits())]
+    assert [result.subject for result in results if result.verdict != result.details["expected"]] == [
+        f"admission weakened {unlisted}"
     ]
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize(("name", "count"), [("api", 9), ("mvcc", 21)])
-def test_no_more_weakenings_of_the_store_survive(name, count):
-    """Each exempts a case that cannot be, or drops a part that only the induction needs."""
-    survivors = list_survivors(catalogue.load(name))
-    assert len(survivors) == count, survivors
+    assert sum(result.message == f"survives, and is harmless: {reason}" for result in results) == len(listed)
+    assert "add a run of `never`" in summarize_proofs(results, explain=False)[-1]

@@ -213,7 +213,8 @@ def _summarize_mutants(mutants: Sequence[tuple[Verdict, MutantDetails]]) -> Iter
     if expected := [verdict is details.expected for verdict, details in mutants if not details.weakening]:
         yield f"These protocols were changed on purpose, to test the proofs: {sum(expected)} of {len(expected)} are as expected."
     if fates := [details.weakening for _, details in mutants if details.weakening]:
-        advice = ": add a run of `never` for each that no longer says its sentence" if "survives" in fates else ""
+        lacks_reason = any(details.weakening == "survives" and not details.sentence for _, details in mutants)
+        advice = ": add a run of `never` for each that no longer says its sentence" if lacks_reason else ""
         yield f"{fates.count('survives')} of {len(fates)} weakened properties survive{advice}."
 
 

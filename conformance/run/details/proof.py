@@ -99,7 +99,7 @@ class MutantDetails(SolverDetails):
     expected: Verdict
     """The verdict that it must have."""
     weakening: str | UnsetType = UNSET
-    """For a weakened property: `noticed`, `equivalent` if it says the same, or `survives`. Each of them is expected."""
+    """For a weakened property: `noticed`, `equivalent` if it says the same, or `survives`. A harmless one has a `sentence`."""
     obligations: int | UnsetType = UNSET
     """0 for a file that cannot be loaded."""
     proved: int | UnsetType = UNSET
