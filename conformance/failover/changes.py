@@ -35,7 +35,7 @@ from kubeproof.conformance.systems.election.failover_time import Timing
 from kubeproof.conformance.systems.kubernetes.inputs.decoding import find_pod_template
 from kubeproof.conformance.systems.kubernetes.objects import fields
 from kubeproof.conformance.systems.kubernetes.objects.references import Json
-from kubeproof.conformance.systems.kubernetes.objects.sentences import join_with_and
+from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count, join_with_and
 from kubeproof.impl.control_plane.cluster import API_SERVER
 from kubeproof.impl.control_plane.endpoint import Endpoint as Balancing
 from kubeproof.impl.control_plane.names import CONTROLLER_MANAGER
@@ -304,8 +304,7 @@ def _spread_members(spec: ClusterSpec) -> Changed:
         return None
     routes = Counter((plane.by_name[name].zone, host.zone) for name, host in moved.items())
     moves = [
-        f"{number} from zone {old} to {f'zone {new}' if new in plane.zones else f'a further zone ({new})'}"
-        for (old, new), number in routes.items()
+        f"{format_count(number, 'member')} from zone {old} to {_name_zone(plane, new)}" for (old, new), number in routes.items()
     ]
     if spec.workloads:
         objects = tuple(
@@ -314,7 +313,13 @@ def _spread_members(spec: ClusterSpec) -> Changed:
         )
         spec = replace(spec, workloads=spec.workloads.change(objects))
     hosts = tuple(moved.get(host.name, host) for host in plane.hosts)
-    return _change_plane(spec, f"spread the members of etcd: move {join_with_and(moves)}", hosts=hosts)
+    return _change_plane(spec, f"spread etcd so that it keeps its quorum (move {join_with_and(moves)})", hosts=hosts)
+
+
+def _name_zone(plane: Plane, zone: str) -> str:
+    if zone in plane.zones:
+        return f"zone {zone}"
+    return "a new zone" if zone == "new-1" else "another new zone"
 
 
 def _stack_etcd(spec: ClusterSpec) -> Changed:
@@ -360,7 +365,7 @@ def _shorten_leases(components: Collection[str], lease: int, renew: int, retry: 
         timing = Timing(Fraction(lease), Fraction(renew), Fraction(retry), timing.release_on_cancel)
         return replace(process, timers=process.timers._replace(election=timing))
 
-    flags = f"--leader-elect-lease-duration={lease}s, -renew-deadline={renew}s and -retry-period={retry}s"
+    flags = f"--leader-elect-lease-duration={lease}s --leader-elect-renew-deadline={renew}s --leader-elect-retry-period={retry}s"
     if ENDPOINT in components:
         flags = f"vip_leaseduration={lease}, vip_renewdeadline={renew} and vip_retryperiod={retry} of kube-vip"
     elif components != ELECTED:

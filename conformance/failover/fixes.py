@@ -13,12 +13,13 @@ from kubeproof.conformance.failover.faults import list_steps
 from kubeproof.conformance.failover.outages import OutageBound, bound_failure
 from kubeproof.conformance.failover.periods import format_latency
 from kubeproof.conformance.failover.plane import Plane
+from kubeproof.conformance.failover.records import ETCD, Host
 from kubeproof.conformance.failover.revisions import list_revisions
 from kubeproof.conformance.failover.spec import API_WRITES, PODS_REPLACED, ClusterSpec
 from kubeproof.conformance.failover.steps import Action
 from kubeproof.conformance.failover.walkthrough import find_blockade
-from kubeproof.conformance.run.configuration import InvalidKey
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.verdict import InvalidInput
 
 WORTHWHILE = 0.8
 """Changes that miss a limit are still reported if they leave at most this share of an outage."""
@@ -59,7 +60,7 @@ def find_fix(spec: ClusterSpec, failure: Failure, outages: Sequence[OutageBound]
         if key not in known:
             try:
                 known[key] = _bound_longest(changed, _list_alike(spec, changed, failure), names, limits)
-            except InvalidKey:  # The user's steps do not fit the changed cluster.
+            except InvalidInput:  # The user's steps or objects do not fit the change, which is not their mistake.
                 known[key] = inf
         return known[key]
 
@@ -71,7 +72,7 @@ def find_fix(spec: ClusterSpec, failure: Failure, outages: Sequence[OutageBound]
         target = min(map(bound_outage, prefixes))
         if exceeds(target, WORTHWHILE * original):
             return None
-        remark = f"none found for this limit, but for {ceil(target)} s: "
+        remark = f"none keeps the limit, but for at most {ceil(target)} s, "
     needed = next(prefix for prefix in prefixes if not exceeds(bound_outage(prefix), target))
     if not exceeds(bound_outage(needed[-1:]), target):
         needed = needed[-1:]
@@ -79,7 +80,26 @@ def find_fix(spec: ClusterSpec, failure: Failure, outages: Sequence[OutageBound]
         fewer = [other for other in needed if other is not change]
         if not exceeds(bound_outage(fewer), target):
             needed = fewer
-    return remark + "; ".join(apply(*needed)[0])
+    return remark + ", and ".join(_describe_changes(spec, needed))
+
+
+def _describe_changes(spec: ClusterSpec, changes: Sequence[Change]) -> list[str]:
+    """Return the sentences of changes that are needed together. Those to etcd's members come first, as all needs a quorum."""
+    of_members = []
+    others = []
+    for change in changes:
+        if changed := change(spec):
+            sentence, after = changed
+            if _list_members(after.plane) == _list_members(spec.plane):
+                others.append(sentence)
+            else:
+                of_members.append(sentence)
+            spec = after
+    return [*of_members, *others]
+
+
+def _list_members(plane: Plane) -> list[Host]:
+    return [plane.by_name[member.host] for member in plane.list_running(ETCD)]
 
 
 def find_lower_latency(spec: ClusterSpec, failure: Failure, limit: str) -> str | None:

@@ -223,6 +223,7 @@ class Checker:
             hazards=[*list_election_hazards(name for name in spec.plane.coordinated if outages[name].periods)],
             assumptions_made=[*list_assumptions(spec)],
             not_modelled=[*unread, *spec.omitted, *versions.outside.values()],
+            limits={name: limit for name, limit in spec.limits.items() if limit < inf},
             layout=summarize_plane(spec) if with_layout else None,
             operators=spec.plane.operators,
             versions=[f"1.{minor}" for minor in list_minors(spec.plane)],
@@ -290,13 +291,20 @@ class Checker:
                 elif exceeds(outage.worst.length, limit):
                     causes.setdefault((outage.worst.end == inf, outage.worst.cause), []).append(outage)
                 elif outage.doubt:
-                    yield _Objection(name, GapKind.UNSETTLED, [outage.name], f"{outage.name} has no bound: {outage.doubt}")
+                    yield _Objection(
+                        name,
+                        GapKind.UNSETTLED,
+                        [outage.name],
+                        f"the outage of {outage.name} has no known maximum: {outage.doubt}",
+                    )
                 elif limit < inf and (doubt := doubt_times(spec, outage)):
-                    yield _Objection(name, GapKind.UNSETTLED, [outage.name], f"{outage.name} may take longer: {doubt}")
+                    yield _Objection(
+                        name, GapKind.UNSETTLED, [outage.name], f"the outage of {outage.name} may be longer: {doubt}"
+                    )
                 elif slowest and slowest[outage.name].worst.length > limit:
                     cause = (
-                        f"{outage.name} may take longer: an address moves within 4 s with keepalived, but needs a minute with "
-                        "Talos (give the `vip` its timers, or write `lease` for kube-vip or `etcd-session` for Talos)"
+                        f"the outage of {outage.name} may be longer: an address moves within 4 s with keepalived, but needs a "
+                        "minute with Talos (give the `vip` its timers, or write `lease` for kube-vip or `etcd-session` for Talos)"
                     )
                     yield _Objection(name, GapKind.UNSETTLED, [outage.name], cause)
                 elif observed > outage.worst.length and not outage.delay:
@@ -324,7 +332,7 @@ class Checker:
             observed = self._find_witness(failure, longest.schedule, names, runs, limit)
             is_certain = observed > limit and is_understood
             extent = f"for up to {ceil(longest.worst.length)} s (limit: {format_seconds(limit)}"
-            extent += f", unluckiest simulation: {format_seconds(observed)})" if observed else ")"
+            extent += f", longest simulation: {format_seconds(observed)})" if observed else ", not simulated)"
         causes = [longest.worst.cause]
         if failure.procedure and longest.worst.end < inf:
             causes = [period.cause for period in longest.periods if period.length > limit]
@@ -399,7 +407,7 @@ class Checker:
 
 def _describe_decision(decision: Decision, details: FailoverDetails) -> str:
     """Return the main reason, after what is wrong already. The others are below the table."""
-    reason = "all recovers within the limits"
+    reason = "all recovers within the limits" if details.limits else "all recovers"
     if decision.violations:
         reason = decision.violations[0].message
     elif decision.gaps:

@@ -16,7 +16,7 @@ from typing import NamedTuple
 from kubeproof.conformance.failover.spare_nodes import count_blocked_nodes, has_plain_anti_affinity
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.verdict import InvalidInput, Verdict
 from kubeproof.conformance.systems.kubernetes.inputs.decoding import find_pod_template
 from kubeproof.conformance.systems.kubernetes.inputs.dumps import find_controller_ref
 from kubeproof.conformance.systems.kubernetes.manifests.caveats import POD_FIELDS
@@ -155,7 +155,11 @@ class Workloads:
         # A taint evicts pods whatever their budgets say.
         objects = [value for value in self.problem.objects if value["kind"] != "PodDisruptionBudget"]
         evictable = tuple(_make_evictable(value, is_fenced=is_fenced) for value in objects)
-        outcome = self._explore(replace(self.problem, objects=evictable, invariants=()), loss, refs)
+        try:
+            outcome = self._explore(replace(self.problem, objects=evictable, invariants=()), loss, refs)
+        except InvalidInput as error:  # The user's own objects have been admitted, so this is no mistake of theirs.
+            reason = f"kubeproof has made an invalid copy of a valid workload; please report that ({error})"
+            outcome = Outcome(loss.event, gaps=(Gap(GapKind.UNSETTLED, reason),))
         examples = [example for example in outcome.counterexamples if example.violation.property in PLACED]
         stuck = {example.subject: _explain_stuck(example) for example in examples}
         verdicts = [outcome.properties.get(name) for name in PLACED]
@@ -188,7 +192,12 @@ def _explain_stuck(example: Counterexample) -> str:
     """Return the message of a violation, with that of the scheduler."""
     pods = (example.steps[-1].placement if example.steps else example.start).pods
     reasons = [pod.message for pod in pods if pod.workload == example.subject and pod.phase == "pending" and pod.message]
-    return ": ".join([example.violation.message, *[reason.partition(" preemption:")[0] for reason in reasons[:1]]])
+    return ": ".join([example.violation.message, *[_shorten_reason(reason) for reason in reasons[:1]]])
+
+
+def _shorten_reason(message: str) -> str:
+    """Return why no node fits, without what the scheduler says about its attempts to make room."""
+    return message.partition(" preemption:")[0].removesuffix(" no new claims to deallocate,").rstrip(".,")
 
 
 def _is_timed(workload: Workload) -> bool:
@@ -307,5 +316,14 @@ def _make_evictable(value: Json, *, is_fenced: bool) -> Json:
     if _find_toleration(template) == inf:
         template["spec"]["tolerations"].insert(0, EVICTING | {"operator": "Exists", "tolerationSeconds": 0})
     if is_fenced:
-        template["spec"]["terminationGracePeriodSeconds"] = 0
+        _omit_grace_period(template["spec"])
     return value
+
+
+def _omit_grace_period(spec: Json) -> None:
+    """Let a pod end at once. The API server rejects a hook that sleeps for longer than the grace period."""
+    spec["terminationGracePeriodSeconds"] = 0
+    for container in (*fields.items(spec, "containers"), *fields.items(spec, "initContainers")):
+        for hook in (container.get("lifecycle") or {}).values():
+            if isinstance(hook, dict) and hook.get("sleep"):
+                hook["sleep"]["seconds"] = 0

@@ -96,6 +96,9 @@ class FailoverPresenter(Presenter):
     def make_example(self) -> str:
         return 'size(objects("pods")) > 2'
 
+    def list_bounds(self, tracked: TrackedState) -> dict[str, int]:  # noqa: ARG002
+        return {}
+
     def build_space(self, tracked: TrackedState, budgets: Mapping[str, int]) -> Space:
         def expand(state: State) -> Iterator[tuple[Costs, State]]:
             for move, after in self._cluster.generate_within_bounds(state):

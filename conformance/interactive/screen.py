@@ -69,8 +69,9 @@ class Goal(Struct, frozen=True, kw_only=True):
 class Screen(Struct, frozen=True, kw_only=True):
     """A state with the path to it, and the next steps.
 
-    `budgets` has what the path has left of the scenario's budgets, which limit only a search. `hidden` names the bounds that
-    cannot be lifted, and that hide a step. In a state that `is_converged`, nothing happens without a fault, a timeout or a user.
+    `budgets` has what the path has left of the scenario's budgets, which limit only a search, as do the other `bounds`.
+    `hidden` names the bounds that cannot be lifted, and that hide a step. In a state that `is_converged`, nothing happens without
+    a fault, a timeout or a user.
     """
 
     title: str
@@ -82,6 +83,7 @@ class Screen(Struct, frozen=True, kw_only=True):
     reached: list[Goal]
     goals: list[Goal]
     budgets: dict[str, int]
+    bounds: dict[str, int]
     hidden: list[str]
     is_converged: bool
 

@@ -46,10 +46,8 @@ def build_plain_space(unbounded: UnboundedModel, first: GlobalState, budgets: Ma
     while model.link_max is not None and not plain.is_within_bounds(model, first):
         model = replace(model, link_max=model.link_max + 1)
 
-    limits = {**own.bounds, MESSAGES: int(model.messages_max), LINK: model.link_max or 0}
-    # A limit of 0 may mean that there is none, so it is named only once it has dropped a step.
-    bounds: dict[str, int | str] = {model.set_by.get(name, name): limit for name, limit in limits.items() if limit}
-    bounds |= budgets
+    limits = _list_limits(model)
+    bounds: dict[str, int | str] = {**name_bounds(model), **budgets}
 
     def expand(state: GlobalState) -> Iterator[tuple[Costs, GlobalState]]:
         for move in plain.generate_moves(model, state):
@@ -61,6 +59,15 @@ def build_plain_space(unbounded: UnboundedModel, first: GlobalState, budgets: Ma
 
     start = _translate(first, numbered.values.number)._replace(budgets=left)
     return Space(own, start, expand, lambda state: _translate(state, numbered.values.values.__getitem__), bounds)
+
+
+def name_bounds(model: Model) -> dict[str, int]:
+    """Return the bounds of a model by their settings. One of 0 may mean that there is none, and is left out."""
+    return {model.set_by.get(name, name): limit for name, limit in _list_limits(model).items() if limit}
+
+
+def _list_limits(model: Model) -> dict[str, int]:
+    return {**model.bounds, MESSAGES: int(model.messages_max), LINK: model.link_max or 0}
 
 
 def _enable_budgets(unbounded: UnboundedModel, budgets: Iterable[str]) -> Model:

@@ -182,6 +182,7 @@ class Position:
             reached=self.reached,
             goals=[*self.stepper.goals.all.values()],
             budgets=dict(self.tracked.budgets),
+            bounds=self.stepper.presenter.list_bounds(self.tracked),
             hidden=self.stepper.list_enabled(self).hidden,
             is_converged=self._choose_next({self.tracked.state}) is None,
         )

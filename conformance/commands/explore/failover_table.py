@@ -1,38 +1,34 @@
-"""Lays out the results of `kubeproof explore failover --all` as a table of workloads by faults.
+"""Lays out the results of `kubeproof explore failover --all` as a table of hazards, with the workloads and faults of each.
 
-Each cell is one exploration, and lists the hazards that it has reached: harmful situations that Kubernetes allows, such as more
-pods than replicas. So that the table fits a terminal, a letter stands for each hazard, and a legend explains the letters.
+Each pair of a workload and a fault is one exploration, which lists the hazards that it has reached: harmful situations that
+Kubernetes allows, such as more pods than replicas. Workloads that have a hazard under the same faults share a row.
 """
 
 from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
-from string import ascii_uppercase
 
 from kubeproof.conformance.commands.explore.hazards import list_reachable_hazards
 from kubeproof.conformance.run.verdict import Result, Verdict
+from kubeproof.conformance.systems.kubernetes.model.failover.faults import NONE
+from kubeproof.conformance.systems.kubernetes.model.failover.properties import HAZARDS
 
-NO_HAZARD = "-"
 Cells = Mapping[tuple[str, str], Result]
 """The results by their workloads and faults."""
 
 
-def assign_letters(hazards: Iterable[str]) -> dict[str, str]:
-    """Return the letter of each hazard."""
-    return {hazard: ascii_uppercase[position] for position, hazard in enumerate(hazards)}
+def make_rows(cells: Cells) -> list[Sequence[str]]:
+    """Return each hazard with its workloads, and with the faults that cause it."""
+    causes = defaultdict[tuple[str, str], list[str]](list)
+    for (workload, fault), result in cells.items():
+        for hazard in _list_ids(result):
+            causes[hazard, workload].append(fault)
+    return _merge_workloads({key: ["no fault is needed"] if NONE in faults else faults for key, faults in causes.items()})
 
 
-def make_rows(cells: Cells, letters: Mapping[str, str]) -> list[Sequence[str]]:
-    """Return the heads of the columns, and a row for each workload."""
-    workloads = dict.fromkeys(workload for workload, _ in cells)
-    faults = dict.fromkeys(fault for _, fault in cells)
-    rows = [(workload, *[_make_cell(cells[workload, fault], letters) for fault in faults]) for workload in workloads]
-    return [("workload", *faults), *rows]
-
-
-def make_pair_rows(cells: Cells, letters: Mapping[str, str]) -> list[Sequence[str]]:
-    """Return each workload and hazard that needs a pair of faults, with these pairs. A pair is two kinds with a comma.
+def make_pair_rows(cells: Cells) -> list[Sequence[str]]:
+    """Return each hazard that needs a pair of faults, with its workloads and these pairs. A pair is two kinds with a comma.
 
     A pair is omitted if one of its kinds has the hazard alone, or by happening twice, or if it is not known whether it has.
     """
@@ -47,21 +43,21 @@ def make_pair_rows(cells: Cells, letters: Mapping[str, str]) -> list[Sequence[st
         parts = {*kinds, *[f"{kind},{kind}" for kind in kinds]} - {fault}
         for hazard in _list_ids(result):
             if len(kinds) == 2 and not any(may_have(workload, part, hazard) for part in parts):
-                needed[workload, hazard].append(fault)
-    return [(workload, f"{letters[hazard]} {hazard}", " ".join(pairs)) for (workload, hazard), pairs in needed.items()]
+                needed[hazard, workload].append(" and ".join(kinds))
+    return _merge_workloads(needed)
 
 
-def make_legend(results: Iterable[Result], letters: Mapping[str, str]) -> list[Sequence[str]]:
-    """Return the letter, the id and the sentence of each hazard that is reachable."""
+def describe_hazards(results: Iterable[Result]) -> list[tuple[str, str]]:
+    """Return the id and the sentence of each hazard that is reachable."""
     sentences = {hazard.id: hazard.sentence for result in results for hazard in list_reachable_hazards(result)}
-    return [(letter, id_, sentences[id_]) for id_, letter in letters.items() if id_ in sentences]
+    return [(id_, sentences[id_]) for id_ in HAZARDS if id_ in sentences]
 
 
-def _make_cell(result: Result, letters: Mapping[str, str]) -> str:
-    """Only a complete search has all hazards, so any other cell shows its verdict."""
-    if result.verdict is not Verdict.HOLDS:
-        return result.verdict.value
-    return "".join(sorted(letters[hazard] for hazard in _list_ids(result))) or NO_HAZARD
+def _merge_workloads(causes: Mapping[tuple[str, str], Sequence[str]]) -> list[Sequence[str]]:
+    workloads = defaultdict[tuple[str, str], list[str]](list)
+    for (hazard, workload), faults in causes.items():
+        workloads[hazard, ", ".join(faults)].append(workload)
+    return [(id_, ", ".join(own), faults) for id_ in HAZARDS for (hazard, faults), own in workloads.items() if hazard == id_]
 
 
 def _list_ids(result: Result) -> list[str]:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
+from kubeproof.conformance.commands.explore.failover_bounds import may_stop_by_lost_nodes
 from kubeproof.conformance.run.details.exploration import ExplorationDetails, ExploredHazard
 from kubeproof.conformance.run.verdict import Result
 
@@ -23,8 +24,8 @@ def summarize_hazards(result: Result) -> str:
         return ""
     names = [hazard.id for hazard in list_reachable_hazards(result)]
     summary = f"{len(names)} of {total} hazard{'' if total == 1 else 's'} reachable"
-    if OUTAGE in names:
-        summary = f"the fault stops the cluster; {summary}"
+    if OUTAGE in names and may_stop_by_lost_nodes(result.get_details(ExplorationDetails)):
+        summary = f"lost control-plane nodes stop the cluster; {summary}"
     return f"{summary}: {', '.join(names)}" if names else summary
 
 

@@ -9,20 +9,18 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 
-from kubeproof.conformance.commands.explore.failover_table import (
-    NO_HAZARD,
-    assign_letters,
-    make_legend,
-    make_pair_rows,
-    make_rows,
-)
+from kubeproof.conformance.commands.explore.failover_bounds import format_amounts
+from kubeproof.conformance.commands.explore.failover_table import describe_hazards, make_pair_rows, make_rows
 from kubeproof.conformance.commands.table import present
+from kubeproof.conformance.failover.caveats import name_some
+from kubeproof.conformance.report.hazards import tabulate_hazards
+from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.lines import abridge
 from kubeproof.conformance.report.results import format_verdict, make_printable
 from kubeproof.conformance.report.tables import tabulate
+from kubeproof.conformance.run.details.exploration import ExplorationDetails
 from kubeproof.conformance.run.verdict import SEVERITY, Result, Verdict
 from kubeproof.conformance.scenarios.failover_table import Cell, Table
-from kubeproof.conformance.systems.kubernetes.model.failover.properties import HAZARDS
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
 
 
@@ -30,35 +28,46 @@ def format_overview(table: Table, results: Sequence[Result]) -> list[str]:
     """Return the table of the hazards, from a result for each cell."""
     cells = dict(zip(table.cells.values(), results, strict=True))
     singles = {(cell.workload, cell.fault): result for cell, result in cells.items() if not cell.pair}
-    letters = assign_letters(HAZARDS)
+    hazards = describe_hazards(results)
     worst = max((result.verdict for result in results), key=SEVERITY.__getitem__)
+    news = Heading.HAZARD if worst is Verdict.HOLDS and hazards else worst
     figures = f"{format_count(len(results), 'exploration')}, Kubernetes {table.release.label.partition(':')[0]}"
+    summary = f"{format_count(len(hazards), 'hazard')} reached"
     shared = [setting for setting in table.settings if not setting.startswith(("workload=", "fault="))]
     command = " ".join(("kubeproof explore", table.name, "-v --set", *shared, *Cell("WORKLOAD", "FAULT").settings))
+    rows = make_rows(singles)
     return [
-        f"{format_verdict(worst)}  {make_printable(table.name)}  ({figures})",
-        *tabulate(make_rows(singles, letters), heads=1),
-        *_format_pairs(cells, letters),
-        "",
-        "A letter is a hazard that this fault can cause. Kubernetes allows these:",
-        *tabulate([*make_legend(results, letters), (NO_HAZARD, "", "No hazard is reachable within the bounds.")]),
-        f"The bounds of a cell, the steps to its hazards, and what prevents them: `{make_printable(command)}`",
+        f"{format_verdict(news)}  {make_printable(table.name)}  ({figures})  {summary}",
+        *(tabulate([("hazard", "workloads", "after any of these faults"), *rows], heads=1) if rows else ()),
+        *_format_pairs(cells),
+        *(("", *tabulate_hazards(hazards), "") if hazards else ()),
+        *_format_coverage(cells),
+        f"next: `{make_printable(command)}` prints the bounds of one search, the steps to its hazards, and what prevents them",
         *abridge([line for result in results for line in present(result).format_text()], _format_failures(results)),
     ]
 
 
-def _format_pairs(cells: Mapping[Cell, Result], letters: Mapping[str, str]) -> Iterator[str]:
+def _format_pairs(cells: Mapping[Cell, Result]) -> Iterator[str]:
     """Yield the hazards that only pairs of faults cause, if pairs were explored."""
     pairs = [cell for cell in cells if cell.pair]
     if not pairs:
         return
     yield ""
-    rows = make_pair_rows({(cell.workload, cell.fault): result for cell, result in cells.items()}, letters)
+    rows = make_pair_rows({(cell.workload, cell.fault): result for cell, result in cells.items()})
     if not rows:
         yield "No pair of faults has reached a hazard that its faults do not cause alone."
         return
-    yield from tabulate([("workload", "hazard", "needs both faults of"), *rows], heads=1)
+    yield from tabulate([("hazard", "workloads", "only after two faults"), *rows], heads=1)
     yield "A pair is `--set fault=FIRST,SECOND faults=2`; with a node, `--set fault=FIRST outages=1 deletions=0`."
+
+
+def _format_coverage(cells: Mapping[Cell, Result]) -> Iterator[str]:
+    """Yield what was searched. Only a complete search has all its hazards, so the others are named."""
+    yield f"workloads: {', '.join(dict.fromkeys(cell.workload for cell in cells))}"
+    yield f"faults: {', '.join(dict.fromkeys(cell.fault for cell in cells if not cell.pair))}"
+    yield from format_amounts([result.get_details(ExplorationDetails).settings or "" for result in cells.values()])
+    if stopped := [f"{cell.workload} with {cell.fault}" for cell, result in cells.items() if result.verdict is not Verdict.HOLDS]:
+        yield f"these searches ended early, and may have more hazards: {name_some(stopped)}"
 
 
 def _format_failures(results: Iterable[Result]) -> Iterator[str]:
@@ -73,4 +82,4 @@ def _format_failures(results: Iterable[Result]) -> Iterator[str]:
         else:
             yield (f"{format_verdict(verdict)}  {make_printable(first.subject)}: {make_printable(cause)}")
         if others:
-            yield (f"          likewise in {format_count(len(others), 'other cell')}")
+            yield (f"          likewise in {format_count(len(others), 'other exploration')}")

@@ -10,10 +10,12 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING
 
+from kubeproof.conformance.commands.explore.failover_bounds import format_bounds, is_failover, name_faults, read_settings
 from kubeproof.conformance.commands.explore.hazards import list_reachable_hazards, summarize_hazards
 from kubeproof.conformance.commands.explore.searches import format_searches
 from kubeproof.conformance.commands.requirements import decide_expectation
 from kubeproof.conformance.report.hazards import explain_hazard, tabulate_hazards
+from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.lines import abridge, detail, indent, list_brief
 from kubeproof.conformance.report.opening import AFTER_RANDOM_WALKS, point_to_help
 from kubeproof.conformance.report.presenter import Presenter
@@ -61,21 +63,25 @@ class ExplorationPresenter(Presenter[ExplorationDetails]):
     def replay(self) -> str | None:
         return self.details.replay or None
 
+    @property
+    def heading(self) -> Heading:
+        return Heading.HAZARD if self.result.verdict is Verdict.HOLDS and self.hazards else super().heading
+
     def list_work(self, *, has_statistics: bool) -> Iterator[str]:
         if self.details.settings:
-            settings = dict(setting.partition("=")[::2] for setting in self.details.settings.split())
+            settings = read_settings(self.details.settings)
             workloads = [*dict.fromkeys(search.workload for search in self.details.searches or ())]
             if len(workloads) > 2:
                 yield f"{len(workloads)} workloads"
             elif workload := " and ".join(workloads) or settings.get("workload"):
                 yield f"workload {workload}"
-            if settings.get("faults", "1") == "1":
-                yield f"fault {settings['fault']}"
-            else:
-                yield f"{settings['faults']} faults of {settings['fault']}"
+            yield name_faults(settings)
         yield from super().list_work(has_statistics=has_statistics)
 
     def state_claim(self) -> str:
+        if is_failover(self.details):
+            allowed = ", but Kubernetes allows the hazards below" if self.hazards else ", and no hazard is reachable"
+            return f"within the bounds of the search no checked property is violated{allowed}"
         bounds = self.details.bounds
         sizes = dict(self.details.sizes or {})
         of_model = {}
@@ -112,16 +118,11 @@ class ExplorationPresenter(Presenter[ExplorationDetails]):
             return path, self.details.at.line
         return path, line
 
-    def label_verdict(self) -> tuple[str, str]:
-        if self.result.verdict is Verdict.HOLDS and self.hazards:
-            return "holds with hazards", "unknown"
-        return super().label_verdict()
-
     def list_opening_sentences(self) -> list[str]:
         return [summarize_hazards(self.result), *super().list_opening_sentences()]
 
     def format_block(self) -> Iterable[str]:
-        return list_brief(format_searches(self.details))
+        return list_brief([*format_searches(self.details), *format_bounds(self.details)])
 
     def select_figures(self) -> dict[str, object]:
         figures = super().select_figures()
@@ -159,6 +160,7 @@ def _format_coverage(result: Result, details: ExplorationDetails) -> list[str]:
     bounds = _format_bounds(details.bounds or {})
     if not details.counterexample:
         lines += _format_reachable(list_reachable_hazards(result))
+        lines += format_bounds(details)
         lines += detail(_format_unreached(details), "unreached hazard")
         lines += detail([f"assumed: {text}" for text in details.assumed or ()], "assumption")
         lines += detail([*bounds, *_format_statistics(details)])
@@ -185,10 +187,11 @@ def _format_reachable(hazards: Sequence[ExploredHazard]) -> list[str]:
     lines = []
     rows = []
     for hazard in hazards:
-        lines.append(f"can happen after {format_step_count(len(hazard.steps or ()))}: {hazard.sentence}")
+        lines.append(f"hazard {hazard.id} can happen after {format_step_count(len(hazard.steps or ()))}: {hazard.sentence}")
         lines += indent(explain_hazard(hazard), "  ")
-        prevention = f" Prevented by: {hazard.prevention}" if hazard.prevention else ""
-        rows.append((hazard.id, hazard.sentence + prevention))
+        rows.append((hazard.id, hazard.sentence))
+        if hazard.prevention:
+            rows.append(("", f"prevented by: {hazard.prevention}"))
     return abridge(lines, tabulate_hazards(rows), "step-by-step example", len(hazards))
 
 
@@ -196,6 +199,8 @@ def _format_unreached(details: ExplorationDetails) -> Iterator[str]:
     """Yield for each hazard that was not reached how much its absence means."""
     if not details.complete:
         absence = "not reached so far"
+    elif is_failover(details):
+        absence = "not reachable within these bounds"
     elif details.bounds:
         within = ", ".join(f"{make_printable(name)}={bound.value}" for name, bound in details.bounds.items())
         absence = f"not reachable within {within}"

@@ -7,8 +7,12 @@ from collections.abc import Iterator
 from kubeproof.conformance.report.lines import keep_first, keep_whole
 from kubeproof.conformance.report.tables import tabulate
 from kubeproof.conformance.run.details.exploration import ExplorationDetails, WorkloadSearch
+from kubeproof.conformance.run.verdict import Verdict
 
 NOTES_MAX = 3
+FEWER_REPLICAS = (
+    "the search uses fewer replicas than you do (--set replicas=N), and keeps whether maxSurge and maxUnavailable are 0"
+)
 
 
 def format_searches(details: ExplorationDetails) -> list[str]:
@@ -17,11 +21,11 @@ def format_searches(details: ExplorationDetails) -> list[str]:
         return []
     lines = [f"control plane: {details.control_plane}"]
     if searches := details.searches:
-        lines += tabulate([("workload", "search", "replicas", "nodes", "result"), *map(_format_row, searches)], heads=1)
+        lines += tabulate([("workload", "during", "replicas", "nodes", "result"), *map(_format_row, searches)], heads=1)
         others = [search for search in searches if search.replay and search.replay != details.replay]
         lines += [keep_whole(f"replay for {search.workload}: {search.replay}") for search in others]
         if any(search.replicas < (search.real_replicas or 0) for search in searches):
-            lines.append("with fewer replicas than yours, pods may surge or be unavailable only if yours may (--set replicas=N)")
+            lines.append(FEWER_REPLICAS)
     lines += keep_first([f"simplified: {text}" for text in details.reductions or ()], NOTES_MAX, "more simplification")
     lines += keep_first([f"not modelled: {text}" for text in details.not_modelled or ()], NOTES_MAX, "more omission")
     return lines
@@ -29,7 +33,7 @@ def format_searches(details: ExplorationDetails) -> list[str]:
 
 def _format_row(search: WorkloadSearch) -> tuple[str, ...]:
     sizes = _format_size(search.replicas, search.real_replicas), _format_size(search.nodes, search.real_nodes)
-    return search.workload, search.activity or "built in", *sizes, "; ".join(_list_outcomes(search))
+    return search.workload, search.activity or "(built-in example)", *sizes, "; ".join(_list_outcomes(search))
 
 
 def _format_size(size: int, real: int | None) -> str:
@@ -39,6 +43,11 @@ def _format_size(size: int, real: int | None) -> str:
 
 
 def _list_outcomes(search: WorkloadSearch) -> Iterator[str]:
-    yield f"violates {search.property}" if search.property else search.verdict.value
+    if search.property:
+        yield f"violates {search.property}"
+    elif search.verdict is not Verdict.HOLDS:
+        yield search.verdict.value
+    elif not search.hazards:
+        yield "no violation and no hazard"
     if search.hazards:
         yield f"hazards: {', '.join(search.hazards)}"

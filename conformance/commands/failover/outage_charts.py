@@ -57,7 +57,7 @@ def draw_timeline(row: FailoverDetails) -> list[Lane]:
     for name, times in row.times.items():
         if not times.simulated:
             continue
-        text = format_count(len(times.simulated), "gap")
+        text = format_count(len(times.simulated), "pause")
         lengths = [outage.end - outage.start for outage in times.simulated if outage.end is not None]
         if len(lengths) == len(times.simulated):
             text += f", {sum(lengths):.0f} s in all"

@@ -7,6 +7,7 @@ from functools import partial
 from math import ceil
 
 from kubeproof.conformance.commands.failover.procedures import format_procedures
+from kubeproof.conformance.failover.periods import format_seconds
 from kubeproof.conformance.report.lines import abridge, detail, indent, keep_first, keep_whole
 from kubeproof.conformance.report.presenter import Presenter
 from kubeproof.conformance.report.results import format_verdict, make_printable
@@ -17,19 +18,15 @@ from kubeproof.conformance.run.gaps import GapKind
 from kubeproof.conformance.run.verdict import Result, Verdict
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count, join_with_and
 
-HEADS = {
+SUBJECTS = {
     "api-writes": "API writes",
-    "service-writes": "writes of pods",
+    "service-writes": "API writes from pods",
     "kube-controller-manager": "controller manager",
     "kube-scheduler": "scheduler",
 }
-MARKS = {Verdict.VIOLATED: " !", Verdict.UNKNOWN: " ?"}
-ACCEPTED_MARK = " *"
-LEGEND = (
-    "Longest single outage in seconds: typical (at most). -: none, !: over its limit, ?: undecided. "
-    "Timed until a client with an open connection can write again, a component has a leader, and a workload has all its pods."
-)
-OUTCOMES = {Verdict.HOLDS: "limits kept", Verdict.VIOLATED: "limits exceeded", Verdict.UNKNOWN: "limits undecided"}
+MARKS = {Verdict.VIOLATED: "over limit", Verdict.UNKNOWN: "undecided"}
+ACCEPTED = "accepted"
+PERMANENT = "permanent"
 NAMED_MAX = 3
 WORKLOAD_COLUMNS_MAX = 4
 
@@ -50,26 +47,55 @@ def format_cluster(results: Sequence[Result]) -> list[str]:
         gap.reason for result in results if list_rows([result]) for gap in result.gaps if gap.kind is GapKind.UNCHECKED
     )
     defects = [f"already degraded: {text}" for text in rows[0].degraded]
-    body = [*defects, *tabulate(tabulate_outages(rows), heads=1), LEGEND, *unchecked, *explain_outages(rows)]
+    body = [*defects, *tabulate(tabulate_outages(rows), heads=1), *unchecked, *explain_outages(rows)]
     return [f"{format_verdict(verdict)}  {make_printable(heading)}", *indent(body, ""), *others]
 
 
 def summarize_cluster(results: Sequence[Result]) -> tuple[Verdict, str]:
-    """Return the verdict on all failures of a cluster, and the limits that have that verdict."""
+    """Return the verdict on all failures of a cluster, and the reason for it in a few words."""
     account = Account()
     for result in results:
         account.extend(account_for(result, result.subject))
     verdict = decide(account).verdict
-    names = dict.fromkeys(name for row in list_rows(results) for name, own in (row.properties or {}).items() if own is verdict)
     rows = list_rows(results)
     parts = []
     if rows and rows[0].degraded:
         parts.append("already degraded")
-    if names:
-        parts.append(f"{OUTCOMES[verdict]}: {', '.join(names)}")
-    if accepted := [row.failure for row in rows if row.accepted is not None]:
+    names = dict.fromkeys(name for row in rows for name, own in (row.properties or {}).items() if own is verdict)
+    accepted = [row.failure for row in rows if row.accepted is not None]
+    if verdict is Verdict.VIOLATED:
+        parts += _summarize_violations([row for row in rows if row.accepted is None])
+    elif verdict is Verdict.UNKNOWN and names:
+        parts.append(f"undecided: {', '.join(names)}")
+    elif verdict is Verdict.HOLDS and rows:
+        limits = ", ".join(f"{name} {format_seconds(seconds)}" for name, seconds in rows[0].limits.items())
+        within = f"within the limits ({limits})" if limits else "(no limit is set in `require`)"
+        parts.append(f"recovers from each {'other ' if accepted else ''}failure {within}")
+    if accepted:
         parts.append(f"accepted: {_name_some(accepted, NAMED_MAX)}")
     return verdict, "; ".join(parts)
+
+
+def _summarize_violations(rows: Sequence[FailoverDetails]) -> Iterator[str]:
+    """Yield the failures after which an outage never ends, the limits that other outages exceed, and what else is violated."""
+    endless = []
+    exceeded = []
+    others = []
+    for row in rows:
+        outages = [excess for excess in row.excesses if excess.verdict is Verdict.VIOLATED and excess.measures]
+        for excess in outages:
+            if row.times[excess.measures[0]].worst is None:
+                endless.append(row.failure)
+            else:
+                exceeded.append(excess.property)
+        timed = {excess.property for excess in outages}
+        others += [name for name, own in (row.properties or {}).items() if own is Verdict.VIOLATED and name not in timed]
+    if endless:
+        yield f"does not recover: {_name_some([*dict.fromkeys(endless)], NAMED_MAX)}"
+    if exceeded:
+        yield f"limits exceeded: {', '.join(dict.fromkeys(exceeded))}"
+    if others:
+        yield f"violated: {', '.join(dict.fromkeys(others))}"
 
 
 def list_rows(results: Iterable[Result]) -> list[FailoverDetails]:
@@ -85,21 +111,25 @@ def tabulate_outages(rows: Sequence[FailoverDetails]) -> list[list[str]]:
 
 def choose_columns(rows: Sequence[FailoverDetails]) -> dict[str, list[str]]:
     """Return the keys of `times` under each head. Of many workloads, those that fare alike share a column."""
-    others = [name for name in rows[0].times if name in HEADS or name in rows[0].operators]
+    others = [name for name in rows[0].times if name in SUBJECTS or name in rows[0].operators]
     workloads = [name for name in rows[0].times if name not in others]
     groups: dict[object, list[str]] = {}
     for name in workloads:
         fate = tuple((row.times[name].worst is None, _mark(row, name), _may_be_down(row.times[name])) for row in rows)
         groups.setdefault(fate if len(workloads) > WORKLOAD_COLUMNS_MAX else name, []).append(name)
     columns = {name_column(rows[0], name): [name] for name in others}
-    return columns | {f"all pods of {_name_some(names, 1)}": names for names in groups.values()}
+    return columns | {_name_workloads(names): names for names in groups.values()}
+
+
+def _name_workloads(names: Sequence[str]) -> str:
+    return f"{_name_some(names, 1)} {'lacks' if len(names) == 1 else 'lack'} pods"
 
 
 def name_column(row: FailoverDetails, name: str) -> str:
-    """Return the head for a key of `times`."""
+    """Return the head for a key of `times`: what is lacking during its outage."""
     if name in row.operators:
-        return f"leader of {name}"
-    return HEADS.get(name, f"all pods of {name}")
+        return f"no leader of {name}"
+    return f"no {SUBJECTS[name]}" if name in SUBJECTS else _name_workloads([name])
 
 
 def _may_be_down(times: OutageTimes) -> bool:
@@ -112,8 +142,9 @@ def _format_pods(times: OutageTimes) -> str:
     if pods is None or not pods.most:
         return ""
     if _may_be_down(times):
-        return " [down]" if pods.certain else " [may be down]"
-    return f" [lacks {pods.most} of {pods.replicas}]"
+        lost = "its only pod" if pods.replicas == 1 else f"all {pods.replicas} pods"
+        return lost if pods.certain else f"possibly {lost}"
+    return f"{'' if pods.certain else 'up to '}{pods.most} of {pods.replicas} pods"
 
 
 def find_excess(row: FailoverDetails, name: str) -> Verdict | None:
@@ -124,24 +155,28 @@ def find_excess(row: FailoverDetails, name: str) -> Verdict | None:
 def _mark(row: FailoverDetails, name: str) -> str:
     verdict = find_excess(row, name)
     if verdict and row.accepted is not None:
-        return ACCEPTED_MARK
+        return ACCEPTED
     return MARKS[verdict] if verdict else ""
 
 
 def format_cell(row: FailoverDetails, names: Sequence[str]) -> str:
-    """Return the longest time of some outages, with its mark."""
+    """Return the longest time of some outages, the pods that are missing, and whether that is too long."""
     name = max(names, key=lambda name: row.times[name].worst or 0)
-    return format_times(row.times[name]) + _mark(row, name) + _format_pods(row.times[name])
+    times = row.times[name]
+    mark = _mark(row, name)
+    if times.worst is None and mark == MARKS[Verdict.VIOLATED]:  # That needs no limit.
+        mark = ""
+    return ", ".join(filter(None, (format_times(times), _format_pods(times), mark)))
 
 
 def format_times(times: OutageTimes) -> str:
     """Return the typical time and the bound."""
     if times.worst is None:
-        return "never"
+        return PERMANENT
     if not times.worst and not times.doubt:
-        return "-"
-    bound = "(no bound)" if times.doubt else f"({ceil(times.worst)})"
-    return bound if times.typical is None else f"{times.typical:.0f} {bound}"
+        return "0 s"
+    bound = "max unknown" if times.doubt else f"max {ceil(times.worst)} s"
+    return bound if times.typical is None else f"{times.typical:.0f} s ({bound})"
 
 
 def explain_outages(rows: Sequence[FailoverDetails], *, verbose: bool = True) -> Iterator[str]:
@@ -174,7 +209,8 @@ def _format_hazards(rows: Sequence[FailoverDetails]) -> list[str]:
         lines.append(f"hazard {hazard.id} of a {hazard.workload}: {hazard.sentence}")
         lines.append(keep_whole(f"  steps and prevention: {hazard.command}"))
     names = ", ".join(dict.fromkeys(hazard.id for hazard in hazards))
-    return abridge(lines, [f"hazards that Kubernetes allows: {names} (`kubeproof explore failover` looks for more)"])
+    brief = f"outside this verdict, Kubernetes allows these hazards: {names}; --search explains them, and looks for more"
+    return abridge(lines, [brief])
 
 
 def _merge_explanations(rows: Sequence[FailoverDetails], explain: Callable[[FailoverDetails], Iterable[str]]) -> Iterator[str]:
@@ -191,7 +227,7 @@ def _explain_excesses(row: FailoverDetails) -> Iterator[str]:
     if row.latency:
         yield from row.latency.sentences
     if row.accepted is not None:
-        yield f"accepted (*): {row.accepted or 'no reason given'}"
+        yield f"accepted: {row.accepted or 'no reason given'}"
         for excess in row.excesses:
             is_open = (row.properties or {}).get(excess.property) is Verdict.UNKNOWN and not excess.measures
             yield f"undecided: {excess.cause}" if is_open else f"  {excess.cause}"
@@ -200,7 +236,7 @@ def _explain_excesses(row: FailoverDetails) -> Iterator[str]:
     for excess in row.excesses:
         is_unfixed = excess.verdict is Verdict.VIOLATED and excess.measures
         cause = excess.cause if excess.verdict is Verdict.VIOLATED else f"undecided: {excess.cause}"
-        fixes.setdefault(excess.fix or ("none found" if is_unfixed else None), []).append(cause)
+        fixes.setdefault(excess.fix or ("no setting that was tried helps" if is_unfixed else None), []).append(cause)
     if row.excesses and row.procedure and row.procedure.beside and row.procedure.risk:
         yield row.procedure.risk
     for fix, causes in fixes.items():
@@ -215,7 +251,7 @@ def explain_row(row: FailoverDetails, *, verbose: bool) -> Iterator[str]:
     others: dict[str, list[str]] = {}
     for name, times in row.times.items():
         if times.cause and not _mark(row, name) and (verbose or times.worst is None):
-            others.setdefault(times.cause, []).append(HEADS.get(name, name))
+            others.setdefault(times.cause, []).append(SUBJECTS.get(name, name))
     yield from (f"{_name_some(names, NAMED_MAX)}: {cause}" for cause, names in others.items())
 
 

@@ -20,7 +20,9 @@ def format_procedures(rows: Sequence[FailoverDetails], *, with_steps: bool) -> I
         if not any(excess.property == STEPS_ACCEPTED for excess in row.excesses):
             lines += [f"  `{step.step}` fails: {step.refusal}" for step in procedure.steps if step.refusal]
         if procedure.risk:
-            lines.append(f"  risk: {procedure.risk}{'' if has_pairs else ' (only --pairs counts a second failure)'}")
+            lines.append(
+                f"  risk: {procedure.risk}{'' if has_pairs else ' (the verdict covers such a second failure only with --pairs)'}"
+            )
         if procedure.proposal:
             lines.append(f"  safer: {procedure.proposal}")
         if procedure.origin and not lines and all(step.voters == procedure.steps[0].voters for step in procedure.steps):
@@ -55,12 +57,12 @@ def name_role(step: StepLayout, host: str) -> str:
 def format_majority(step: StepLayout) -> str:
     """Return how many voters work, and how many have to."""
     working = sum(voter not in step.down for voter in step.voters)
-    return f"{working} of {len(step.voters)}, needs {len(step.voters) // 2 + 1}"
+    return f"{working} of {len(step.voters)}, quorum is {len(step.voters) // 2 + 1}"
 
 
 def _tabulate_steps(steps: Sequence[StepLayout]) -> list[list[str]]:
-    table = [["step", "voters up", "then permanent"]]
+    table = [["step", "voters of etcd that are up", "failures that would then stop API writes permanently"]]
     for number, step in enumerate(steps):
         sentence = f"{number}. {step.step}{' (fails)' if step.refusal else ''}, at {step.at:g} s" if number else step.step
-        table.append([sentence, format_majority(step), ", ".join(step.permanent) or "-"])
+        table.append([sentence, format_majority(step), ", ".join(step.permanent) or "none"])
     return table

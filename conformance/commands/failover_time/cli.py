@@ -62,7 +62,7 @@ def failover_time(report: Report, **values: Any) -> int:
 
     \b
     Examples:
-      kubeproof failover-time --lease 15s --renew 10s --retry 2s
-      kubeproof failover-time --lease 137s --renew 107s --retry 26s --clock-ratio 1.01
+      kubeproof failover --lease 15s --renew 10s --retry 2s
+      kubeproof failover --lease 137s --renew 107s --retry 26s --clock-ratio 1.01
     """
     return report.run_all(*make_jobs(fill_options(TimingOptions, values), report.make_execution()))

@@ -56,7 +56,7 @@ def make_jobs(options: TimingOptions, _execution: Execution) -> list[Job]:
         try:
             timing = Timing(lease, renew, retry, releases or RELEASES_LEASE[names[0]])
         except ValueError as error:
-            raise InvalidInput("timing", None, str(error)) from error
+            raise InvalidInput("--lease, --renew and --retry", None, f"Kubernetes rejects these timers: {error}") from error
         ratio = _parse_ratio(str(options.clock_ratio))
         try:
             limits.check()

@@ -8,16 +8,23 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.lines import indent
 from kubeproof.conformance.report.presenter import Presenter
 from kubeproof.conformance.report.tables import tabulate
 from kubeproof.conformance.run.details.timing import UNAVOIDABLE, TimingDetails
+from kubeproof.conformance.run.verdict import Verdict
 
 
 class TimingPresenter(Presenter[TimingDetails]):
     """The timers of a leader election."""
 
     hidden_figures = ("outage_survived",)
+
+    @property
+    def heading(self) -> Heading:
+        may_stay_leaderless = any(times.may_be_permanent for times in self.details.failures.values())
+        return Heading.HAZARD if self.result.verdict is Verdict.HOLDS and may_stay_leaderless else super().heading
 
     def list_work(self, *, has_statistics: bool) -> Iterator[str]:
         yield "lease duration/renew deadline/retry period"
@@ -45,5 +52,7 @@ class TimingPresenter(Presenter[TimingDetails]):
         outage = f"the leader survives an outage of the API server that is shorter than {self.details.outage_survived:g} s"
         lines = [*tabulate(rows), outage]
         if any(times.may_be_permanent for times in self.details.failures.values()):
-            lines.append("restarting the holder ends a permanent outage; with --renew 4s --retry 1s, it survives one lost write")
+            lines.append(
+                "restarting the Lease's holder ends a permanent outage; with --renew 4s --retry 1s, it survives one lost write"
+            )
         return lines

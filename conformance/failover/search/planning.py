@@ -112,9 +112,7 @@ def plan_searches(cluster: ClusterFiles, scenario: Scenario, stated: Collection[
 
 def _choose_faults(scenario: Scenario) -> tuple[str, ...]:
     """Return the default faults. Unless it stops the cluster, the loss of a machine is a partition or that of an API server."""
-    masters = scenario.size["masters"]
-    lost = scenario.size["faults"]
-    if lost >= masters or faults.loses_quorum(masters, lost, str(scenario.options.get("etcd", faults.STACKED))):
+    if faults.stops_cluster(scenario.size["masters"], scenario.size["faults"], str(scenario.options.get("etcd", faults.STACKED))):
         return *faults.OF_CONTROL_PLANE, faults.MACHINE
     return faults.OF_CONTROL_PLANE
 

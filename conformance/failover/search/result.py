@@ -146,9 +146,7 @@ def explore_files(
             account.outside[hazard] = "none of these workloads and faults has this hazard"
     result = decide(account).make_result(subject, "exploration", _merge_details(cluster, plan, done))
     if result.verdict is Verdict.HOLDS:
-        result = replace(
-            result, message=_warn_of_permanent_outages(done, result.get_details(ExplorationDetails)) or result.message
-        )
+        result = replace(result, message=_warn_of_permanent_outages(done) or result.message)
     as_expected = scenario.expects(result.verdict, result.property) or (False if Path(name).suffix else None)
     expectation = ExplorationDetails(expected=scenario.expected, expected_property=scenario.property, as_expected=as_expected)
     return replace(result, seconds=time.perf_counter() - started, details=result.details | expectation)
@@ -162,13 +160,12 @@ def _share_memos() -> Iterator[None]:
         yield
 
 
-def _warn_of_permanent_outages(done: Sequence[SearchResult], details: ExplorationDetails) -> str:
+def _warn_of_permanent_outages(done: Sequence[SearchResult]) -> str:
     """Return the message of a result that holds although an election may never end, which a reader of verdicts must not miss."""
     stuck = [searched.search.workload for searched in done if any(hazard.id in PERMANENT for hazard in searched.hazards)]
     if not stuck:
         return ""
-    bounds = " ".join(f"{name}={bound.value}" for name, bound in (details.bounds or {}).items())
-    return f"no violation within the bounds {bounds}, but a hazard leaves no leader of {' or '.join(stuck)} permanently"
+    return f"no checked property is violated, but a hazard leaves no leader of {' or '.join(stuck)} permanently"
 
 
 @dataclass(frozen=True)
@@ -342,7 +339,8 @@ def _describe(searched: SearchResult, cluster: ClusterFiles) -> WorkloadSearch:
 def _list_reductions(done: Sequence[SearchResult]) -> Iterable[str]:
     for searched in done:
         if searched.stopped_at and not searched.same_as:
-            yield f"the {_name_search(searched.search)} with {searched.stopped_at} replicas was too large, and only adds hazards"
+            larger = f"the {_name_search(searched.search)} with {searched.stopped_at} replicas"
+            yield f"{larger} was too large to finish; the hazards that it has reached are included"
     owners = {searched.search.workload: searched for searched in done if searched.search.owner}
     if len(owners) > 1:
         yield "one workload changes at a time, and takes no capacity from the others"

@@ -40,9 +40,9 @@ function showSearch({ screen, settings, condition_example: example }) {
   [...byId("search-faults").querySelectorAll("input")].find((input) => input.value === focused)?.focus();
   byId("search-faults").onchange = () => { location.hash = linkTo({ set: readSettings(byId("search"), mixed), at: readPlace().at }); };
   if (!isSameState || !mixed.length) fill("budgets", Object.entries(screen.budgets).map((budget) => drawBudget(budget, screen.view.kind === "failover")));
-  byId("budgets").oninput = () => describeBounds(mixed);
-  byId("bounds").hidden = !mixed.length && !listBudgets().length;
-  describeBounds(mixed);
+  byId("budgets").oninput = () => describeBounds(mixed, screen.bounds);
+  byId("bounds").hidden = !mixed.length && !listBudgets().length && !Object.keys(screen.bounds).length;
+  describeBounds(mixed, screen.bounds);
   if (location.hash !== foundAt) showOutcome("");
 }
 
@@ -58,10 +58,10 @@ function listBudgets() {
   return [...byId("budgets").querySelectorAll("input")].map((input) => `${input.name}=${input.value}`);
 }
 
-function describeBounds(mixed) {
-  const left = listBudgets().filter((budget) => !budget.endsWith("=0"));
+function describeBounds(mixed, bounds) {
+  const all = [...listBudgets(), ...Object.entries(bounds).map(([name, value]) => `${name}=${value}`)];
   const kinds = mixed.map(({ value }) => ` Kinds of fault: ${value.replaceAll(",", ", ")}.`);
-  fill("bounds-summary", element("b", {}, "Limits: "), left.length ? `${left.join(" ")}.` : "every budget is used up.", kinds);
+  fill("bounds-summary", element("b", {}, "Limits: "), `${all.join(" ")}.`, kinds);
 }
 
 function drawBudget([name, value], isFailover) {
@@ -95,7 +95,7 @@ function endSearch({ outcome, message, path }) {
   showOutcome(message, { found: "is-good", invalid: "is-bad" }[outcome] ?? "is-warning");
   if (outcome === "unreachable" && !byId("bounds").hidden) {
     byId("bounds").open = true;
-    byId("outcome").append(". Allow more above, or go back some steps.");
+    byId("outcome").append(". Allow more above, go back some steps, or start again with larger sizes.");
     if (shown.screen.view.kind === "failover") byId("outcome").append(" A search never deletes a pod with --force; you can.");
   }
   if (outcome === "found") {

@@ -18,7 +18,7 @@ from kubeproof.conformance.interactive import documented
 from kubeproof.conformance.interactive.screen import DocumentedHazard, PastStep, Progress, Screen
 from kubeproof.conformance.interactive.stepper import Position, Stepper
 from kubeproof.conformance.run.names import explain_unknown_key, explain_unknown_value
-from kubeproof.conformance.run.verdict import InvalidInput, format_step_count
+from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.scenarios.scenario import Scenario, load, validate_scenario
 from kubeproof.conformance.systems.kubernetes.model.failover.given import Given
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
@@ -125,9 +125,8 @@ class Site:
                 yield report
             elif report.position is None:
                 yield Outcome(report.outcome, report.message)
-            else:  # The bounds matter less here, and would be read as those of the whole path.
-                message = f"reached in {format_step_count(report.steps)}, which is the shortest way within the limits"
-                yield Outcome(report.outcome, message if report.steps else report.message, report.position.address)
+            else:
+                yield Outcome(report.outcome, report.message, report.position.address)
 
     def write_run(self, place: Place) -> bytes:
         """Return the path up to a place as a Run."""

@@ -65,7 +65,7 @@ class Excess(Struct):
 
 
 class FailoverHazard(Struct):
-    """What `kubeproof explore failover` finds for a kind of workload in such a failure."""
+    """What `kubeproof failover --search` finds for a kind of workload in such a failure."""
 
     id: str
     """Its id."""
@@ -183,6 +183,8 @@ class FailoverDetails(Details):
     """What the times rest on."""
     not_modelled: list[str]
     """The settings and workloads that keep limits from holding."""
+    limits: dict[str, float] = field(default_factory=dict)
+    """The limits that the user has set, in seconds. Any other outage only has to end."""
     operators: list[str] = field(default_factory=list)
     """The keys of `times` that are the user's own operators."""
     degraded: list[str] = field(default_factory=list)

@@ -37,7 +37,7 @@ class Timing:
         if self.lease_duration <= self.renew_deadline:
             raise ValueError("lease duration must be greater than renew deadline")
         if self.renew_deadline <= self.retry_period * JITTER_FACTOR:
-            raise ValueError("renew deadline must be greater than retry period * jitter factor")
+            raise ValueError(f"renew deadline must be greater than retry period * jitter factor ({float(JITTER_FACTOR):g})")
         if self.lease_duration < 1:
             raise ValueError("lease duration must be at least 1s: the API server rejects a Lease of 0 seconds")
 

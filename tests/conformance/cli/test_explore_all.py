@@ -8,11 +8,10 @@ from pathlib import Path
 
 import pytest
 
-from kubeproof.conformance.commands.explore.failover_table import assign_letters
 from kubeproof.conformance.systems.kubernetes.model.failover.properties import HAZARDS
 from tests import commands
 
-PAGE = Path(__file__).parents[3] / "docs" / "failover.md"
+PAGE = Path(__file__).parents[3] / "docs" / "reference" / "failover.md"
 SMALL = "--set", "workload=replicaset", "deletions=0"
 
 
@@ -20,28 +19,28 @@ def explore_all(folder, *options):
     return commands.run(["explore", "failover", "--all", "--out", str(folder), *options])
 
 
-def printed_rows(output):
-    return [line.split() for line in output.partition("\n\n")[0].splitlines()[1:]]
+def printed_rows(output, block=0):
+    lines = output.split("\n\n")[block].splitlines()
+    return [re.split(r"  +", line) for line in lines[1 if block else 2 :]]
 
 
 def documented_rows():
-    table = re.search(r"^\| workload \|.*?\n\n", PAGE.read_text(), re.MULTILINE | re.DOTALL)[0]
-    head, _, *rows = [re.findall(r"[\w-]+", line) for line in table.strip().splitlines()]
-    return [head, *rows]
+    table = re.search(r"^\| can happen \|.*?\n\n", PAGE.read_text(), re.MULTILINE | re.DOTALL)[0]
+    return [line.replace("`", "").strip("| ").split(" | ") for line in table.strip().splitlines()[2:]]
 
 
 @pytest.mark.long
-def test_the_table_has_the_row_of_the_manual_and_explains_its_letters(tmp_path):
+def test_the_table_has_the_rows_of_the_manual_and_explains_its_hazards(tmp_path):
     done = explore_all(tmp_path, "--set", "workload=replicaset")
-    assert done.returncode == 0
-    assert printed_rows(done.stdout) == documented_rows()[:2]
-    assert re.search(r"^A +more_pods +There are more pods", done.stdout, re.MULTILINE)
+    assert (done.returncode, done.stdout.split()[0]) == (0, "HAZARD")
+    own = [[hazard, "replicaset", faults] for hazard, workloads, faults in documented_rows() if "replicaset" in workloads]
+    assert printed_rows(done.stdout) == own
+    assert re.search(r"^more_pods +There are more pods", done.stdout, re.MULTILINE)
     assert "miscounted_job" not in done.stdout
 
 
-def test_the_manual_explains_each_letter():
-    documented = re.findall(r"^\| ([A-Z]) \| `(\w+)` \|", PAGE.read_text(), re.MULTILINE)
-    assert {hazard: letter for letter, hazard in documented} == assign_letters(HAZARDS)
+def test_the_manual_explains_each_hazard():
+    assert re.findall(r"^\| `(\w+)` \|.*\| 1\.34", PAGE.read_text(), re.MULTILINE) == [*HAZARDS]
 
 
 @pytest.mark.slow
@@ -65,7 +64,8 @@ def test_json_has_a_result_for_each_cell_and_forbids_a_hazard_where_it_exists(tm
 
 def test_a_cell_that_reaches_a_limit_is_unknown(tmp_path):
     done = explore_all(tmp_path, *SMALL, "fault=pause", "--time-limit", "0")
-    assert (done.returncode, printed_rows(done.stdout)[1]) == (2, ["replicaset", "unknown"])
+    assert done.returncode == 2
+    assert "may have more hazards: replicaset with pause" in done.stdout
     assert "UNKNOWN   failover workload=replicaset fault=pause: " in done.stdout
 
 
@@ -89,15 +89,13 @@ def test_what_has_no_table_is_refused(arguments, problem):
 @pytest.mark.long
 def test_a_mix_is_one_column(tmp_path):
     done = explore_all(tmp_path, *SMALL, "fault=pause,restore", "faults=2", "nodes=1")
-    assert (done.returncode, printed_rows(done.stdout)) == (0, [["workload", "pause,restore"], ["replicaset", "ABEF"]])
+    rows = [[hazard, "replicaset", "pause,restore"] for hazard in ("more_pods", "two_leaders", "outage", "lost_write")]
+    assert (done.returncode, printed_rows(done.stdout)) == (0, rows)
 
 
 @pytest.mark.long
 def test_pairs_add_the_hazards_that_neither_fault_causes_alone(tmp_path):
     done = explore_all(tmp_path, "--pairs", *SMALL, "fault=machine,pause", "nodes=1")
-    assert printed_rows(done.stdout) == [["workload", "none", "pause", "machine"], ["replicaset", "-", "AB", "A"]]
-    _, *rows, _ = done.stdout.split("\n\n")[1].splitlines()
-    assert [row.split() for row in rows] == [
-        ["replicaset", "E", "outage", "machine,machine"],
-        ["replicaset", "F", "lost_write", "machine,machine"],
-    ]
+    assert printed_rows(done.stdout) == [["more_pods", "replicaset", "pause, machine"], ["two_leaders", "replicaset", "pause"]]
+    pairs = printed_rows(done.stdout, 1)[:-1]
+    assert pairs == [[hazard, "replicaset", "machine and machine"] for hazard in ("outage", "lost_write")]

@@ -61,3 +61,24 @@ def test_the_page_allows_all_faults(monkeypatch, words):
 def test_an_option_of_another_job_is_rejected(words, problem):
     with pytest.raises(click.UsageError, match=problem):
         cli.main(["failover", *words.split()], standalone_mode=False)
+
+
+@pytest.mark.parametrize(
+    ("faults", "word", "untried"), [("crash", "HOLDS", "pause, partition, "), ("pause", "HAZARD", "crash, partition, ")]
+)
+def test_a_search_names_its_news_its_bounds_and_the_faults_that_it_has_not_tried(faults, word, untried):
+    done = CliRunner().invoke(cli, ["failover", "--search", "--jobs", "1", "--set", f"fault={faults}", "deletions=0"])
+    assert done.stdout.split()[0] == word
+    assert f"faults not tried: {untried}" in done.stdout
+    for bound in [
+        "masters=3",
+        "nodes=2",
+        "replicas=1",
+        "faults=1",
+        "delays=1",
+        "lag=2",
+        "deletions=0",
+        "scalings=0",
+        "outages=0",
+    ]:
+        assert f"({bound})" in done.stdout

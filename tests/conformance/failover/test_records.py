@@ -141,19 +141,19 @@ def test_only_the_named_failure_is_accepted(tmp_path):
     results = check(tmp_path, zones=make_zones(1, 1), failures=["zone", "machine"], accept={"lose zone a": "we have two sites"})
     assert [result.verdict for result in results] == ["holds", "violated"]
     assert "accepted: no API writes permanently" in results[0].message
-    assert format_cell(results[0].details, ["api-writes"]) == "never *"
+    assert format_cell(results[0].details, ["api-writes"]) == "permanent, accepted"
 
 
 @pytest.mark.long
 @pytest.mark.parametrize(
     ("replicas", "pod", "failure", "words"),
     [
-        (1, {}, "worker", "[down]"),
-        (3, {}, "worker", "[may be down]"),
-        (3, {}, "cold-start", "[down]"),
-        (3, {"affinity": {"podAntiAffinity": APART}}, "worker", "[lacks 1 of 3]"),
-        (3, {"affinity": {"podAntiAffinity": APART}}, "zone", "[lacks 2 of 3]"),
-        (3, {"topologySpreadConstraints": [SPREAD]}, "worker", "[lacks 1 of 3]"),
+        (1, {}, "worker", ", its only pod"),
+        (3, {}, "worker", ", possibly all 3 pods"),
+        (3, {}, "cold-start", ", all 3 pods"),
+        (3, {"affinity": {"podAntiAffinity": APART}}, "worker", ", 1 of 3 pods"),
+        (3, {"affinity": {"podAntiAffinity": APART}}, "zone", ", up to 2 of 3 pods"),
+        (3, {"topologySpreadConstraints": [SPREAD]}, "worker", ", 1 of 3 pods"),
     ],
 )
 def test_the_table_tells_a_missing_pod_from_a_workload_that_is_down(tmp_path, replicas, pod, failure, words):

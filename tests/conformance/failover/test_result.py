@@ -5,6 +5,7 @@ from itertools import product
 
 import pytest
 
+from kubeproof.conformance.commands.failover.outages import format_cluster
 from kubeproof.conformance.failover import workloads
 from kubeproof.conformance.failover.result import check_failover
 from kubeproof.conformance.run.limits import Limits
@@ -59,7 +60,7 @@ def test_two_lost_machines_need_five_members(tmp_path, size, verdict):
         (
             {"zones": make_zones(2, 1), "failures": ["zone"]},
             "keeps 1 of 3",
-            "from zone a to a further",
+            "from zone a to a new zone",
             {"zones": make_zones(1, 1, 1)},
         ),
         (
@@ -84,6 +85,46 @@ def test_an_outage_has_a_cause_and_a_fix_that_works(tmp_path, keys, cause, fix, 
     assert cause in excess.cause
     assert fix in excess.fix
     assert {result.verdict for result in check(tmp_path, **keys | fixed)} == {"holds"}
+
+
+def test_the_fix_that_restores_the_quorum_comes_first(tmp_path):
+    results = check(tmp_path, zones=make_zones(2, 1), endpoint=KEEPING, failures=["zone"], require={"api-writes": "30s"})
+    quorum, *others = results[0].details.excesses[0].fix.split(", and let ")
+    assert quorum == "spread etcd so that it keeps its quorum (move 1 member from zone a to a new zone)"
+    assert "close its connections" in others[0]
+
+
+@pytest.mark.parametrize("containers", ["containers", "initContainers"])
+@pytest.mark.parametrize("hook", ["preStop", "postStart"])
+def test_a_hook_that_sleeps_changes_no_verdict_with_fencing(tmp_path, containers, hook):
+    workload = make_workload(affinity=ANTI_AFFINITY)
+    keys = {"zones": make_zones(3), "failures": ["worker"], "fencing": "1m"}
+    [plain] = check(tmp_path, [workload], **keys)
+    sleeping = {"name": "sleeping", "image": "a", "lifecycle": {hook: {"sleep": {"seconds": 5}}}}
+    sidecar = {"restartPolicy": "Always"} if containers == "initContainers" else {}
+    workload["spec"]["template"]["spec"].setdefault(containers, []).append(sleeping | sidecar)
+    [result] = check(tmp_path, [workload], **keys)
+    assert (result.verdict, result.message) == ("violated", plain.message)
+    assert result.message.endswith("untolerated taint(s)")
+
+
+def test_an_invalid_copy_of_a_workload_is_not_blamed_on_the_user(tmp_path, monkeypatch):
+    monkeypatch.setattr(workloads, "_omit_grace_period", lambda spec: spec.update(restartPolicy="Never"))
+    [result] = check(tmp_path, [make_workload(affinity=ANTI_AFFINITY)], zones=make_zones(3), failures=["worker"], fencing="1m")
+    assert result.verdict == "unknown"
+    assert "kubeproof has made an invalid copy" in result.message
+
+
+@pytest.mark.parametrize(
+    ("keys", "outcome"),
+    [
+        ({"zones": make_zones(2, 1)}, "does not recover: lose zone a"),
+        ({}, "recovers from each failure (no limit is set in `require`)"),
+        ({"require": {"leader": "2m"}}, "recovers from each failure within the limits (leader 120 s)"),
+    ],
+)
+def test_the_first_line_names_only_the_limits_that_are_set(tmp_path, keys, outcome):
+    assert format_cluster(check(tmp_path, failures=["zone"], **keys))[0].endswith(outcome)
 
 
 def test_a_bound_over_the_limit_is_a_violation_only_with_a_witness(tmp_path):
@@ -207,7 +248,7 @@ def test_a_version_without_pings_gets_no_bound_even_without_a_limit(tmp_path):
 
 def test_a_limit_that_is_out_of_reach_gets_the_nearest_fix(tmp_path):
     [result] = check(tmp_path, endpoint=KEEPING, failures=["silent-machine"], require={"api-writes": "1s"})
-    assert result.details.excesses[0].fix.startswith("none found for this limit, but for 8 s: let the endpoint close")
+    assert result.details.excesses[0].fix.startswith("none keeps the limit, but for at most 8 s, let the endpoint close")
     endpoint = BALANCER | {"check": {"every": 2, "timeout": 1, "failures": 2}}
     assert check(tmp_path, endpoint=endpoint, failures=["silent-machine"], require={"api-writes": "8s"})[0].verdict == "holds"
 
@@ -271,7 +312,7 @@ def test_the_command_writes_a_table_json_and_a_page_in_which_names_stay_text(tmp
     files = ["--report", "page.html", "--junit", "junit.xml", "--sarif", "sarif.json"]
     done = run(["failover", path, *files], tmp_path)
     assert done.returncode == 1
-    assert done.stdout.splitlines()[2].split() == ["<b>two", *["never", "!"] * 3]
+    assert done.stdout.splitlines()[2].split() == ["<b>two", *["permanent"] * 3]
     page = (tmp_path / "page.html").read_text()
     assert "<b>two" not in page
     assert page.count('<i class="never"') == 3

@@ -158,4 +158,4 @@ def test_bounds_that_forget_a_member_that_is_down_are_found(tmp_path, monkeypatc
 def test_what_never_recovers_is_a_violation_with_a_table(tmp_path, seed):
     spec, failure = draw_case(tmp_path, seed)
     result = Checker(spec, 0, Limits()).check("drawn", failure)
-    assert (result.verdict == "violated") == any("never !" in line for line in format_cluster([result]))
+    assert (result.verdict == "violated") == ("does not recover" in format_cluster([result])[0])

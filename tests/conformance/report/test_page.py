@@ -242,7 +242,7 @@ def test_the_header_names_the_hazards(browser: object, tmp_path: Path) -> None:
     reached = {"id": "two_leaders", "sentence": "", "steps": ["a is paused"], "prevention": "", "replay": "", "run": str(run)}
     details = {"observable": [reached, {"id": "more_pods", "sentence": "", "steps": None}]}
     page, errors = opened(browser, write(tmp_path / "page.html", Result("a", "exploration", Verdict.HOLDS, details=details)))
-    assert " ".join(page.inner_text("header p").split()) == "1 holds with hazards reachable: two_leaders"
+    assert " ".join(page.inner_text("header p").split()) == "1 hazard reachable: two_leaders"
     assert page.locator("header .holds, h2 .holds").count() == 0
     assert "sends" not in page.inner_text(".what")
     page.click(".what summary")
@@ -365,7 +365,7 @@ def test_the_bars_of_outages_agree_with_the_table(browser: object, tmp_path: Pat
     assert page.locator("td.unknown, td.violated").all_inner_texts() == ["16 (32) ?"]
     typical, bound = (page.locator(f".outages .{name}").first.bounding_box() for name in ("simulated", "possible"))
     assert (typical["x"], 2 * typical["width"]) == pytest.approx((bound["x"], bound["width"]), abs=2)
-    assert "2 gaps, 26 s in all" in page.inner_text(".outages >> nth=1")
+    assert "2 pauses, 26 s in all" in page.inner_text(".outages >> nth=1")
     assert errors == []
 
 

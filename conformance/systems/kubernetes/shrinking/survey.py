@@ -46,7 +46,7 @@ class ReachedHazard(NamedTuple):
         workload = "/".join([ref.kind.lower(), ref.name, self.activity])
         options = [] if release is DEFAULT_RELEASE else ["--release", release.value]
         settings = [f"workload={workload}", f"replicas={self.replicas}", f"fault={self.fault}"]
-        return shlex.join(["kubeproof", "explore", "failover", *files, "-v", *options, "--set", *settings])
+        return shlex.join(["kubeproof", "failover", *files, "--search", "-v", *options, "--set", *settings])
 
 
 class _Stopped(Exception):

@@ -1,6 +1,7 @@
 """The interactive page in Chromium, used as a person would use it."""
 
 import json
+import re
 import threading
 from pathlib import Path
 
@@ -184,7 +185,7 @@ def test_a_search_says_why_it_finds_nothing_and_takes_other_bounds(page, failove
     expect(page.locator("#outcome")).to_contain_text("not reachable from here within the bounds fault=crash")
     page.fill("#budgets [name=deletions]", "0")
     page.check("#search [value=pause]")
-    expect(page.locator("#bounds summary")).to_contain_text("faults=1 delays=1. Kinds of fault: crash, pause.")
+    expect(page.locator("#bounds summary")).to_contain_text("deletions=0 scalings=0 outages=0. Kinds of fault: crash, pause.")
     page.click("#find")
     expect_step(page, 1)
     assert list_reached(page) == ["Hazard: two_leaders"]
@@ -229,6 +230,7 @@ def test_raft_has_its_terms_votes_logs_and_messages(page):
     with serve(load("raft-crash")) as server:
         page.goto(f"{server.url}#path=")
         expect_step(page, 0)
+        expect(page.locator("#bounds summary")).to_contain_text(re.compile(r"(?=.*messages=4)(?=.*terms=2)"))
         take(page, "member 1 times out")
         assert page.locator(".member .process span").all_inner_texts() == ["candidate", "follower", "follower"]
         assert page.locator(".write b").all_inner_texts() == ["member 1", "member 2", "member 1", "member 3"]

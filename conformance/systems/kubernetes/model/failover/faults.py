@@ -85,6 +85,11 @@ def read_faults(text: str) -> tuple[str, ...]:
     return tuple([kind for kind in NAMES if kind in given and kind != NONE])
 
 
+def stops_cluster(masters: int, lost: int, etcd: str) -> bool:
+    """Whether so many lost control-plane nodes take all API servers, or the quorum of etcd."""
+    return lost >= masters or loses_quorum(masters, lost, etcd)
+
+
 def accepts_stale_list(bugs: ClientBugs, kind: str, masters: int) -> bool:
     """Whether a client that lists again after a fault of this kind accepts the state of an API server that lags."""
     if masters == 1:

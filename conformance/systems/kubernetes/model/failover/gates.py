@@ -59,7 +59,7 @@ def apply_gates(release: Release, text: str, collection: str) -> Release:
         if value not in ("true", "false"):
             raise InvalidInput("options.feature_gates", None, f"expected {name}=true or {name}=false, got {entry!r}")
         if name == COORDINATED:
-            problem = f"expected {name} only in a plain `kubeproof explore failover`, as its election is a search of its own"
+            problem = f"expected {name} only in a plain `kubeproof failover --search`, as its election is a search of its own"
             raise InvalidInput("options.feature_gates", None, problem)
         if name in behaviours and release.has(behaviours[name]) != (value == "true"):
             toggled.add(behaviours[name])

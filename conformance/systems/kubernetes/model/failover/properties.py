@@ -11,7 +11,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import cache
 from itertools import combinations, pairwise
 from math import inf
@@ -19,7 +19,14 @@ from typing import NamedTuple
 
 from kubeproof.conformance.explore.system import Property, Recoverable
 from kubeproof.conformance.systems.kubernetes.model.failover.effects import BOUND_AGAIN, OVERWRITTEN, REPLACEMENT_DELETED
-from kubeproof.conformance.systems.kubernetes.model.failover.faults import OUTAGE, RESTORE, STACKED, WRITES_LOST
+from kubeproof.conformance.systems.kubernetes.model.failover.faults import (
+    MACHINE,
+    OUTAGE,
+    RESTORE,
+    STACKED,
+    WRITES_LOST,
+    stops_cluster,
+)
 from kubeproof.conformance.systems.kubernetes.model.failover.given import PODS_PER_NODE_MAX
 from kubeproof.conformance.systems.kubernetes.model.failover.history import BUDGET_EXCEEDED, COLLECTED_AFTER_OWNER
 from kubeproof.conformance.systems.kubernetes.model.failover.items import CLAIMS, CLOCKS, OUTAGES, Item, Items
@@ -54,15 +61,15 @@ class Hazard(NamedTuple):
 HAZARDS = {
     "more_pods": Hazard(
         "There are more pods than were ever requested.",
-        "a ResourceQuota on `pods` rejects the surplus; the pods of a StatefulSet have fixed names, and are never created twice",
+        "a ResourceQuota on `pods`, which rejects the surplus; or a StatefulSet, whose pods have fixed names",
     ),
     "two_leaders": Hazard(
         "Two leaders of the same kind are active at the same time.",
-        "none, as Kubernetes has no fencing; a shorter --leader-elect-renew-deadline shortens the time (kubeproof failover-time)",
+        "nothing, as Kubernetes has no fencing; a shorter --leader-elect-renew-deadline shortens this split brain",
     ),
     "overcommitted_node": Hazard(
         "A node has more pods than it has capacity for.",
-        "none in the control plane; the kubelet rejects the second pod, so give every pod a controller that replaces it",
+        "nothing in the control plane; the kubelet rejects the second pod, so give every pod a controller that replaces it",
     ),
     "miscounted_job": Hazard(
         "A Job counts more successes than its pods have had.",
@@ -74,15 +81,15 @@ HAZARDS = {
     ),
     "lost_write": Hazard(
         "Acknowledged writes are lost.",
-        "recover from the data of a surviving member (etcd --force-new-cluster); more frequent backups lose less",
+        "recovering from the data of a surviving member (etcd --force-new-cluster); more frequent backups lose less",
     ),
     "duplicate_pod": Hazard(
         "After a restore, a pod or an ordinal of a StatefulSet runs twice.",
-        "stop the containers on all nodes before the API servers start on the restored data",
+        "stopping the containers on all nodes before the API servers start on the restored data",
     ),
     "deleted_replacement": Hazard(
         "A deletion that was meant for a StatefulSet's pod hits its replacement, which has the same name.",
-        "none, as the controller sends no uid; the pod is created again, so let the application survive one more restart",
+        "nothing, as the controller sends no uid; the pod is created again, so let the application survive one more restart",
     ),
     "deleted_claim": Hazard(
         "A StatefulSet's claim is deleted, although no user has scaled it down.",
@@ -94,7 +101,7 @@ HAZARDS = {
     ),
     "unexpected_job": Hazard(
         "A CronJob never lists the Job of its latest scheduled time as active.",
-        f"none before Kubernetes {Behaviour.EXISTING_JOBS_ADOPTED.value.since}, which adopts a Job that exists; "
+        f"nothing before Kubernetes {Behaviour.EXISTING_JOBS_ADOPTED.value.since}, which adopts a Job that exists; "
         "monitor the Jobs, not the CronJob's `status.active`",
     ),
     "concurrent_jobs": Hazard(
@@ -120,7 +127,7 @@ HAZARDS = {
     ),
     "broken_anti_affinity": Hazard(
         "Two pods are in the same node or zone, although a required anti-affinity keeps them apart.",
-        "none in the control plane, and no kubelet checks it; for nodes, a `hostPort` makes the kubelet reject the second pod",
+        "nothing in the control plane, and no kubelet checks it; for nodes, a `hostPort` makes the kubelet reject the second pod",
     ),
 }
 PREVENTIONS = {name: hazard.prevention for name, hazard in HAZARDS.items()}
@@ -129,10 +136,10 @@ KEEPS_WRITES = "no_lost_write"
 GUARANTEES = ("bound_once", KEEPS_WRITES, "one_pod_per_ordinal", CONVERGES)
 
 
-def list_preventions(fault: str, faults: int, etcd: str) -> dict[str, str]:
+def list_preventions(kinds: Sequence[str], masters: int, faults: int, etcd: str) -> dict[str, str]:
     """Return what prevents each hazard. For an outage, that depends on how the control plane fails, and how often."""
-    if fault == RESTORE:
-        outage = "none, as this fault takes etcd's quorum at any size; fault=machine shows how many lost nodes a cluster survives"
+    if RESTORE in kinds and not (MACHINE in kinds and stops_cluster(masters, faults, etcd)):
+        outage = "nothing, as the fault `restore` begins with the loss of etcd's quorum, whatever the size of the cluster"
     elif etcd == STACKED:
         outage = f"{2 * faults + 1} or more control-plane nodes, so that a majority of etcd's members survives"
     else:

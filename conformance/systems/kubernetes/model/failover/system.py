@@ -234,7 +234,7 @@ def model(
         recoverable=(properties.define_convergence(budgets),),
         bounds={**left._asdict(), LAG: lag},
         set_by={OUTAGES: FAULTS} if is_node_fault and not outages else {},
-        preventions=list_preventions(of_faults.RESTORE if of_faults.RESTORE in kinds else fault, faults, etcd),
+        preventions=list_preventions(kinds, masters, faults, etcd),
         not_guaranteed=properties.list_exceptions(),
         describe=describe,
         narrate=partial(narrate, cluster.get_move, Names(chosen.name, masters, etcd)),

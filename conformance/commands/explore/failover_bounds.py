@@ -1,0 +1,87 @@
+"""Says in words how far a search of a failover has gone: its sizes, its bounds, and the kinds of fault that it has not tried."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+
+from kubeproof.conformance.run.details.exploration import ExplorationDetails
+from kubeproof.conformance.systems.kubernetes.objects.sentences import join_with_and
+
+SIZES = {
+    "masters": ("control-plane node", "control-plane nodes"),
+    "nodes": ("worker", "workers"),
+    "replicas": ("replica", "replicas"),
+}
+BOUNDS = {
+    "faults": ("fault", "faults"),
+    "delays": ("late write or stale cache", "late writes or stale caches"),
+    "lag": ("outdated object in a cache", "outdated objects in a cache"),
+    "deletions": ("pod deletion by a user", "pod deletions by a user"),
+    "scalings": ("scaling", "scalings"),
+    "outages": ("extra kubelet outage", "extra kubelet outages"),
+}
+"""What each setting counts, in the singular and the plural."""
+
+
+def is_failover(details: ExplorationDetails) -> bool:
+    """Whether a result is that of a failover, with or without files."""
+    return bool(details.settings or details.searches)
+
+
+def read_settings(text: str) -> dict[str, str]:
+    """Return the settings of a search by their names."""
+    return dict(setting.partition("=")[::2] for setting in text.split())
+
+
+def name_faults(settings: Mapping[str, str]) -> str:
+    """Return how many faults a run may have, and of which kinds."""
+    is_single = settings.get("faults", "1") == "1"
+    if not _list_untried(settings):
+        return "all kinds of fault" if is_single else f"{settings['faults']} faults of all kinds"
+    return f"fault {settings['fault']}" if is_single else f"{settings['faults']} faults of {settings['fault']}"
+
+
+def format_bounds(details: ExplorationDetails) -> Iterator[str]:
+    """Yield each bound of the searches, and what they have not tried. With files, a table has their sizes."""
+    texts = [search.settings for search in details.searches or ()] or [details.settings or ""]
+    yield from format_amounts(texts, has_sizes=not details.searches)
+    if any(texts) and (untried := _list_untried(read_settings(max(texts)))):
+        yield f"faults not tried: {', '.join(untried)}; `kubeproof failover --search` tries all, unless you --set fault"
+
+
+def format_amounts(texts: Sequence[str], *, has_sizes: bool = True) -> Iterator[str]:
+    """Yield the sizes and bounds in the settings of some searches. An election has none: its simplifications name them."""
+    if searches := [read_settings(text) for text in texts if text]:
+        if has_sizes:
+            yield f"cluster: {_count(SIZES, searches)}"
+        yield f"bounds (--set changes them): {_count(BOUNDS, searches)}"
+
+
+def _count(nouns: Mapping[str, tuple[str, str]], searches: Sequence[Mapping[str, str]]) -> str:
+    amounts = []
+    for name, (singular, plural) in nouns.items():
+        if values := sorted({int(settings[name]) for settings in searches if name in settings}):
+            noun = singular if values == [1] else plural
+            if len(values) == 1:
+                amounts.append(f"{values[0]} {noun} ({name}={values[0]})")
+            else:
+                amounts.append(f"{values[0]} to {values[-1]} {noun} ({name}, by search)")
+    return join_with_and(amounts)
+
+
+def _list_untried(settings: Mapping[str, str]) -> list[str]:
+    from kubeproof.conformance.systems.kubernetes.model.failover.faults import KINDS
+
+    tried = settings["fault"].split(",") if settings.get("faults") != "0" else []
+    return [kind for kind in KINDS if kind not in tried]
+
+
+def may_stop_by_lost_nodes(details: ExplorationDetails) -> bool:
+    """Whether the search can lose so many control-plane nodes that no write is accepted. A restore does that at any size."""
+    from kubeproof.conformance.systems.kubernetes.model.failover.faults import MACHINE, stops_cluster
+
+    for text in [details.settings or "", *[search.settings for search in details.searches or ()]]:
+        settings = read_settings(text)
+        if MACHINE in settings.get("fault", "").split(","):
+            return stops_cluster(int(settings["masters"]), int(settings["faults"]), settings["etcd"])
+    return False
