@@ -28,6 +28,7 @@ import pytest
 
 from kubeproof.conformance.nodes.catalogue import explain_not_installed
 from tests import commands
+from tests.blocks import read_block
 from tests.timing import TIMEOUT_S
 
 ROOT = Path(__file__).parent.parent
@@ -131,6 +132,9 @@ def test_session(session: list[Example], tmp_path: Path) -> None:
     variables = environment(tmp_path) | {"HOME": str(tmp_path)}
     if session[0].page.startswith("docs/tutorial/"):
         shutil.copytree(ROOT / "docs" / "tutorial", tmp_path, dirs_exist_ok=True)
+    if session[0].page == "docs/failover.md":
+        shutil.copytree(ROOT / "conformance" / "cli" / "examples", tmp_path, dirs_exist_ok=True)
+        (tmp_path / "fixed.yaml").write_text(read_block("docs/failover.md", "closes-connections: true"))
     with ExitStack() as at_the_end:
         for example in session:
             if not example.command.endswith("&"):

@@ -16,7 +16,7 @@ from kubeproof.conformance.cli.output import Report
 from kubeproof.conformance.cli.table import print_table
 from kubeproof.conformance.run.verdict import InvalidInput
 
-PAGES = {"failover": "failover.md"}
+PAGES = {"failover": "reference/failover.md"}
 """The page that explains the settings of a system, with its faults and workloads."""
 EXAMPLES = 2
 KEYS_WIDTH = 40

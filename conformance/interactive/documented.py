@@ -1,4 +1,4 @@
-"""What the first screen offers: the hazards of docs/failover.md with a shortest path to each, the workloads and the faults."""
+"""What the first screen offers: the documented hazards with a shortest path to each, the workloads and the faults."""
 
 from __future__ import annotations
 

@@ -19,6 +19,8 @@ def list_reachable_hazards(result: Result) -> list[ExploredHazard]:
 
 def summarize_hazards(result: Result) -> str:
     """Return how many hazards are reachable, and which. It is empty if the result looks for none."""
+    if isinstance(result.details, ExplorationDetails) and result.details.prevention:
+        return f"the forbidden hazard {result.property} is reachable"
     total = len(_get_all_hazards(result))
     if not total:
         return ""

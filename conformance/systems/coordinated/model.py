@@ -1,4 +1,4 @@
-"""The settings of the system `coordinated-election`. docs/coordinated-election.md explains them."""
+"""The settings of the system `coordinated-election`. docs/reference/failover.md explains them."""
 
 from __future__ import annotations
 

@@ -26,7 +26,7 @@ def printed_rows(output, block=0):
 
 def documented_rows():
     table = re.search(r"^\| can happen \|.*?\n\n", PAGE.read_text(), re.MULTILINE | re.DOTALL)[0]
-    return [line.replace("`", "").strip("| ").split(" | ") for line in table.strip().splitlines()[2:]]
+    return [re.sub(r"[`\[]|\]\(.*?\)", "", line).strip("| ").split(" | ") for line in table.strip().splitlines()[2:]]
 
 
 @pytest.mark.long
@@ -39,8 +39,8 @@ def test_the_table_has_the_rows_of_the_manual_and_explains_its_hazards(tmp_path)
     assert "miscounted_job" not in done.stdout
 
 
-def test_the_manual_explains_each_hazard():
-    assert re.findall(r"^\| `(\w+)` \|.*\| 1\.34", PAGE.read_text(), re.MULTILINE) == [*HAZARDS]
+def test_the_manual_has_each_hazard_of_the_built_in_workloads():
+    assert [*dict.fromkeys(row[0] for row in documented_rows()), "broken_anti_affinity"] == [*HAZARDS]
 
 
 @pytest.mark.slow

@@ -13,7 +13,7 @@ from click.testing import CliRunner
 
 from kubeproof.conformance.check import check_file
 from kubeproof.conformance.cli.main import cli
-from kubeproof.conformance.commands.failover.outages import HEADS
+from kubeproof.conformance.commands.failover.outages import SUBJECTS
 from kubeproof.conformance.commands.table import present
 from kubeproof.conformance.proofs.chain import list_links
 from kubeproof.conformance.report import write_report
@@ -359,10 +359,10 @@ def test_the_bars_of_outages_agree_with_the_table(browser: object, tmp_path: Pat
     gaps = [{"start": 0, "end": 10}, {"start": 20, "end": 36}]
     times = {"typical": 16, "worst": 32, "cause": "", "possible": [{"start": 0, "end": 32}], "simulated": gaps}
     details = {name: [] for name in ("notes", "hazards", "assumptions_made", "not_modelled")}
-    details |= {"failure": "upgrade!", "release": "1.36", "times": dict.fromkeys(HEADS, times)}
+    details |= {"failure": "upgrade!", "release": "1.36", "times": dict.fromkeys(SUBJECTS, times)}
     details["excesses"] = [{"property": "api-writes", "verdict": "unknown", "measures": ["api-writes"], "cause": "slow"}]
     page, errors = opened(browser, write(tmp_path / "page.html", Result("a", "failover", Verdict.UNKNOWN, details=details)))
-    assert page.locator("td.unknown, td.violated").all_inner_texts() == ["16 (32) ?"]
+    assert page.locator("td.unknown, td.violated").all_inner_texts() == ["16 s (max 32 s), undecided"]
     typical, bound = (page.locator(f".outages .{name}").first.bounding_box() for name in ("simulated", "possible"))
     assert (typical["x"], 2 * typical["width"]) == pytest.approx((bound["x"], bound["width"]), abs=2)
     assert "2 pauses, 26 s in all" in page.inner_text(".outages >> nth=1")

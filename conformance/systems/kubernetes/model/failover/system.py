@@ -160,7 +160,7 @@ def model(
     given: Mapping[str, Any] | None = None,
     invariants: Mapping[str, Any] | None = None,
 ) -> Model:
-    """Build the model. docs/failover.md explains the settings.
+    """Build the model. docs/reference/failover.md explains the settings.
 
     A workload that is `given` takes the place of a built-in one. `invariants` have the form of the configuration.
     """
