@@ -402,8 +402,10 @@ def _recognise_folder(path: str, format_: str | None, limits: Limits) -> FolderF
             return row
     expected = " or ".join(row.contains for row in rows) or f"a file of the format {format_}"
     if get_archive(Path(path)):
-        raise InvalidInput(path, None, f"expected {expected}, got an archive without: name one of its files, as ARCHIVE/FILE")
-    raise InvalidInput(path, None, f"expected {expected}, got a folder without")
+        raise InvalidInput(
+            path, None, f"expected {expected}, got an archive that has none: name one of its files, as ARCHIVE/FILE"
+        )
+    raise InvalidInput(path, None, f"expected {expected}, got a folder that has none: name a file to learn why it is not read")
 
 
 def _recognise_file(path: str, format_: str | None, limits: Limits) -> Recognised | None:
@@ -490,8 +492,11 @@ def _explain_unknown_format(path: str, rows: list[Format], whole: list[WholeForm
         return InvalidInput(path, 1, "expected one JSON object a line, got one on many lines or an array (jq -c writes lines)")
     systems = [row.system for row in rows if row.system is not None]
     if systems and first.startswith((b'{"kubeproof"', b'{"action"')):
-        system = RunReader[Event](path, Event, iter((first,))).header.system
-        return InvalidInput(path, 1, f"system: expected {' or '.join(systems)}, got {system!r}")
+        header = RunReader[Event](path, Event, iter((first,))).header
+        if header.is_counterexample:
+            advice = "give `kubeproof check` its file, without a pipe or options for logs"
+            return InvalidInput(path, 1, f"expected a recording, got a path through the model {header.system!r}: {advice}")
+        return InvalidInput(path, 1, f"system: expected {' or '.join(systems)}, got {header.system!r}")
     known: list[Format | WholeFormat] = [*rows, *whole]
     names = dict.fromkeys(row.name for row in known)
     if len(names) == 1:

@@ -7,8 +7,10 @@ of the README instead.
 
 from __future__ import annotations
 
+import filecmp
 import glob
 import json
+import os
 import re
 import shutil
 from pathlib import Path
@@ -22,6 +24,7 @@ from kubeproof.conformance.report.results import make_printable
 from kubeproof.conformance.run.files import write_atomically
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.systems.kubernetes.objects.sentences import join_with_and
 
 if TYPE_CHECKING:
     from kubeproof.conformance.systems.kubernetes.inputs.applications import Application
@@ -37,6 +40,14 @@ MANIFESTS = """\
 # An entry may also have exclude, values, nodes, zones, events and the other options of `kubeproof manifests`.
 manifests = [{ files = ["."] }]
 """
+FOUND = {
+    "failover": "descriptions of control planes",
+    "conform.controller-manager.plans": "test plans for a controller manager",
+    "conform.scheduler.plans": "test plans for a scheduler",
+    "check": "traces",
+}
+"""What the files under each key of the configuration are."""
+FILES_SHOWN = 4
 BALANCER_FILE = re.compile(r"haproxy.*\.cfg|keepalived.*\.conf")
 EXAMPLES = Path(__file__).with_name("examples")
 """The inputs of the README."""
@@ -64,25 +75,37 @@ def init(examples: bool) -> int:
     folder = Path()
     if read_project(folder) is not None:
         is_own = (folder / OWN_FILE).is_file()
-        raise click.ClickException(f"{OWN_FILE} exists already" if is_own else f"{FILE} has a table {TABLE} already")
+        problem = f"{OWN_FILE} exists already" if is_own else f"{FILE} has a table {TABLE} already"
+        raise click.ClickException(f"{problem}: run `kubeproof verify`")
     name = FILE if (folder / FILE).exists() else OWN_FILE
     text = ""
     if applications := _find_applications(folder):
         text += MANIFESTS
-        for application in applications:
-            print_text([make_printable(f"{name}: `kubeproof verify` explores {application.name}")])
+        print_text([make_printable(f"found {_describe_application(application)}") for application in applications])
     for key, patterns in _find_inputs(folder).items():
         text += f"{key} = {json.dumps(patterns, ensure_ascii=False)}\n"
-        print_text([make_printable(f"{name}: `kubeproof verify` checks {', '.join(patterns)} ({key})")])
-    text += _write_plan(folder, name, is_gitops=any(application.owner for application in applications))
+        print_text([make_printable(f"found {FOUND[key]}: {', '.join(patterns)}")])
+    text += _write_plan(folder, is_gitops=any(application.owner for application in applications))
     if text:
         _append(folder / name, f"{TABLE}\n{text}" if name == FILE else text)
+        print_text([f"wrote the configuration to {name}", "next: run `kubeproof verify`"])
         return 0
     _append(folder / FILE, f"{TABLE}\n{RECORDINGS}")
-    print_text([f"{FILE}: {TABLE} says what `kubeproof verify` checks"])
-    print_text(["found no manifests, operator, control plane, plan or trace: `kubeproof verify` fails until the table names one"])
-    print_text(["`kubeproof init --examples` writes some to try"])
+    print_text(["found no manifests, operator, control plane, plan or trace"])
+    print_text([f"wrote the table {TABLE} to {FILE}; `kubeproof verify` fails until it names a file that exists"])
+    print_text(["next: add your files to that table, or run `kubeproof init --examples` to get some"])
     return 0
+
+
+def _describe_application(application: Application) -> str:
+    if application.owner:
+        return f"what Flux or Argo CD deploys as {application.name}"
+    if application.chart:
+        return f"the Helm chart {application.name}"
+    if application.kustomization:
+        return f"the kustomization {application.name}"
+    files = join_with_and(application.files) if len(application.files) <= FILES_SHOWN else f"{len(application.files):,} files"
+    return f"manifests in {files}" if application.name == "." and files else f"the manifests of {application.name}"
 
 
 def _find_applications(root: Path) -> list[Application]:
@@ -145,7 +168,7 @@ def _find_traces(root: Path) -> list[str]:
     return sorted(patterns)
 
 
-def _write_plan(folder: Path, configuration: str, *, is_gitops: bool) -> str:
+def _write_plan(folder: Path, *, is_gitops: bool) -> str:
     """Write a first plan for the repository's operator, or say why there is none. Return its lines for the configuration."""
     from kubeproof.conformance.operators.scaffold import PLAN, SETUP, NoPlan, generate_first_plan
 
@@ -165,27 +188,33 @@ def _write_plan(folder: Path, configuration: str, *, is_gitops: bool) -> str:
     if not (folder / PLAN).exists():
         if plan.setup and not (folder / SETUP).exists():
             _append(folder / SETUP, plan.setup)
-            print_text([f"{SETUP}: the objects that the samples need"])
+            print_text([f"wrote {SETUP}, with the objects that the samples need"])
         _append(folder / PLAN, plan.text)
-        print_text([f"{PLAN}: installs the operator, and creates and changes its samples"])
+        print_text([f"wrote {PLAN}, which installs the operator, and creates and changes its samples"])
         for note in plan.notes:
             print_text([make_printable(f"{PLAN}: {note}")])
-    print_text(
-        [make_printable(f"{configuration}: `kubeproof verify` tests the operator with {PLAN}; build {plan.executable} first")]
-    )
+    print_text([make_printable(f"found an operator, which `kubeproof verify` tests with {PLAN}; build {plan.executable} first")])
     return plan.configuration
 
 
 def _write_examples(folder: Path) -> int:
+    """Copy the examples that are missing. A file that exists is kept, since the user may have edited it."""
+    edited = []
     try:
-        folder.mkdir()
+        folder.mkdir(exist_ok=True)
         for source in sorted(EXAMPLES.rglob("*.*")):
-            if "__pycache__" not in (name := source.relative_to(EXAMPLES)).parts:
-                (folder / name).parent.mkdir(exist_ok=True)
-                shutil.copyfile(source, folder / name)  # without the mode: an installation may be read-only
+            target = folder / source.relative_to(EXAMPLES)
+            if "__pycache__" in target.parts:
+                continue
+            if not os.path.lexists(target):
+                target.parent.mkdir(exist_ok=True)
+                shutil.copyfile(source, target)  # without the mode: an installation may be read-only
+            elif not (target.is_file() and filecmp.cmp(source, target, shallow=False)):
+                edited.append(str(target))
     except OSError as error:
         raise click.ClickException(f"cannot write {error.filename or folder}: {error.strerror}") from error
-    print_text([f"{folder}: {', '.join(sorted(path.name for path in folder.iterdir()))}"])
+    print_text([f"{folder}: {', '.join(sorted(path.name for path in EXAMPLES.iterdir() if path.name != '__pycache__'))}"])
+    print_text([f"kept your version of {path}; to get the original, delete it and run this again" for path in edited])
     return 0
 
 

@@ -43,7 +43,7 @@ class Kind(NamedTuple):
 
 OF_OBJECTS = ("manifests", "manifests --from", "schedule --pod", "schedule --cluster", "serve --apply")
 OF_TRACES = ("check", "report")
-OF_RUNS = ("replay", "report", "show", "export")
+OF_RUNS = (*OF_TRACES, "replay", "show", "export")
 OF_PLANS = ("conform controller-manager", "conform scheduler")
 SAMPLE_FACT = '{"node":"a","fact":"vote","term":1,"vote":"b"}'
 
@@ -85,8 +85,7 @@ SPECIFICATION = Kind("a specification", "try `kubeproof prove FILE`", ("prove", 
 MODEL = Kind("a model", "try `kubeproof explore --model FILE`", ("explore --model", "replay --model"))
 DATADRIVEN = Kind("a test of etcd-io/raft", "try `kubeproof interaction FILE`", ("interaction",))
 TRACE = Kind("a trace or a log", "try `kubeproof check FILE`", OF_TRACES)
-CHECKED_RUN = Kind("a Run", "try `kubeproof check FILE`", (*OF_TRACES, *OF_RUNS))
-RUN = Kind("a Run", "try `kubeproof replay FILE` or `kubeproof report FILE`", OF_RUNS)
+RUN = Kind("a Run", "try `kubeproof check FILE`", OF_RUNS)
 STEPS = Kind("a trace of a specification", "try `kubeproof check FILE --spec SPECIFICATION.py`")
 STEPS_START = re.compile(r'\s*\{\s*"(#meta|vars|sorts|initial|hidden|action"\s*:\s*"\w+"\s*,\s*"args)"')
 CUSTOM_LOG = Kind(
@@ -185,7 +184,7 @@ def _recognise_file(path: str, limits: Limits) -> Kind | None:
         return TRACE  # Its logs may quote any document, such as the configuration of kubeadm.
     record = _parse_object(text.partition("\n")[0])
     if record.get("kubeproof") == "run":
-        return CHECKED_RUN if detect_format(path, limits) else RUN
+        return RUN
     if STEPS_START.match(text) and "actor" not in record:
         return STEPS
     is_log = bool(record) and (name.endswith((".ndjson", ".jsonl", ".log")) or "\n" in text.strip() or "auditID" in record)

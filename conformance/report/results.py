@@ -21,6 +21,7 @@ from kubeproof.conformance.report.lines import make_printable as make_printable
 from kubeproof.conformance.run.details.evidence import Evidence, FailedGuard
 from kubeproof.conformance.run.properties import list_unchecked
 from kubeproof.conformance.run.verdict import Result, Verdict
+from kubeproof.models.guards import get_guard_sentence
 
 if TYPE_CHECKING:
     from kubeproof.conformance.report.presenter import AnyPresenter
@@ -110,8 +111,11 @@ def _format_other_violations(presenter: AnyPresenter, *, all_violations: bool) -
 
 
 def format_guard(guard: FailedGuard) -> str:
-    """Return which guard of a specification forbids something."""
-    return f"rejected by {guard.spec}.{guard.action}: guard {guard.guard} fails"
+    """Return which guard of a specification forbids something, and what it requires."""
+    text = f"rejected by {guard.spec}.{guard.action}: guard {guard.guard} fails"
+    if sentence := get_guard_sentence(guard.spec, guard.action, guard.guard):
+        return f"{text}. It requires: {sentence}"
+    return text
 
 
 def _format_place(item: Evidence, result: Result) -> str:

@@ -26,6 +26,11 @@ def list_checked(result: Result) -> dict[str, Verdict]:
     return {name: verdict for name, verdict in properties.items() if verdict in (Verdict.HOLDS, Verdict.VIOLATED)}
 
 
+def list_violated(result: Result) -> list[str]:
+    """Return the properties that are violated."""
+    return [name for name, verdict in list_checked(result).items() if verdict is Verdict.VIOLATED]
+
+
 def list_unchecked(result: Result) -> dict[str, str]:
     """Return the other properties, each with what is lacking. A property whose check has reached a limit is among them."""
     reasons = dict.fromkeys(result.details.properties or (), "its check did not finish")

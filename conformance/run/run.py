@@ -38,6 +38,11 @@ class Header(Struct, forbid_unknown_fields=True, kw_only=True):
         """Whether `explore` or `prove` has written the Run, so that it is a path of a model."""
         return "way" in self.options or self.system == SPECIFICATION
 
+    @property
+    def is_simulated(self) -> bool:
+        """Whether `simulate` has written the Run, so that no real program has taken part."""
+        return self.source.startswith("kubeproof simulate")
+
 
 class _Kind(Struct):
     """The field that identifies a header, even if the rest of it is invalid."""

@@ -1,4 +1,4 @@
-"""Gives a saved counterexample of `explore` or `prove` its verdict, for `kubeproof report`.
+"""Gives a saved counterexample of `explore` or `prove` its verdict, for `kubeproof check`.
 
 Most models have no trace checker, so the Run is replayed. The verdict of `kubeproof replay` is about the reproduction, whereas
 this one is about the system: `violated` if the violation occurs again. What a file merely claims is never a finding.
@@ -35,7 +35,7 @@ def check_counterexample(path: str, header: Header, limits: Limits, model: str |
     details = CheckDetails(format="run", events=0, line=None, evidence=[], assumptions=0, properties={})
     if command := _suggest_command(path, header, model):
         details.events = sum(1 for _ in RunReader[Event](path))
-        reason = f"the Run is drawn but not checked, which needs your code: {command}"
+        reason = f"these steps can only be checked with your code: run `{command}`"
         return report_gap(path, "check", Gap(GapKind.UNREAD, reason), details)
 
     result = replay(path, limits, model=model if needs_model(header) else None)
@@ -61,7 +61,7 @@ def _suggest_command(path: str, header: Header, model: str | None) -> str | None
     """Return the command that names the user's code, if the Run needs some that was not given."""
     node = header.options.get("node")
     if isinstance(node, str) and is_program(node):
-        return f"kubeproof replay {quote(path)} --node COMMAND --report FILE"
+        return f"kubeproof replay {quote(path)} --node COMMAND"
     if needs_model(header) and model is None:
-        return f"kubeproof report {quote(path)} --model FILE.py"
+        return f"kubeproof check {quote(path)} --model FILE.py"
     return None

@@ -185,7 +185,7 @@ class Comparison:
 
 
 class Replayer(NamedTuple):
-    """Writes the Run again. For a counterexample, it returns the violation, and has the steps."""
+    """Writes the Run again. It returns the violation, if there is one. A counterexample also has its steps."""
 
     make: Callable[[Comparison], AnyFinding | None]
     steps: int | None = None
@@ -208,14 +208,17 @@ def _choose_replayer(path: str, header: Header, limits: Limits, node: str | None
     )
 
 
-def _simulate(simulated: Callable[[Limits, Comparison], object], limits: Limits, comparison: Comparison) -> None:
-    """Simulate again. A simulation that a limit has stopped lacks the last events, which is no difference."""
+def _simulate(simulated: Callable[[Limits, Comparison], object], limits: Limits, comparison: Comparison) -> AnyFinding | None:
+    """Simulate again, and return the violation. A run that a limit has stopped lacks the last events, which is no difference."""
     outcome = simulated(limits, comparison)
     if isinstance(outcome, Outcome) and outcome.verdict is Verdict.UNKNOWN:
         try:
             comparison.end()
         except ReplayMismatch:
             raise LimitReached(outcome.message) from None
+    if isinstance(outcome, Outcome | Result) and outcome.verdict is Verdict.VIOLATED and outcome.property:
+        return Finding(outcome.property, outcome.message)
+    return None
 
 
 def _make_counterexample_replayer(header: Header, limits: Limits, node: str | None, own: OwnModel | None) -> Replayer:

@@ -111,24 +111,30 @@ def _is_constraining(trace: Trace, observation: Observation, properties: Sequenc
 def list_actions(actions: dict[str, int]) -> str:
     """Return the remark about how often each action is taken."""
     taken = sorted((name for name in actions if actions[name]), key=lambda name: -actions[name])
-    missing = [name for name in actions if not actions[name]]
-    parts = [f"steps: {_abridge([f'{actions[name]:,} {name}' for name in taken]) or 'none'}"]
-    if missing and taken:
-        parts.append(f"never: {_abridge(missing)}")
-    return "; ".join(parts)
+    if not taken:
+        return "the run has no steps"
+    noun = "step" if sum(actions.values()) == 1 else "steps"
+    text = f"the run has {_enumerate([f'{actions[name]:,} {name}' for name in taken])} {noun}"
+    if missing := [name for name in actions if not actions[name]]:
+        text += (
+            f"; {_enumerate(missing)} {'never occurs, so it is' if len(missing) == 1 else 'never occur, so they are'} untested"
+        )
+    return text
 
 
-def _abridge(items: Sequence[str]) -> str:
-    rest = len(items) - ACTIONS_SHOWN
-    return ", ".join(items[:ACTIONS_SHOWN]) + (f" and {rest} more" if rest > 0 else "")
+def _enumerate(items: Sequence[str]) -> str:
+    if len(items) > ACTIONS_SHOWN:
+        items = [*items[:ACTIONS_SHOWN], f"{len(items) - ACTIONS_SHOWN} more"]
+    *others, last = items
+    return f"{', '.join(others)} and {last}" if others else last
 
 
 def _list_assumptions(assumed: RunAssumptions, logs: int) -> str:
-    nouns = ("hidden step", "action", "argument", "initial value")
+    nouns = ("hidden step", "action name", "argument", "initial value")
     parts = [f"{count:,} {noun}{'s' if count > 1 else ''}" for count, noun in zip(astuple(assumed), nouns, strict=True) if count]
     if logs > 1:
         parts.append(f"an order of the {logs} logs")
-    return f"assumed: {', '.join(parts) or 'nothing'}"
+    return f"the trace omits {_enumerate(parts)}, which kubeproof has chosen to fit" if parts else "nothing had to be assumed"
 
 
 def _reject(trace: Trace, finding: TraceFinding, details: CheckDetails, properties: Sequence[Property]) -> CheckedTrace:

@@ -1,6 +1,6 @@
 """`kubeproof check`: checks whether recorded traces, logs or client histories obey the specification.
 
-`kubeproof report` is the same with an HTML page and, for the logs of a control plane, the timeline of the incident.
+`kubeproof report` is another spelling of `kubeproof check --report report.html`.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ from kubeproof.conformance.cli.options import (
     make_release_option,
 )
 from kubeproof.conformance.cli.output import Report
-from kubeproof.conformance.commands.check.job import make_jobs, make_report_jobs
+from kubeproof.conformance.commands.check.job import make_jobs
 from kubeproof.conformance.commands.check.options import CheckOptions
 from kubeproof.conformance.run.files import write_atomically
 
@@ -47,7 +47,7 @@ _OPTIONS = (
     ),
     click.option("--all", is_flag=True, help="List all violations instead of the first of each property."),
     click.option(
-        "--model", metavar="NAME|FILE.py[:NAME]", help="The model of a client history, or in `report` of a counterexample."
+        "--model", metavar="NAME|FILE.py[:NAME]", help="The model of a client history, or your own one of a counterexample."
     ),
     click.option(
         "--always", multiple=True, metavar="NAME=CEL", help="An invariant of the objects in Kubernetes' logs. Repeatable."
@@ -94,7 +94,7 @@ def _print_audit_policy(context: click.Context, _parameter: click.Parameter, is_
         context.exit()
 
 
-@click.command(cls=Command, manual="checking-traces.md")
+@click.command(cls=Command, manual="checking-kubernetes.md")
 @click.option(
     "--audit-policy",
     is_flag=True,
@@ -107,12 +107,13 @@ def _print_audit_policy(context: click.Context, _parameter: click.Parameter, is_
 def check(jobs: int | None, cluster: Cluster | None, report: Report, **values: Any) -> int:
     """Check traces and logs against the specification.
 
-    PATH is a file (compressed, too), a folder, or - for standard input. Formats are recognised by content: Runs of kubeproof,
-    traces of any Raft library, recorded answers, client histories of Jepsen and etcd, logs of Kubernetes.
+    PATH is a file (compressed, too), a folder, or - for standard input. Formats are recognised by content: logs of Kubernetes
+    and etcd, traces of any Raft library, client histories of Jepsen and etcd, recorded answers, and every Run that kubeproof has
+    saved. For the logs of a control plane, it also prints the timeline of the incident.
 
     \b
     Examples:
-      kubeproof check *.ndjson
+      kubeproof check logs-of-the-failover/ --report incident.html
       kubectl logs etcd-0 | kubeproof check -
       kubeproof check audit.log snapshot.txt
       kubeproof check --merge server-1.log server-2.log server-3.log
@@ -128,8 +129,8 @@ def check(jobs: int | None, cluster: Cluster | None, report: Report, **values: A
 def report(out: str | None, jobs: int | None, cluster: Cluster | None, report: Report, **values: Any) -> int:
     """Check traces and logs, and write an HTML report.
 
-    Every Run, also a counterexample, has a diagram, and logs of a control plane a time axis. The page needs no network, and
-    works from a file. It is report.html, or the FILE of --report, with which every command with a verdict writes such a page.
+    This is another spelling of `kubeproof check --report report.html`. Every Run has a diagram, and the logs of a control plane
+    have a time axis. The page needs no network.
 
     \b
     Examples:
@@ -144,6 +145,7 @@ def report(out: str | None, jobs: int | None, cluster: Cluster | None, report: R
         if out or not page:
             page = out or "report.html"
             report = replace(report, files=(*report.files, (write_report, stack.enter_context(write_atomically(page)))))
-        code = report.run_all(*make_report_jobs(fill_options(CheckOptions, values), report.make_execution(jobs, cluster)))
+        execution = report.make_execution(jobs, cluster)
+        code = report.run_all(*make_jobs(fill_options(CheckOptions, values), execution, is_complete=True))
     click.echo(f"{page}: open it in a browser", err=report.as_json)
     return code

@@ -1,7 +1,7 @@
 """The jobs of `kubeproof check` and `report`.
 
-This is the one place that chooses how files are checked: one by one, as the logs of one cluster, or against a specification.
-check/ detects each format and runs its checker.
+This is the one place that chooses how files are checked: one by one, as the logs of one cluster, against a specification, or by a
+replay. check/ detects each format and runs its checker.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ from kubeproof.conformance.commands.check.history_model import open_history_mode
 from kubeproof.conformance.commands.check.options import CheckOptions
 from kubeproof.conformance.commands.check.presenter import CheckPresenter
 from kubeproof.conformance.commands.execution import Execution
-from kubeproof.conformance.commands.job import CheckInput, Job, hash_inputs
+from kubeproof.conformance.commands.job import Job, hash_inputs
 from kubeproof.conformance.commands.options import list_assignments
 from kubeproof.conformance.commands.table import prefer
 from kubeproof.conformance.run.details.check import CheckDetails
@@ -28,51 +28,49 @@ from kubeproof.conformance.run.run import peek_header
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
 
 
-def make_jobs(options: CheckOptions, execution: Execution, *, has_replay: bool = False) -> list[Job]:
-    """Return a job for each trace. With `has_replay`, a result names the command that repeats it. Raises InvalidInput."""
-    return execution.distribute(_list_jobs(options, execution, has_replay=has_replay), execution.cluster)
+def make_jobs(options: CheckOptions, execution: Execution, *, has_replay: bool = False, is_complete: bool = False) -> list[Job]:
+    """Return a job for each trace. Raises InvalidInput.
 
-
-def make_report_jobs(options: CheckOptions, execution: Execution) -> list[Job]:
-    """Return the jobs of `report`, which also tell incidents and replay counterexamples. Raises InvalidInput."""
-    model = options.model
-    has_counterexamples = any(header and header.is_counterexample for header in map(peek_header, options.files))
-    if has_counterexamples and model and ".py" in model:  # The file has their model, and none of a client history.
-        options = structs.replace(options, model=None)
-    replays = has_counterexamples and options.spec is None and not options.merge
-    present = prefer(partial(CheckPresenter, all_violations=options.all, has_timeline=True), CheckDetails)
-
-    def report(check: CheckInput, path: str, limits: Limits) -> Result:
-        result = _check_or_replay(check, model, path, limits) if replays else check(path, limits)
-        return present(result).complete().result
-
-    jobs = [job._replace(judge=partial(report, job.judge), present=present) for job in _list_jobs(options, execution)]
-    return execution.distribute(jobs, execution.cluster)
-
-
-def _list_jobs(options: CheckOptions, execution: Execution, *, has_replay: bool = False) -> list[Job]:
+    With `has_replay`, a result names the command that repeats it. If it `is_complete`, its details have all that the page shows
+    of an incident, for which the logs are read a second time.
+    """
     options.require_valid(has_cluster=execution.cluster is not None)
     # A mistake in one of these is reported once, not for each file.
     if options.format is not None:
         require_known("--format", [options.format], FORMAT_NAMES)
     _parse_invariants(options)
-    with open_history_model(options.model):
-        pass
+    replays = _has_paths_to_replay(options)
+    if not (replays and _names_python(options.model)):  # Otherwise the file has their model, and none of a client history.
+        with open_history_model(options.model):
+            pass
     processors = 1 if execution.cluster else execution.processors
-    present = prefer(partial(CheckPresenter, all_violations=options.all), CheckDetails)
+    present = prefer(partial(CheckPresenter, all_violations=options.all, has_timeline=True), CheckDetails)
 
     def check(trace: CheckOptions, _subject: str, limits: Limits) -> Result:
-        result = _check_trace(trace, processors, limits)
-        if not has_replay:
-            return result
-        command = shlex.join(["kubeproof", "check", *trace.files, *trace.list_flags()])
-        return replace(result, details=result.details | CheckDetails(replay=command))
+        result = (_check_or_replay if replays else _check_trace)(trace, processors, limits)
+        if has_replay:
+            command = shlex.join(["kubeproof", "check", *trace.files, *trace.list_flags()])
+            result = replace(result, details=result.details | CheckDetails(replay=command))
+        return present(result).complete().result if is_complete else result
 
     traces = [structs.replace(options, files=files) for files in _group_files(options)]
-    return [
+    jobs = [
         Job(trace.kind, " ".join(trace.files), partial(check, trace), present, fingerprint=partial(_hash_trace, trace))
         for trace in traces
     ]
+    return execution.distribute(jobs, execution.cluster)
+
+
+def _has_paths_to_replay(options: CheckOptions) -> bool:
+    """Return whether a file is a path through a model, and no option asks for something that a replay would ignore."""
+    flags = {word.partition("=")[0] for word in options.list_flags() if word != "--format=run"}
+    if not flags <= {"--model", "--all", "--rules"}:
+        return False
+    return any(header and header.is_counterexample for header in map(peek_header, options.files))
+
+
+def _names_python(model: str | None) -> bool:
+    return model is not None and ".py" in model
 
 
 def _group_files(options: CheckOptions) -> list[list[str]]:
@@ -137,16 +135,20 @@ def _hash_trace(options: CheckOptions) -> str | None:
     return hash_inputs(options, options.files)
 
 
-def _check_or_replay(check: CheckInput, model: str | None, path: str, limits: Limits) -> Result:
-    """Check a trace, or replay a counterexample."""
+def _check_or_replay(options: CheckOptions, processors: int, limits: Limits) -> Result:
+    """Check a trace, or replay a path through a model."""
     from kubeproof.conformance.scenarios.counterexamples import check_counterexample, needs_model
 
+    path = options.files[0]
+    model = options.model
     header = peek_header(path)
-    if model and ".py" in model and not (header and needs_model(header)):
-        raise InvalidInput(path, None, "expected only counterexamples of a custom model with this --model")
+    if _names_python(model):
+        if not (header and needs_model(header)):
+            raise InvalidInput(path, None, "expected only counterexamples of a custom model with this --model")
+        options = structs.replace(options, model=None)
     if header is None or not header.is_counterexample:
-        return check(path, limits)
+        return _check_trace(options, processors, limits)
     # Raft's counterexamples are also traces, but no trace shows a violation of liveness.
-    if header.system == "raft" and (checked := check(path, limits)).verdict is not Verdict.HOLDS:
+    if header.system == "raft" and (checked := _check_trace(options, processors, limits)).verdict is not Verdict.HOLDS:
         return checked
     return check_counterexample(path, header, limits, model)

@@ -7,7 +7,9 @@ from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
 from kubeproof.conformance.commands.check import operations, writes
+from kubeproof.conformance.commands.check.hazards import are_hazards
 from kubeproof.conformance.report.fields import get_evidence, get_line
+from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.lines import detail, indent
 from kubeproof.conformance.report.opening import point_to_help
 from kubeproof.conformance.report.presenter import Presenter
@@ -16,9 +18,33 @@ from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.details.evidence import Evidence, PropertyViolation
 from kubeproof.conformance.run.details.manifests import ManifestViolation
 from kubeproof.conformance.run.gaps import GapKind
+from kubeproof.conformance.run.properties import list_violated
+from kubeproof.conformance.run.run import peek_header
+from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.models.guards import get_guard_sentence
 
 if TYPE_CHECKING:
     from kubeproof.conformance.report.pictures import Picture
+
+FOR_MODELS = "these steps are a path through a model: change its code or its settings so that they cannot happen"
+FOR_SIMULATIONS = "these events are from a simulation: look for the bug in the simulated code, or among the bugs switched on"
+FOR_RAFT = "look for the bug in the Raft library or its storage, unless the trace has lost or reordered a line"
+FOR_STORES = "report this to the makers of the store, unless the clients have logged a request or a response wrongly"
+FOR_ANSWERS = "the recorded program differs from the reference: make sure that it is of this release, and report it to its makers"
+BY_FORMAT = {
+    **dict.fromkeys(("etcd-raft", "raft-facts"), FOR_RAFT),
+    **dict.fromkeys(("etcd-report", "porcupine-etcd", "porcupine-kv", "jepsen-edn", "jepsen-json", "jepsen-store"), FOR_STORES),
+    "etcdctl": "take a second sample; if that confirms it, back up each member before you replace one",
+    "etcd-answers": "the store responds differently from etcd: report this to its makers",
+    "kubernetes-answers": FOR_ANSWERS,
+}
+BY_SYSTEM = {
+    "raft": FOR_RAFT,
+    "etcd": FOR_STORES,
+    "apiserver": "report this to the makers of the API server, unless its store was restored or written by another program",
+    "elector": "correct the leader elector, or report this to the makers of its library",
+}
+"""The next step for a violation without advice of its own: by the format of the trace, or by the system of a recorded Run."""
 
 
 @dataclass
@@ -38,6 +64,14 @@ class CheckPresenter(Presenter[CheckDetails]):
     @property
     def replay(self) -> str | None:
         return self.details.replay or None
+
+    @property
+    def heading(self) -> Heading:
+        if self.result.verdict is Verdict.VIOLATED and are_hazards(self.result.subject, list_violated(self.result)):
+            return Heading.FAILING_HAZARD
+        if self.result.verdict is Verdict.HOLDS and self.details.former_leaders:
+            return Heading.HAZARD
+        return super().heading
 
     def sort_evidence(self, evidence: Sequence[Evidence]) -> Sequence[Evidence]:
         """Sort by time if the incident has that of each line. JSON starts with the line that completes the violation."""
@@ -71,35 +105,51 @@ class CheckPresenter(Presenter[CheckDetails]):
         advice = super().advise_on_violation()
         if not advice:
             return f"next: {self._choose_next_step()}"
-        if self.details.format != "kubernetes":  # The advice names only a harmless cause.
+        if self.details.format == "raft-facts":  # The advice names only a harmless cause.
             return f"next: {advice}; otherwise {self._choose_next_step()}"
         return advice
 
     def _choose_next_step(self) -> str:
         match self.details:
             case CheckDetails(spec=str(), format="specification"):
-                return "correct the implementation, its log or the specification; `hidden` names the actions that are not logged"
+                return (
+                    "correct the program or the specification; if the log omits an action, list that under `hidden` in its header"
+                )
             case CheckDetails(format="kubernetes"):  # Its built-in properties have advice.
                 return "find out what has made the cited change"
             case CheckDetails(violations=[ManifestViolation(), *_]):
                 return "`kubeproof manifests` suggests a change of the workload"
-        return f"look for the bug in the system that was recorded, or in its recorder; {point_to_help(self.result)}"
+        step = BY_FORMAT.get(str(self.details.format), "look for the bug in the program that has written this trace")
+        if header := peek_header(self.result.subject):
+            if header.is_counterexample:
+                step = FOR_MODELS
+            elif header.is_simulated:
+                step = FOR_SIMULATIONS
+            else:
+                step = BY_SYSTEM.get(header.system, step)
+        return f"{step}; {point_to_help(self.result)}"
 
     def format_text(self) -> list[str]:
         lines = [*super().format_text(), *indent(writes.format_log_notes(self.details))]
-        if not (self.has_timeline and self.details.incident):
+        has_reached_limit = any(gap.kind is GapKind.LIMIT for gap in self.result.gaps)
+        if has_reached_limit or not (self.has_timeline and self.details.incident):  # The timeline reads the logs again.
             return lines
-        from kubeproof.conformance.commands.check.time_axis import format_incident_report
+        from kubeproof.conformance.commands.check.time_axis import format_incident
 
-        return format_incident_report(self.result, lines)
+        return [*lines, *indent(format_incident(self.result))]
 
     def format_findings(self) -> list[str]:
         return format_findings(self, all_violations=self.all_violations)
 
     def format_evidence(self) -> Iterator[str]:
-        if self.details.spec:  # The message names the guard and the rejected event.
-            return format_rejection(self, get_evidence(self.result)[1:], has_guard=False)
-        return super().format_evidence()
+        if not self.details.spec:
+            yield from super().format_evidence()
+            return
+        # The message names the guard and the rejected event.
+        guard = self.details.guard
+        if guard and (sentence := get_guard_sentence(guard.spec, guard.action, guard.guard)):
+            yield f"the guard {guard.guard} requires: {sentence}"
+        yield from format_rejection(self, get_evidence(self.result)[1:], has_guard=False)
 
     def format_unchecked(self) -> list[str]:
         lines = super().format_unchecked()

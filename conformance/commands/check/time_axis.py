@@ -1,4 +1,4 @@
-"""Presents the timeline of an incident for `kubeproof report`: as sentences in the terminal, and as data for time_axis.js.
+"""Presents the timeline of an incident for `kubeproof check`: as sentences in the terminal, and as data for time_axis.js.
 
 The checker of a control plane's logs puts that timeline into its result: a lane for each component, with bands for periods such
 as a leadership, and marks for events such as a crash. This module has the writes added that the result cites, and the opening
@@ -18,14 +18,13 @@ import msgspec
 from msgspec import structs
 
 from kubeproof.conformance.commands.check.writes import format_write_diff
-from kubeproof.conformance.report.lines import abridge, detail
-from kubeproof.conformance.report.results import INDENT, make_printable
+from kubeproof.conformance.report.lines import detail, indent
 from kubeproof.conformance.run.details.check import CheckDetails, Incident, UnexplainedWrite
 from kubeproof.conformance.run.details.evidence import PropertyViolation
 from kubeproof.conformance.run.ndjson import is_regular_file, read_blocks
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
 from kubeproof.conformance.systems.kubernetes.logs.incident.requests import Citation, add_requests
-from kubeproof.conformance.systems.kubernetes.logs.incident.summary import summarize_incident
+from kubeproof.conformance.systems.kubernetes.logs.incident.summary import find_main_events, summarize_incident
 from kubeproof.conformance.systems.kubernetes.logs.incident.timeline import Severity
 from kubeproof.conformance.systems.kubernetes.objects.confidential import Concealer, collect_values, conceal
 
@@ -56,28 +55,30 @@ def complete_incident(result: Result) -> Result:
     return replace(result, details=structs.replace(result.details, incident=incident))
 
 
-def format_incident_report(result: Result, lines: list[str]) -> list[str]:
-    """Put the lines of a result between the summary of its incident, and the main events with their times."""
+def format_incident(result: Result) -> list[str]:
+    """Return the summary of the incident, and its main events with their times. Only `-v` says that nothing has happened."""
     result = complete_incident(result)
     incident = get_incident(result)
     if incident is None:
-        return lines
-    summary = [*map(make_printable, incident.summary)]
-    lines = [*abridge([*summary, ""], [" ".join(summary)]), *lines]
+        return []
+    summary = f"summary: {' '.join(incident.summary)}"
     if not incident.sentences:
-        return lines
+        return [summary] if find_main_events(incident) else detail([summary])
     times = [datetime.fromtimestamp(mark.time, UTC) for mark in incident.sentences]
     form = "%H:%M:%S" if len({time.date() for time in times}) == 1 else "%m-%d %H:%M:%S"
     # The lines of the result have the diffs of unexplained writes.
     compared = _index_unexplained(result.get_details(CheckDetails))
-    story = []
+    rows = []
     for time, mark in zip(times, incident.sentences, strict=True):
-        story.append(f"{time:{form}} {mark.describe()}")
+        rows.append(f"{time:{form}}  {mark.describe()}")
         if mark.severity >= Severity.DOUBT and len(mark.diff) <= MAX_DIFF_LINES and (mark.file, mark.line) not in compared:
-            story += [INDENT + line for line in mark.diff]
+            rows += indent(mark.diff)
     if incident.omitted:
-        story.append(f"{incident.omitted:,} more are on the page")
-    return [*lines, *detail([""]), *map(make_printable, story), *detail([""])]
+        rows.append(f"--report FILE draws {incident.omitted:,} more")
+    timeline = ["timeline (UTC):", *indent(rows, "  ")]
+    if [mark.severity for mark in incident.sentences] == [Severity.VIOLATION]:  # The summary would say it a third time.
+        return [*detail([summary]), *timeline]
+    return [summary, *timeline]
 
 
 def build_time_axis(result: Result) -> Mapping[str, Any] | None:

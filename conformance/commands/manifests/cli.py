@@ -58,7 +58,7 @@ COUNT = click.IntRange(min=1)
 @click.option("--always", multiple=True, metavar="NAME=CEL", help="An invariant of every state. Repeatable.")
 @click.option("--eventually", multiple=True, metavar="NAME=CEL", help="An invariant of every converged state. Repeatable.")
 @click.option("--single-replicas", is_flag=True, help="A workload with one replica and no budget must be available, too.")
-@click.option("--strict", is_flag=True, help="A loss that no placement avoids is a violation, not a note.")
+@click.option("--strict", is_flag=True, help="An outage that no scheduling could prevent is a violation, not a note.")
 @click.option(
     "--forbid",
     multiple=True,
@@ -88,6 +88,7 @@ def manifests(out: Path | None, jobs: int | None, cluster: Cluster | None, repor
     FILE has manifests or the dump of a cluster, in YAML or JSON; it may be - for standard input, or a folder, whose charts
     and kustomizations are rendered and explored one by one, as Flux or Argo CD deploys them. No cluster is called.
     Invariants and accepted violations are also read from kubeproof.toml or pyproject.toml. The limits are for all events.
+    For paused leaders and other faults of the control plane, run `kubeproof failover FILE --search`.
 
     \b
     Examples:

@@ -7,6 +7,7 @@ from dataclasses import dataclass
 
 from kubeproof.conformance.commands.manifests.causes import Cause, Obstacle, Symptom, find_causes, find_obstacles, find_warnings
 from kubeproof.conformance.commands.manifests.text import (
+    choose_heading,
     format_closing_notes,
     format_manifests_result,
     format_patches,
@@ -14,6 +15,7 @@ from kubeproof.conformance.commands.manifests.text import (
     list_other_workloads,
 )
 from kubeproof.conformance.report.annotations import Annotation, annotate_violation
+from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.presenter import AnyPresenter, Presenter
 from kubeproof.conformance.run.details.manifests import ManifestsDetails, ManifestViolation, Place
 from kubeproof.conformance.run.verdict import Details, Verdict
@@ -36,6 +38,10 @@ class ManifestsPresenter(Presenter[Details]):
     def event(self) -> ManifestsDetails | None:
         """The details, if an event was explored."""
         return self.details if isinstance(self.details, ManifestsDetails) else None
+
+    @property
+    def heading(self) -> Heading:
+        return choose_heading(self.result)
 
     @property
     def title(self) -> str:

@@ -7,14 +7,16 @@ only the first few are printed step by step. Notes, assumptions and patches are 
 
 from __future__ import annotations
 
+import re
 import shlex
 from collections.abc import Callable, Iterator, Sequence
 
 from kubeproof.conformance.commands.manifests.causes import Cause, Obstacle, Symptom, find_causes, find_obstacles, find_warnings
+from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.lines import INDENT, abridge, detail, indent, keep_first, keep_whole, set_layout, wrap
 from kubeproof.conformance.report.results import format_time, format_verdict, make_printable
 from kubeproof.conformance.run.details.manifests import BaseDetails, ManifestsDetails, ManifestViolation, Place, Suggestion
-from kubeproof.conformance.run.properties import list_checked, list_unchecked
+from kubeproof.conformance.run.properties import list_checked, list_unchecked, list_violated
 from kubeproof.conformance.run.verdict import Result, Verdict
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count, join_with_and, number_sentences
 
@@ -27,6 +29,19 @@ BRIEF_STEPS_MAX = 6
 REMARKS_MAX = 8
 BRIEF_REMARKS_MAX = 2
 """So many of each kind keep the default output on one screen."""
+SEARCH_FAILOVERS = "next: `kubeproof failover FILE --search` also tries paused leaders and lost responses, and prints the steps"
+
+
+def choose_heading(result: Result, violated: Sequence[str] | None = None) -> Heading:
+    """Return the first word of a result, or of those of its properties that are `violated` for one cause."""
+    if result.verdict is Verdict.HOLDS and isinstance(result.details, ManifestsDetails) and result.details.hazards:
+        return Heading.HAZARD
+    if result.verdict is Verdict.VIOLATED:
+        from kubeproof.conformance.systems.kubernetes.manifests.traffic import HAZARDS
+
+        if (names := violated or list_violated(result)) and HAZARDS.keys() >= {*names}:
+            return Heading.FAILING_HAZARD
+    return Heading[result.verdict.name]
 
 
 def format_manifests_result(
@@ -45,14 +60,21 @@ def format_manifests_result(
         title = f"{format_verdict(result.verdict)}  {result.subject}  ({format_coverage([result])})"
         return [title, *format_comparison(result), *indent(gap.reason for gap in result.gaps)]
     if not isinstance(details, ManifestsDetails):  # the input could not be read
-        return [f"{format_verdict(result.verdict)}  {make_printable(result.subject)}", INDENT + make_printable(result.message)]
+        return [
+            f"{format_verdict(result.verdict)}  {make_printable(name_application(result.subject))}",
+            *indent([result.message]),
+        ]
     figures = f"{format_count(details.distinct, 'state')}, {format_time(result)}"
     held = [name for name, verdict in list_checked(result).items() if verdict == Verdict.HOLDS]
     violated = [name for name in list_checked(result) if name not in held]
-    title = f"{format_verdict(result.verdict)}  {make_printable(format_title(result) if is_named else details.event)}"
-    if violated or held:
-        title += make_printable(f": {', '.join(violated or held)}")
+    heading = choose_heading(result)
+    subject = f"{name_application(result.subject)}: {details.event}" if is_named else details.event
+    title = f"{format_verdict(heading)}  {make_printable(subject)}"
+    if named := [*(details.hazards or ())] if heading is Heading.HAZARD else violated or held:
+        title += make_printable(f": {', '.join(named)}")
     lines = _explain_gaps(result, obstacles) if result.verdict is Verdict.UNKNOWN else []
+    if heading is Heading.HAZARD:
+        lines += _format_hazards(details, held)
     if details.violations:
         incidents = [line for cause in _list_incidents(result) for line in _format_cause(cause, is_told=True, steps_max=None)]
         lines += abridge(incidents, _format_event_causes(result, find_causes([result]) if causes is None else causes))
@@ -63,7 +85,24 @@ def format_manifests_result(
         undecided = [name for name in list_unchecked(result) if name in (details.properties or ())]
         if undecided:
             lines += _explain_gaps(result, obstacles, f"unknown: {join_with_and(undecided)}: ")
+    if "failover" in re.split("[+,]", details.event):
+        lines.append(SEARCH_FAILOVERS)
     return [f"{title}  ({figures})", *indent(lines)]
+
+
+def _format_hazards(details: ManifestsDetails, held: Sequence[str]) -> Iterator[str]:
+    """Yield what holds if a leader crashes, and what other faults can do."""
+    from kubeproof.conformance.systems.kubernetes.model.failover.properties import HAZARDS
+
+    yield f"these hold if a leader crashes: {', '.join(held)}"
+    yield "with other faults too, such as a paused leader, Kubernetes allows these hazards, which fail no check:"
+    for name, workloads in (details.hazards or {}).items():
+        yield f"  {name}: {HAZARDS[name].sentence} ({_name_applications(workloads)})"
+
+
+def name_application(subject: str) -> str:
+    """Return the name of an application in a line of text, where a single dot would look like a full stop."""
+    return "this folder" if subject == "." else subject
 
 
 def _explain_gaps(result: Result, obstacles: Sequence[Obstacle], label: str = "") -> list[str]:
@@ -74,9 +113,13 @@ def format_failures(results: Sequence[Result]) -> list[str]:
     """Return each cause of the violations in some results, and each reason why others do not hold, once."""
     lines = []
     causes = find_causes(results)
-    for cause in causes:
-        lines.append(f"{format_verdict(cause.first.result.verdict)}  {make_printable(cause.first.result.subject)}")
-        body = _format_cause(cause, is_told=len(causes) == 1, has_events=True, steps_max=BRIEF_STEPS_MAX)
+    for number, cause in enumerate(causes):
+        is_told = number < REPORTS_MAX
+        heading = choose_heading(cause.first.result, [violation.property for violation in cause.violations])
+        lines.append(f"{format_verdict(heading)}  {make_printable(_name_culprit(cause))}")
+        body = [*_format_cause(cause, is_told=is_told, has_events=True, steps_max=BRIEF_STEPS_MAX)]
+        if not is_told and cause.first.violation.steps:
+            body = abridge(body, body, "step-by-step example")
         lines += indent(body)
     for obstacle in find_obstacles(results):
         title = _name_applications([result.subject for result in obstacle.results])
@@ -85,6 +128,15 @@ def format_failures(results: Sequence[Result]) -> list[str]:
         summary = obstacle.summary
         lines += [f"{format_verdict(summary.verdict)}  {make_printable(title)}", INDENT + make_printable(summary.message)]
     return lines
+
+
+def _name_culprit(cause: Cause) -> str:
+    """Return the application of a cause, with its first workload."""
+    subject = cause.first.result.subject
+    workloads = [place.what for place in cause.first.violation.places[:1]]
+    if subject == "." and workloads:
+        return workloads[0]
+    return ": ".join([name_application(subject), *workloads])
 
 
 def _format_reasons(result: Result, obstacles: Sequence[Obstacle]) -> str:
@@ -98,7 +150,8 @@ def _format_reasons(result: Result, obstacles: Sequence[Obstacle]) -> str:
 
 
 def _name_other(other: Result, result: Result) -> str:
-    return other.get_details(ManifestsDetails).event if other.subject == result.subject else format_title(other)
+    event = other.get_details(ManifestsDetails).event
+    return event if other.subject == result.subject else f"{name_application(other.subject)}: {event}"
 
 
 def format_coverage(results: Sequence[Result]) -> str:
@@ -146,14 +199,13 @@ def format_closing_notes(results: Sequence[Result], *, has_warnings: bool = True
     ]
 
 
-def format_patches(results: Sequence[Result], *, is_brief: bool = False) -> list[str]:
-    """Return the patches. By default each violation has only its best one, and if `is_brief`, only the first violation."""
+def format_patches(results: Sequence[Result]) -> list[str]:
+    """Return the patches. By default each violation has only its best one."""
     violations = [symptom.violation for cause in find_causes(results) for symptoms in cause.workloads for symptom in symptoms]
     every = [suggestion for violation in violations for suggestion in violation.suggestions or ()]
-    if is_brief:
-        del violations[1:]
     best = [violation.suggestions[0] for violation in violations if violation.suggestions]
-    return abridge(_format_suggestions(every), _format_suggestions(best))
+    others = {_get_change(each) for each in every if each.patch} - {_get_change(each) for each in best}
+    return abridge(_format_suggestions(every), _format_suggestions(best), "alternative", len(others))
 
 
 def _format_suggestions(suggestions: Sequence[Suggestion]) -> Iterator[str]:
@@ -189,7 +241,7 @@ def _collect_remarks(results: Sequence[Result], select: Callable[[ManifestsDetai
 
 
 def _name_applications(subjects: Sequence[str]) -> str:
-    first, *others = dict.fromkeys(subjects)
+    first, *others = dict.fromkeys(map(name_application, subjects))
     return join_with_and([first, *others] if len(others) < 2 else [first, format_count(len(others), "other")])
 
 
@@ -197,9 +249,8 @@ def _format_remarks(title: str, remarks: Sequence[str], noun: str) -> list[str]:
     if not remarks:
         return []
     texts = [*map(make_printable, remarks)]
-    first = [text.removesuffix(".") for text in texts[:BRIEF_REMARKS_MAX]]
-    lines = ["", f"{title}:", *[f"  - {text}" for text in texts]]
-    return abridge(lines, [f"{title}: {'; '.join(first)}"], noun, len(texts) - len(first))
+    items = [f"  - {text}" for text in texts]
+    return [*detail([""]), f"{title}:", *keep_first(items, BRIEF_REMARKS_MAX, noun)]
 
 
 def _truncate(texts: list[str]) -> list[str]:
@@ -265,7 +316,9 @@ def list_other_workloads(cause: Cause) -> list[str]:
     texts = []
     for other, *_ in cause.workloads[1:]:
         text = _format_place(other.place) if other.place else str(other.violation.object)
-        texts.append(text if other.result.subject == cause.first.result.subject else f"{text} in {other.result.subject}")
+        texts.append(
+            text if other.result.subject == cause.first.result.subject else f"{text} in {name_application(other.result.subject)}"
+        )
     return _truncate(texts)
 
 

@@ -23,14 +23,15 @@ from kubeproof.conformance.commands.replay.options import ReplayOptions
 @click.argument("files", metavar="RUN...", nargs=-1, required=True)
 @click.option("--node", metavar="NODE", help="The implementation of the Run. Required for a custom one.")
 @click.option("--model", metavar="FILE.py[:NAME]", help="The custom model or specification, if the Run was made with one.")
-@click.option("--real", is_flag=True, help="Replay a Run of `explore failover` on the etcd and Kubernetes from the PATH.")
+@click.option("--real", is_flag=True, help="Replay a Run of `failover --search` on the etcd and Kubernetes from the PATH.")
 @interactive_option
 @add_engine_options
 def replay(interactive: bool, report: Report, **values: Any) -> int:
     """Reproduce a counterexample, or another saved execution.
 
     Runs of the simulator and of the explorer are compared event by event. RUN is a file (compressed, too)
-    or - for standard input. The verdict is about the reproduction: a counterexample that occurs again holds.
+    or - for standard input. The verdict is about the reproduction: a violation that occurs again is headed
+    REPRODUCED, with exit code 0.
     A recording of live clients cannot be repeated, and gets the verdict of `check`.
 
     With --real the verdict is about Kubernetes: violated if the counterexample is confirmed, holds if it is

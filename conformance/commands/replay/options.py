@@ -19,4 +19,4 @@ class ReplayOptions(Options):
     def require_valid(self) -> None:
         """Raise InvalidInput for options that exclude each other."""
         if self.real and (self.node or self.model):
-            raise reject_option("--real", "--real replays Runs of `explore failover`, which have no --node or --model")
+            raise reject_option("--real", "--real replays Runs of `failover --search`, which have no --node or --model")

@@ -5,11 +5,14 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING
 
+from kubeproof.conformance.commands.check.hazards import are_hazards
 from kubeproof.conformance.report.fields import get_evidence, get_line
+from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.lines import detail
 from kubeproof.conformance.report.presenter import Presenter
 from kubeproof.conformance.run.details.evidence import Evidence, PropertyViolation
 from kubeproof.conformance.run.details.replay import ReplayDetails
+from kubeproof.conformance.run.properties import list_violated
 from kubeproof.conformance.run.verdict import Verdict
 
 if TYPE_CHECKING:
@@ -23,15 +26,30 @@ class ReplayPresenter(Presenter[ReplayDetails]):
     def violations(self) -> Sequence[PropertyViolation]:
         return self.details.violations or ()
 
+    @property
+    def reproduced(self) -> PropertyViolation | None:
+        """The violation or the hazard that has occurred again."""
+        return self.details.reproduced or next(iter(self.violations), None)
+
+    @property
+    def heading(self) -> Heading:
+        if self.result.verdict is Verdict.HOLDS and self.reproduced:
+            return Heading.REPRODUCED
+        if self.result.verdict is Verdict.VIOLATED and are_hazards(self.result.subject, list_violated(self.result)):
+            return Heading.FAILING_HAZARD
+        return super().heading
+
     def state_claim(self) -> str:
-        """For a counterexample, `holds` alone could be read as "the bug is fixed"."""
-        if violation := self.details.reproduced or next(iter(self.violations), None):
-            return f"every event is as recorded, and the violation occurs again: {violation.property}: {violation.message}"
+        if found := self.reproduced:
+            noun = "hazard" if are_hazards(self.result.subject, [found.property]) else "violation"
+            return f"every event is as recorded, and the {noun} occurs again: {found.property}: {found.message}"
         return "every event is as recorded"
 
     def advise(self) -> str:
-        if self.details.reproduced and self.result.verdict is not Verdict.UNKNOWN:
-            return self.details.reproduced.advice or ""
+        if self.result.verdict is Verdict.HOLDS and self.reproduced:
+            return self.reproduced.advice or "next: after a fix, replay it again; it must then differ from the file"
+        if self.result.verdict is Verdict.VIOLATED and self.result.property == self.result.kind:
+            return "next: the code or the file has changed since it was saved; if you have fixed the bug, search again for others"
         return super().advise()
 
     def format_evidence(self) -> Iterator[str]:

@@ -136,10 +136,10 @@ def _print_summary(report: Report, jobs: Iterable[Job], limits: Callable[[], Lim
         report.show(presenter)
     results = [presenter.result for presenter in presenters]
     if not is_skipped(results):
-        report.omitted["passed part"] += sum(map(bool, results))
+        report.omitted["passed check"] += sum(map(bool, results))
     report.annotate(*[presenter for presenter in presenters if presenter.result.kind == "failover"])
     report.print_lines(format_ending(results))
-    return report.end(presenters)
+    return report.end(presenters, format_patches(results))
 
 
 def _print_group(
@@ -153,5 +153,5 @@ def _print_group(
         show_position(f"{name}, part {len(presenters) + 1}")
     results = [presenter.result for presenter in presenters]
     remarks = [*filter(None, [count_conditional(results)]), *(list_caveats(results) if has_caveats else ())]
-    report.print_lines([format_group(name, results, time.perf_counter() - started, remarks)])
+    report.print_lines([format_group(name, results, time.perf_counter() - started, remarks, shows_hazards=has_caveats)])
     return presenters

@@ -24,6 +24,7 @@ from kubeproof.conformance.commands.manifests.text import (
     list_warnings,
 )
 from kubeproof.conformance.commands.table import present
+from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.lines import select_brief
 from kubeproof.conformance.report.opening import format_release
 from kubeproof.conformance.report.presenter import AnyPresenter
@@ -31,7 +32,7 @@ from kubeproof.conformance.report.results import format_verdict, make_printable
 from kubeproof.conformance.run.decision import Account, decide
 from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.details.manifests import BaseDetails, ManifestsDetails
-from kubeproof.conformance.run.properties import list_outside
+from kubeproof.conformance.run.properties import list_outside, list_violated
 from kubeproof.conformance.run.verdict import SEVERITY, Result, Verdict
 
 NAMED_MAX = 4
@@ -52,14 +53,25 @@ GROUP_NAMES = {
 }
 
 
-def format_group(name: str, results: Sequence[Result], seconds: float, remarks: Iterable[str]) -> str:
+def format_group(name: str, results: Sequence[Result], seconds: float, remarks: Iterable[str], *, shows_hazards: bool) -> str:
     """Return the line of a group. Its verdict is the one that decides the exit code."""
-    counts = Counter(present(result).ci_verdict for result in results)
+    presenters = [*map(present, results)]
+    counts = Counter(presenter.ci_verdict for presenter in presenters)
     worst = max(counts, key=SEVERITY.__getitem__, default=decide(Account()).verdict)
     others = "".join(f", {count} {verdict}" for verdict, count in counts.items() if verdict is not Verdict.HOLDS)
     coverage = format_coverage(results) or f"{counts[Verdict.HOLDS]} of {len(results)} hold"
-    label = "SKIPPED " if is_skipped(results) else format_verdict(worst)
+    label = "SKIPPED " if is_skipped(results) else format_verdict(_choose_heading(presenters, worst) if shows_hazards else worst)
     return f"{label}  {name}  ({coverage}{others}, {seconds:.1f} s)  {make_printable('; '.join(remarks))}".rstrip()
+
+
+def _choose_heading(presenters: Sequence[AnyPresenter], worst: Verdict) -> Heading:
+    """Return the first word of a group, which says if hazards are its worst news."""
+    deciding = [presenter for presenter in presenters if presenter.ci_verdict is worst]
+    if worst is Verdict.HOLDS and any(presenter.heading is Heading.HAZARD or presenter.hazards for presenter in deciding):
+        return Heading.HAZARD
+    if worst is Verdict.VIOLATED and all(presenter.heading is Heading.FAILING_HAZARD for presenter in deciding):
+        return Heading.FAILING_HAZARD
+    return Heading[worst.name]
 
 
 def list_single_failures(presenters: Iterable[AnyPresenter]) -> list[AnyPresenter]:
@@ -79,6 +91,7 @@ def write_summary(file: BinaryIO, presenters: Sequence[AnyPresenter]) -> None:
         *[line for presenter in list_single_failures(presenters) for line in presenter.format_text()],
         *_summarize_failovers(results),
         *_summarize_manifests(results, has_warnings=False),
+        *format_patches(results),
     ]
     block = "".join(f"    {make_printable(click.unstyle(line))}\n" for line in select_brief(lines, Counter())).encode()
     if warnings := list_warnings(results):
@@ -107,17 +120,21 @@ def _summarize_manifests(results: Sequence[Result], *, has_warnings: bool = True
             yield from format_comparison(result)
     yield from format_failures(manifests)
     yield from format_closing_notes(manifests, has_warnings=has_warnings)
-    yield from format_patches(manifests, is_brief=True)
 
 
 def list_caveats(results: Sequence[Result]) -> Iterator[str]:
-    """Yield what `holds` does not say: hazards, accepted violations, and what was not checked for at least one subject."""
+    """Yield what `holds` does not say: hazards, accepted violations, and what was not checked for at least one subject.
+
+    A property that another subject violates is omitted, since the line has no room for the subjects that make the difference.
+    """
     manifests = [result.details for result in results if isinstance(result.details, ManifestsDetails)]
     checks = [result.details for result in results if isinstance(result.details, CheckDetails)]
+    hazards = [hazard.id for result in results for hazard in list_reachable_hazards(result)]
+    violated = {name for result in results for name in list_violated(result)}
     found = {
-        "hazards reachable": [hazard.id for result in results for hazard in list_reachable_hazards(result)],
+        "hazards reachable": [*hazards, *[name for details in manifests for name in details.hazards or ()]],
         "accepted violations": [violation.property for details in manifests for violation in details.accepted_violations],
-        "not checked": [name for result in results for name in list_outside(result)],
+        "not checked": [name for result in results for name in list_outside(result) if name not in violated],
         "skipped, not recognised": [file for details in checks for file in details.skipped_files or ()],
         "release": [*filter(None, map(format_release, results))],
     }
@@ -136,7 +153,7 @@ def format_total(results: Sequence[Result]) -> str:
     """Return how many of the results hold."""
     if is_skipped(results):
         return "nothing was checked"
-    held = sum(present(result).has_passed for result in results)
-    noun = "part" if len(results) == 1 else "parts"
-    verb = "holds" if held == 1 else "hold"
-    return f"{len(results)} {noun}, {held} {verb}"
+    counts = Counter(present(result).ci_verdict for result in results)
+    passed = counts.pop(Verdict.HOLDS, 0)
+    others = "".join(f", {count} {verdict}" for verdict, count in counts.items())
+    return f"{passed} of {len(results)} {'check' if len(results) == 1 else 'checks'} passed{others}"

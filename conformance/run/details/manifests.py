@@ -151,6 +151,8 @@ class ManifestsDetails(EvidenceDetails):
     """The chart, if one was rendered."""
     notes: list[str] = field(default_factory=list)
     """Findings that are no violations."""
+    hazards: dict[str, list[str]] | UnsetType = UNSET
+    """For a failover, each hazard that a search with more kinds of fault reaches, with the workloads that have it."""
     warnings: list[Place] = field(default_factory=list)
     """The notes that CI shows at their lines, such as what a change takes away. `what` is the text."""
     assumptions_made: list[str] = field(default_factory=list)

@@ -20,7 +20,7 @@ class ReplayDetails(EvidenceDetails):
     steps: int | UnsetType | None = UNSET
     """The length of the counterexample; null for any other Run."""
     reproduced: PropertyViolation | UnsetType = UNSET
-    """For a counterexample of `explore` or `prove`, the violation that has occurred again."""
+    """For a Run of `explore`, `simulate` or `prove`, the violation that has occurred again."""
     violations: list[ManifestViolation] | UnsetType = UNSET
     """For a Run of `manifests`, the reproduced violation."""
     field: str | UnsetType = UNSET

@@ -173,7 +173,7 @@ def test_packed(tmp_path: Path, pack: Callable[[bytes], bytes], good: Lines) -> 
 
 def test_archives_that_are_not_one_recording(tmp_path: Path) -> None:
     for data, what in (
-        (in_zip("a", "b")(b"{}"), "got an archive without: name one of its files"),
+        (in_zip("a", "b")(b"{}"), "got an archive that has none: name one of its files"),
         (in_zip("a")(in_zip("b")(b"{}")), "got '{}'"),
         (bytes(257) + b"ustar" + bytes(250), "expected whole tar data"),
     ):

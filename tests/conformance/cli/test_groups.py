@@ -28,7 +28,7 @@ def test_failures_follow_the_groups(capsys):
     assert lines[0].startswith("HOLDS     proofs  (2 of 2 hold, ")
     assert lines[1].startswith("VIOLATED  explorations  (1 of 3 hold, 1 unknown, 1 violated, ")
     assert [line.split()[:2] for line in lines[2:-1:2]] == [["UNKNOWN", "empty"], ["VIOLATED", "failover"]]
-    assert lines[-1] == "5 parts, 3 hold"
+    assert lines[-1] == "3 of 5 checks passed, 1 unknown, 1 violated"
 
 
 def test_a_part_that_checked_nothing_is_no_pass(capsys):

@@ -165,7 +165,9 @@ def test_init_finds_charts_and_kustomizations(name):
         Path(path).parent.mkdir(parents=True, exist_ok=True)
         Path(path).write_text(text)
     lines = CliRunner().invoke(cli, ["init"]).output.splitlines()
-    assert [line.partition(" explores ")[2] for line in lines] == ["charts/a b", "production", "."]
+    assert lines[:2] == ["found the Helm chart charts/a b", "found the kustomization production"]
+    assert lines[2].startswith("found manifests in ")
+    assert lines[3:] == [f"wrote the configuration to {name}", "next: run `kubeproof verify`"]
     assert [each.files for each in read_project(Path()).manifests] == [["."]]
     assert [each.name for each in Path().glob("*.toml")] == [name]
     assert "already" in CliRunner().invoke(cli, ["init"]).output

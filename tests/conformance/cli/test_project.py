@@ -40,7 +40,10 @@ def test_a_new_repository(tmp_path: Path) -> None:
     [result] = [json.loads(line) for line in done.stdout.splitlines()]
     assert (done.returncode, result["subject"], result["verdict"]) == (0, "traces/example.ndjson", "holds")
     again = kubeproof(tmp_path, "init")
-    assert (again.returncode, again.stderr) == (3, "Error: pyproject.toml has a table [tool.kubeproof] already\n")
+    assert (again.returncode, again.stderr) == (
+        3,
+        "Error: pyproject.toml has a table [tool.kubeproof] already: run `kubeproof verify`\n",
+    )
 
 
 @pytest.mark.long
@@ -80,12 +83,12 @@ def test_failures_follow_a_line_for_each_group(tmp_path: Path) -> None:
     traces, explorations, failure, total, rest = [line for line in done.stdout.splitlines() if not line.startswith(" ")]
     assert traces.startswith("VIOLATED  traces  (1 of 2 hold, 1 violated, ")
     assert "  not checked: " in traces
-    assert explorations.startswith("HOLDS     explorations  (1 of 1 hold, ")
+    assert explorations.startswith("HAZARD    explorations  (1 of 1 hold, ")
     assert "  hazards reachable: more_pods, two_leaders; release: Kubernetes " in explorations
     assert failure.startswith("VIOLATED  bad-vote-not-stored.ndjson")
-    assert (done.returncode, total) == (1, "3 parts, 2 hold")
+    assert (done.returncode, total) == (1, "2 of 3 checks passed, 1 violated")
     assert rest.startswith("-v also prints: ")
-    assert rest.endswith("2 passed parts")
+    assert rest.endswith("2 passed checks")
     assert "HOLDS     good-plain.ndjson" in kubeproof(tmp_path, "verify", "--verbose").stdout
 
 

@@ -9,8 +9,10 @@ import pytest
 from click.testing import CliRunner
 
 from kubeproof.conformance.catalogue import MODELS
+from kubeproof.conformance.check import check_file
 from kubeproof.conformance.cli.main import cli
 from kubeproof.conformance.report.history import read_history
+from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.scenarios.scenario import BUGS, list_shipped, load
 from kubeproof.conformance.scenarios.track_record import find_skip_reason
 from tests import commands
@@ -51,7 +53,7 @@ def draw(command, *arguments):
 def require_reproduction(found, picture, *options):
     assert draw("replay", found["counterexample"], *options) == ("holds", None, picture)
     assert f"occurs again: {found['property']}" in Path("page.html").read_text()
-    assert draw("report", found["counterexample"], *options) == ("violated", found["property"], picture)
+    assert draw("check", found["counterexample"], *options) == ("violated", found["property"], picture)
 
 
 def edit(path, change):
@@ -69,7 +71,7 @@ def test_a_counterexample(name):
 @pytest.mark.slow
 def test_a_violation_of_liveness_does_not_pass_as_a_trace_of_raft():
     found = find("explore", "raft-lost-append-not-repeated")
-    assert invoke("check", found["counterexample"])[0]["verdict"] == "holds"
+    assert check_file(found["counterexample"], None, Limits()).verdict == "holds"
     require_reproduction(found, "run")
 
 

@@ -58,7 +58,9 @@ def test_what_ships_happens_again(path: Path) -> None:
     assert (result.verdict, result.kind, result.property, result.message) == (Verdict.HOLDS, "replay", None, "")
     events = len(path.read_bytes().splitlines()) - 1
     verdicts = {"properties": {"replay": "holds"}, "not_judged": {}}
-    assert result.details == {"events": events, "line": None, "steps": None, "evidence": []} | verdicts
+    details = dict(result.details)
+    assert bool(details.pop("reproduced", None)) == path.stem.startswith("bad-")
+    assert details == {"events": events, "line": None, "steps": None, "evidence": []} | verdicts
 
 
 @pytest.mark.parametrize("seed", range(1, 9))

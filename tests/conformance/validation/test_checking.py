@@ -47,13 +47,13 @@ ARRIVALS = [TWO, step("arrive", "a"), step("arrive", "b")]
 CASES = {
     "all arguments": (
         [[*ARRIVALS, step("hear", "a"), step("hear", "b"), step("release")]],
-        "holds: steps: 2 arrive, 2 hear, 1 release; never: give_up, leave, rest; assumed: nothing",
+        "holds: 2 arrive, 2 hear and 1 release steps; give_up, leave and rest never occur, so they are untested",
     ),
     "a false guard": (
         [[*ARRIVALS, step("hear", "a"), step("hear", "a"), step("release")]],
         r"violated: line 6: release: guard heard_all is false \(.*\): heard\(b\) is false",
     ),
-    "no arguments": ([[*ARRIVALS, step("hear"), step("hear"), step("release")]], "holds: assumed: 2 arguments"),
+    "no arguments": ([[*ARRIVALS, step("hear"), step("hear"), step("release")]], "holds: omits 2 arguments"),
     "too few of symmetric steps": (
         [[{"sorts": {"node": MANY}}, *[step("arrive")] * 24, *[step("hear")] * 23, step("release")]],
         "violated: line 49: release: guard heard_all",
@@ -74,7 +74,7 @@ CASES = {
         [[TWO, step("arrive", "a", unchanged=True)]],
         r"violated: line 2: arrive\(n=a\): the step makes arrived\(a\) true, but the event has no such change",
     ),
-    "one step or none": ([[TWO, {"state": {"arrived": ["a"]}}, {"state": {"arrived": ["a"]}}]], "holds: steps: 1 arrive;"),
+    "one step or none": ([[TWO, {"state": {"arrived": ["a"]}}, {"state": {"arrived": ["a"]}}]], "holds: has 1 arrive step;"),
     "but not two": ([[TWO, {"state": {"arrived": ["a", "b"]}}]], r"violated: line 2: .* arrived\(.\) is logged as true"),
     "no step": ([[TWO, {"step": False, "state": {"arrived": ["a"]}}]], r"violated: line 2: arrived\(a\) is logged as true"),
     "the guard of the step that would fit": (
@@ -83,7 +83,7 @@ CASES = {
     ),
     "many hidden steps": (
         [[{"sorts": {"node": MANY}, "hidden": ["arrive", "hear", "give_up", "release"]}, step("leave", "n0")]],
-        "holds: assumed: 49 hidden steps",
+        "holds: omits 49 hidden steps",
     ),
     "hidden steps that exclude each other": (
         [[{"sorts": {"node": MANY}, "hidden": ["arrive", "hear", "release"]}, step("leave", "n0"), step("give_up")]],

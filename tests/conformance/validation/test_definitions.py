@@ -90,7 +90,7 @@ NAMED = {"initial": {"member": {"a": ["abc"], "b": ["abc"], "c": ["abc"], "d": [
 AGREE = [event("agree", n=node) for node in "abcd"]
 NODES = {"sorts": FIVE["sorts"]}
 CASES = {
-    "a logged majority": (quota, [FIVE, *elect("abc", q=["c", "a", "b"])], "holds: assumed: nothing"),
+    "a logged majority": (quota, [FIVE, *elect("abc", q=["c", "a", "b"])], "holds: nothing had to be assumed"),
     "of which one has not voted": (quota, [FIVE, *elect("abd", q=[*"abc"])], r"violated: q={a, b, c}.*voted\(c, a\) is false"),
     "a logged minority": (
         quota,
@@ -102,7 +102,7 @@ CASES = {
     "too few hidden votes": (quota, [FIVE, {"hidden": ["vote"], "gap": 2}, *elect("")], "violated: guard has_votes"),
     "names for three votes": (quota, [FIVE, {"sorts": {"quorum": ["q", "r"]}}, *elect("abc")], "holds: has chosen member"),
     "names for one vote": (quota, [FIVE, {"sorts": {"quorum": ["q", "r"]}}, *elect("a")], "violated: guard has_votes"),
-    "a given relation": (quota, [FIVE, NAMED, *elect("abc", q="abc")], "holds: assumed: nothing"),
+    "a given relation": (quota, [FIVE, NAMED, *elect("abc", q="abc")], "holds: nothing had to be assumed"),
     "an omitted integer": (quota, [FIVE, *elect("abc"), *[event("grant", n="a")] * 3], "holds: 3 grant"),
     "and no fraction": (quota, [FIVE, *elect("abc"), *[event("grant", n="a")] * 4], "violated: line 10: grant"),
     "a wrong value": (quota, [FIVE, {**event("campaign", c="a"), "state": {"role": {"a": "leader"}}}], "violated: has candidate"),

@@ -38,6 +38,7 @@ from kubeproof.conformance.systems.kubernetes.logs.readers.components.unplaced i
     list_concerned,
 )
 from kubeproof.conformance.systems.kubernetes.logs.rules.elections import COORDINATED_ADVICE
+from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
 
 NEEDS = {
     ELECTION_SAFETY: "no elections in the logs of two members",
@@ -125,7 +126,7 @@ def add_ordinary_logs(
     if not violated:
         remarks.insert(0, _quote_main_error(timeline, Severity.OUTAGE if account.checked else Severity.WARNING))
     if components.skipped:
-        remarks.append(f"lines that lack a time or a subject are skipped ({components.skipped:,})")
+        remarks.append(f"{format_count(components.skipped, 'line')} could not be used")
     lines = sum(entry.count for log in all_logs for entry in log.entries + log.errors) + components.skipped
     return CheckedTrace(found.events + lines, account, remarks=remarks)
 

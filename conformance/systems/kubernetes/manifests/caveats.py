@@ -113,7 +113,7 @@ def _describe_successors(release: Release) -> str:
         return (
             "A new leader may start with a stale cache, as without WatchListClient. With --release it starts as in that release."
         )
-    return "A lost leader has crashed, and writes no more. For a paused one, see `kubeproof explore failover`."
+    return "A lost leader has crashed, and writes no more. For a paused one, see `kubeproof failover FILE --search`."
 
 
 def _list_dependency_assumptions(cluster: Cluster) -> Iterator[str]:

@@ -1,4 +1,4 @@
-"""Adds to the results of the event `failover` the hazards that the search of `kubeproof explore failover` finds.
+"""Adds to the results of the event `failover` the hazards that the search of `kubeproof failover --search` finds.
 
 That search has the caches and the requests in flight that the states here lack. So it also covers a leader that is paused, and
 a write without a response, though for one workload at a time.
@@ -6,7 +6,7 @@ a write without a response, though for one workload at a time.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import replace
 
@@ -28,29 +28,33 @@ FAULTS = (faults.CRASH, faults.PAUSE, faults.ETCD_LEADER)
 
 
 def add_hazards(results: Sequence[Result], inputs: Inputs, release: Release, limits: Limits) -> list[Result]:
-    """Return the results, of which those of a failover have a note for each hazard."""
-    notes: list[str] = []
+    """Return the results, of which those of a failover have the hazards."""
+    hazards: dict[str, list[str]] = {}
     with suppress(LimitReached):
-        notes += _describe_hazards(inputs, release, limits)
+        hazards = _find_hazards(inputs, release, limits)
     changed = []
     for result in results:
         details = result.details
-        if isinstance(details, ManifestsDetails) and "failover" in list_event_names(details.event):
-            result = replace(result, details=msgspec.structs.replace(details, notes=[*(details.notes or ()), *notes]))
+        if hazards and isinstance(details, ManifestsDetails) and "failover" in list_event_names(details.event):
+            notes = [_describe_hazards(hazards), *details.notes]  # The warnings must stay the last notes.
+            result = replace(result, details=msgspec.structs.replace(details, notes=notes, hazards=hazards))
         changed.append(result)
     return changed
 
 
-def _describe_hazards(inputs: Inputs, release: Release, limits: Limits) -> Iterator[str]:
+def _find_hazards(inputs: Inputs, release: Release, limits: Limits) -> dict[str, list[str]]:
+    """Return the workloads that have each hazard."""
     stand_ins = {stand_in.ref for stand_in in inputs.stand_ins}
     owners = discover_owners(inputs.objects, Api(inputs.objects, limits, release).admit).owners
     owners = [owner for owner in owners if owner.ref not in stand_ins]
     workloads: dict[str, dict[str, None]] = {}
     for finding in survey_hazards(owners, FAULTS, release, limits):
         workloads.setdefault(finding.hazard, {})[str(finding.owner.ref)] = None
-    hazards = []
-    for hazard, (first, *others) in workloads.items():
-        hazards.append(f"{hazard} ({first} and {format_count(len(others), 'other')})" if others else f"{hazard} ({first})")
-    if hazards:
-        advice = "`kubeproof explore failover FILE -v` prints the steps, and looks for more"
-        yield f"with other faults too, such as a pause, a failover has the hazards {join_with_and(hazards)}: {advice}"
+    return {hazard: [*names] for hazard, names in workloads.items()}
+
+
+def _describe_hazards(hazards: dict[str, list[str]]) -> str:
+    texts = []
+    for hazard, (first, *others) in hazards.items():
+        texts.append(f"{hazard} ({first} and {format_count(len(others), 'other')})" if others else f"{hazard} ({first})")
+    return f"with other faults too, such as a pause, a failover has the hazards {join_with_and(texts)}"

@@ -11,7 +11,8 @@ from functools import partial
 
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.run import LineSink
-from kubeproof.conformance.run.verdict import InvalidInput, Verdict
+from kubeproof.conformance.run.simulation import Outcome
+from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
 from kubeproof.conformance.systems.raft.simulation.demonstrate import demonstrate
 from kubeproof.conformance.systems.raft.simulation.plan import Plan, read_plan
 from kubeproof.conformance.systems.raft.simulation.registry import BUGS, Bug
@@ -37,11 +38,12 @@ def _find_scheduled_bug(options: Mapping[str, object]) -> Bug:
     return known[schedule]
 
 
-def _demonstrate(bug: Bug, limits: Limits, sink: LineSink) -> None:
-    demonstrate(bug, on=True, limits=limits, file=sink)
+def _demonstrate(bug: Bug, limits: Limits, sink: LineSink) -> Result:
+    return demonstrate(bug, on=True, limits=limits, file=sink)
 
 
-def _simulate(plan: Plan, limits: Limits, sink: LineSink) -> None:
+def _simulate(plan: Plan, limits: Limits, sink: LineSink) -> Outcome:
     outcome = run_into(plan, limits, sink)
     if outcome.verdict is Verdict.UNKNOWN:
         raise LimitReached(outcome.message)
+    return outcome

@@ -15,7 +15,7 @@ from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.systems.kubernetes.inputs.custom import LeftOut
 from kubeproof.conformance.systems.kubernetes.manifests.accepted import LEFT_OUT, advise_acceptance
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.inherited import Inheritance
-from kubeproof.conformance.systems.kubernetes.manifests.incidents.narratives import format_ref
+from kubeproof.conformance.systems.kubernetes.manifests.incidents.narratives import abbreviate_names, format_ref
 from kubeproof.conformance.systems.kubernetes.manifests.left_out import depends_on, find_unaccepted, report_left_out
 from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Counterexample, Outcome, Violation
 from kubeproof.conformance.systems.kubernetes.manifests.properties import OF_CONVERGED_STATES, PROPERTIES
@@ -59,7 +59,7 @@ def build_account(outcome: Outcome, inputs: Inputs, inheritance: Inheritance, *,
         violation = _excuse(example, inputs, inheritance)
         name = violation.property
         if not inexact.isdisjoint(example.workloads):
-            account.outside[name] = "it fails for an owner of pods that is only roughly modelled"
+            account.outside[name] = f"it fails for {min(inexact.intersection(example.workloads))}, which is only roughly modelled"
         elif example.identity in inheritance.undecided:
             doubt = f"{violation.message}, which may not be new: {UNFINISHED}"
             account.gaps.append(Gap(GapKind.UNSETTLED, f"{doubt}. {advise_acceptance(name, example.subject)}", (name,)))
@@ -73,8 +73,14 @@ def build_account(outcome: Outcome, inputs: Inputs, inheritance: Inheritance, *,
         else:
             account.findings.append(violation)
             if violation.excuse:
-                account.outside[name] = f"its violation is accepted: {violation.excuse.effect}"
+                account.outside[name] = _describe_acceptance(example.subject, violation.excuse.effect)
     return account
+
+
+def _describe_acceptance(subject: Ref | None, reason: str) -> str:
+    """Return why a property has no verdict. It names the object, since another one may violate the property."""
+    violation = f"its violation for {subject}" if subject else "its violation"
+    return f"{violation} is accepted: {reason}"
 
 
 def _account_for_search(outcome: Outcome, inputs: Inputs, gap: Gap) -> Account:
@@ -139,7 +145,7 @@ def _account_for_facts(outcome: Outcome, inputs: Inputs, inherited: Collection[H
             finding = accept(finding, INHERITED, REASON)
         account.findings.append(finding)
         if finding.excuse:
-            account.outside[name] = f"its violation is accepted: {finding.excuse.effect}"
+            account.outside[name] = _describe_acceptance(risk.ref, finding.excuse.effect)
         elif name in (OBJECTS_ACCEPTED, CONTAINERS_CREATED):
             account.outside |= {other: f"the search assumes {name}" for other in outcome.checked if other in START}
     return account
@@ -167,7 +173,8 @@ def _list_outside(outcome: Outcome) -> Iterator[tuple[str, str]]:
             if name in outcome.checked:
                 yield name, "the blocked upgrade leaves a node cordoned for all workloads: the event drain checks that"
     if outcome.outages:
-        yield "available", "it fails only for the single pods in the notes, which --single-replicas makes violations"
-    for loss in outcome.losses:
-        if loss.property in outcome.checked:
-            yield loss.property, "it fails only by the losses in the notes, which --strict makes violations"
+        names = abbreviate_names([*map(str, outcome.outages)])
+        yield "available", f"the outage of a single pod is not counted for {names}; --single-replicas counts it"
+    for name in dict.fromkeys(loss.property for loss in outcome.losses if loss.property in outcome.checked):
+        names = abbreviate_names([*dict.fromkeys(str(loss.subject) for loss in outcome.losses if loss.property == name)])
+        yield name, f"a loss that no scheduling could prevent is not counted for {names}; --strict counts it"

@@ -20,6 +20,7 @@ from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.logs.incident.diffs import diff_objects
 from kubeproof.conformance.systems.kubernetes.logs.incident.summary import find_main_events
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.errors import MAX_QUOTED
+from tests.conformance.systems.kubernetes.logs.summaries import summarize
 from tests.conformance.systems.kubernetes.logs.test_components import (
     ACQUIRES,
     BEGIN,
@@ -63,7 +64,7 @@ def log_fields(time, fields):
 @pytest.mark.parametrize("error", [FORBIDDEN, REFUSED, "an error that no table has"], ids=["forbidden", "refused", "other"])
 def test_the_error_of_a_candidate_is_quoted_whole(tmp_path, form, error):
     result = saved(tmp_path, {"a": [(second, error) for second in (1, 3, 5)]}, LEASE_ERRORS[form])
-    what, _, why = CheckPresenter(result, has_timeline=True).format_text()[:3]
+    what, _, why = summarize(result)
     assert result.verdict is Verdict.UNKNOWN
     assert error in result.message
     assert what.startswith("At 23:59:31 UTC, a cannot acquire")
@@ -84,7 +85,7 @@ def test_a_lost_lease_has_the_error_of_its_requests_and_a_nearby_sign(tmp_path, 
         "a": [(1, ACQUIRES), (99, f"{RETRIEVING}: Unauthorized"), (100, TIMES_OUT)],
         "api": [(second, f'"Unable to authenticate the request" err="{EXPIRED}"')],
     }
-    assert CheckPresenter(saved(tmp_path, logs, klog), has_timeline=True).format_text()[:3] == [
+    assert summarize(saved(tmp_path, logs, klog)) == [
         "At 00:01:10 UTC, a fails to renew Lease kcm.",
         "This affects Lease kube-system/kcm.",
         f'The logs state the cause "Unauthorized"{sign}.',
@@ -145,7 +146,7 @@ def test_two_leaders_of_a_term_hold_only_with_two_cluster_ids(tmp_path, wrapper,
     a, b = (start(0, member, 7, id_) if id_ else [] for member, id_ in zip("ab", ids, strict=True))
     result = saved(tmp_path, {"cp-a": [*a, *wins(4, "a", 8)], "cp-b": [*b, *second_win]}, wrapper=wrapper)
     assert result.verdict == verdict
-    assert ("term 8" in CheckPresenter(result, has_timeline=True).format_text()[0]) == (verdict != "holds")
+    assert ("term 8" in summarize(result)[0]) == (verdict != "holds")
 
 
 @pytest.mark.long
@@ -206,16 +207,12 @@ def test_a_wrong_write_is_a_diff_in_the_lanes_of_its_process_and_its_workload(tm
 def test_a_violation_opens_the_report_even_if_its_log_is_gone(tmp_path):
     result = check_audit_log(tmp_path, MOVED)
     (tmp_path / "audit.log").unlink()
-    assert (
-        CheckPresenter(result, has_timeline=True)
-        .format_text()[0]
-        .startswith("A property is violated: line 4: pod shop/web-5d-a is on n1")
-    )
+    assert summarize(result)[0].startswith("A property is violated: line 4: pod shop/web-5d-a is on n1")
 
 
 def test_failed_requests_of_an_audit_log_are_quoted(tmp_path):
     result = check_audit_log(tmp_path, [make_request(second, "patch", "web-5d-a", "", 403) for second in (1, 2)])
-    what, _, why = CheckPresenter(result, has_timeline=True).format_text()[:3]
+    what, _, why = summarize(result)
     assert what == "At 23:59:31 UTC, ann cannot patch pods shop/web-5d-a: 403 Forbidden (2 such responses in 1.0 s)."
     assert FORBIDDEN in why
 
@@ -257,7 +254,7 @@ def test_an_unexplained_write_is_compared_with_the_reference(tmp_path, status, l
 def test_an_unconfirmed_write_opens_the_report(tmp_path):
     result = check_audit_log(tmp_path, MOVED[:2])
     result.details.unconfirmed = [PropertyViolation("rule", "a pod too many", [Evidence(result.subject, 2, "a gap")])]
-    what, subject = CheckPresenter(result, has_timeline=True).format_text()[:2]
+    what, subject = summarize(result)[:2]
     assert (what, subject) == ("At 23:59:32 UTC, a pod too many (not proven).", "This affects Deployment shop/web.")
 
 
@@ -303,7 +300,7 @@ def log_apply(time, took):
 
 def test_slow_applies_are_reported_by_the_slowest(tmp_path):
     result = saved(tmp_path, {"a": [(1, "1.2s"), (20, "156.8ms"), (21, "6.66s"), (22, "900ms"), (23, "1..s")]}, log_apply)
-    what, _, why = CheckPresenter(result, has_timeline=True).format_text()[:3]
+    what, _, why = summarize(result)
     assert what == "At 23:59:50 UTC, a applies a request slowly (up to 6.7s, 4 times)."
     assert why == "The logs state no cause."
 
@@ -322,10 +319,7 @@ def test_a_shutdown_is_reported_once_with_or_without_an_election(tmp_path, earli
 
 def test_a_denial_names_the_impersonated_user(tmp_path):
     denial = make_request(1, "get", "web", "", 403) | {"impersonatedUser": {"username": "bob"}}
-    assert (
-        "bob (impersonated by ann) cannot get"
-        in CheckPresenter(check_audit_log(tmp_path, [denial]), has_timeline=True).format_text()[0]
-    )
+    assert "bob (impersonated by ann) cannot get" in summarize(check_audit_log(tmp_path, [denial]))[0]
 
 
 @pytest.mark.parametrize(
@@ -346,12 +340,12 @@ def test_a_denial_during_a_start_is_no_incident(tmp_path, requests, is_incident)
         event = make_request(second, verb, "web", "", code) | {"user": {"username": "system:kube-scheduler"}, "level": "Metadata"}
         event.pop("responseObject", None)
         events.append(event | {"annotations": {"authorization.k8s.io/decision": "forbid" if code == 403 else "allow"}})
-    assert ("Forbidden" in CheckPresenter(check_audit_log(tmp_path, events), has_timeline=True).format_text()[0]) == is_incident
+    assert ("Forbidden" in summarize(check_audit_log(tmp_path, events))[0]) == is_incident
 
 
 def test_a_warning_affects_only_those_with_its_error(tmp_path):
     logs = {"a": [(1, FORBIDDEN)], "b": [(2, FORBIDDEN)], "c": [(300, FORBIDDEN.replace("ann", "bob"))]}
-    assert CheckPresenter(saved(tmp_path, logs, klog), has_timeline=True).format_text()[1] == "This affects a and b."
+    assert summarize(saved(tmp_path, logs, klog))[1] == "This affects a and b."
 
 
 @pytest.mark.parametrize(
@@ -369,7 +363,7 @@ def test_slow_queries_of_k3s_are_the_sign_of_a_lost_lease(tmp_path, message):
     report = CheckPresenter(
         saved(tmp_path, {"k3s": [(1, message), (15, message), (20, TIMES_OUT)]}, log), has_timeline=True
     ).format_text()
-    assert "23:59:45 k3s waits for a slow SQL query of its datastore (2.4s)" in report[2]
+    assert "23:59:45 k3s waits for a slow SQL query of its datastore (2.4s)" in "\n".join(report)
     assert "hunter2" not in str(report)
 
 
@@ -378,7 +372,7 @@ def test_a_failed_start_of_minikube_has_its_reason(tmp_path, sign):
     reason = "wait 6m0s for node: wait for apiserver proc: apiserver process never appeared"
     line = f"W0330 20:11:15.626279    5773 out.go:241] {sign} Exiting due to K8S_APISERVER_MISSING: {reason}"
     (tmp_path / "logs.txt").write_text(f"==> Audit <==\n\n==> Last Start <==\n{line}\n")
-    assert CheckPresenter(check_file(str(tmp_path / "logs.txt"), None, Limits()), has_timeline=True).format_text()[:3] == [
+    assert summarize(check_file(str(tmp_path / "logs.txt"), None, Limits())) == [
         "At 20:11:15 UTC, minikube start exits with a fatal error: K8S_APISERVER_MISSING.",
         "This affects minikube start.",
         f'The logs state the cause "{reason}".',

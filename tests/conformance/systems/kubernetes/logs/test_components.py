@@ -276,7 +276,7 @@ def test_every_violation_is_on_the_time_axis(tmp_path):
         (lane["name"], mark) for lane in build_time_axis(result)["lanes"] for mark in lane["marks"] if mark["kind"] == "wrong"
     ]
     assert [(name, mark["line"]) for name, mark in marks] == [("a", 2), ("pods shop/web", 2)]
-    assert "23:59:39 bind_once: pod shop/web is on n1, and then on n2" in "\n".join(
+    assert "23:59:39  bind_once: pod shop/web is on n1, and then on n2" in "\n".join(
         CheckPresenter(result, has_timeline=True).format_text()
     )
 
@@ -293,7 +293,7 @@ def test_a_write_counts_although_another_request_has_returned_its_version():
 def test_a_date_before_the_year_1_is_not_drawn(tmp_path):
     (tmp_path / "a.log").write_text(f"0001-01-01T00:00:00+01:00 {klog(BEGIN, ACQUIRES)}\n")
     result = saved(tmp_path, {"b": [(20, ACQUIRES)]}, klog)
-    assert CheckPresenter(result, has_timeline=True).format_text()[-2].startswith("23:59:50 b acquires")
+    assert CheckPresenter(result, has_timeline=True).format_text()[-1].lstrip().startswith("23:59:50  b acquires")
 
 
 def test_lines_without_times(tmp_path):

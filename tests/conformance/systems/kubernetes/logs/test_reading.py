@@ -245,7 +245,7 @@ def test_a_file_is_read_from_its_title_on(tmp_path):
         ({"a.log": "walpb: crc mismatch\n"}, "has no time"),
         ({"a.log": text([(1, "Successfully acquired lease")])}, "does not name its Lease"),
         ({"a.log": text([(1, "successfully\n  acquired lease kube-system/kcm")])}, "does not name its Lease"),
-        ({"a.log": text([(1, "*** became leader at term 2")])}, "does not name its member"),
+        ({"a.log": text([(1, "*** became leader at term 2")])}, "cut off or in an unknown format.*checking-traces"),
         ({"a.txt": "".join(f"{iso(time)}\t{line}\n" for time, _, line in rows(handover(), klog))}, "of either process"),
         ({"a.txt": text([(3, ACQUIRES), (1, ACQUIRES), (55, FAILS)])}, "of any of the processes"),
         ({"a.log": text([(55, FAILS)]), "b.log": text([(40, ACQUIRES)])}, "does not say since when"),

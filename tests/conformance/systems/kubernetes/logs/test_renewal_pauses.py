@@ -5,7 +5,7 @@ from datetime import timedelta
 
 import pytest
 
-from kubeproof.conformance.commands.check.presenter import CheckPresenter
+from tests.conformance.systems.kubernetes.logs.summaries import summarize
 from tests.conformance.systems.kubernetes.logs.test_components import BEGIN, FAILS, handover, iso, klog, saved
 
 
@@ -39,7 +39,7 @@ def test_a_pause_divides_the_leader(tmp_path, period, pause):
     result = check(tmp_path, [make_renewal(start + period * step) for start in (0, 5 * period + pause) for step in range(6)])
     assert [band.end - band.begin for band in list_bands(result, "leader")] == [5 * period] * 2
     assert [band.what for band in list_bands(result, "gap")] == [f"{pause}.0 s without a renewal"]
-    assert f"updates Lease kcm, after {pause}.0 s without a renewal" in CheckPresenter(result, has_timeline=True).format_text()[0]
+    assert f"updates Lease kcm, after {pause}.0 s without a renewal" in summarize(result)[0]
 
 
 @pytest.mark.parametrize("period", [2, 10, 26])
@@ -69,4 +69,4 @@ def test_a_deleted_namespace_is_no_incident(tmp_path, cause, is_incident):
     status = {"code": 403, "reason": "Forbidden", "details": {"causes": [{"reason": cause}]}}
     rejected = {"verb": "create", "objectRef": {"resource": "configmaps", "namespace": "shop"}, "responseStatus": status}
     result = check(tmp_path, [make_renewal(0), make_renewal(1) | rejected])
-    assert ("403" in CheckPresenter(result, has_timeline=True).format_text()[0]) == is_incident
+    assert ("403" in summarize(result)[0]) == is_incident

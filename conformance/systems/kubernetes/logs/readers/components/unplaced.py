@@ -23,7 +23,10 @@ from kubeproof.conformance.systems.kubernetes.logs.readers.components.outcomes i
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.reader import Unplaced
 
 NO_TIMES = "save the log with kubectl logs --timestamps, or journalctl -o short-iso"
-OTHER_LIBRARIES = "only the logs of etcd and hashicorp/raft are read; others can print raft-facts (docs/recording-raft.md)"
+OTHER_LIBRARIES = (
+    "only the logs of etcd and hashicorp/raft are read; let another library print its votes and entries as lines of JSON "
+    "(`kubeproof help checking-traces.md`)"
+)
 
 _PROPERTIES = {
     **dict.fromkeys((Kind.ACQUIRES, Kind.RENEWS, Kind.FAILS, Kind.SOME_LEASE), ONE_LEADER),
@@ -34,7 +37,10 @@ _PROPERTIES = {
     Kind.VOTE: ONE_VOTE,
     Kind.CORRUPT: SAME_HASH,
 }
-_LACKING = {Kind.SOME_LEASE: "does not name its Lease", Kind.SOME_TERM: "does not name its member and term"}
+_UNCLEAR = {
+    Kind.SOME_LEASE: "does not name its Lease: save whole lines with all fields",
+    Kind.SOME_TERM: f"tells of an election, but is cut off or in an unknown format: {OTHER_LIBRARIES}",
+}
 
 
 def list_concerned(kinds: Collection[Kind]) -> list[str]:
@@ -55,7 +61,7 @@ def doubt_unplaced(unplaced: Mapping[Kind, Unplaced], outcomes: Outcomes) -> Non
             if kind is Kind.OTHER_RAFT:
                 problem = f"is an election of another Raft library: {OTHER_LIBRARIES}"
             elif has_time:
-                problem = f"{_LACKING[kind]}: save whole lines with all fields"
+                problem = _UNCLEAR[kind]
             else:
                 problem = f"has no time: {NO_TIMES}"
             outcomes.doubts.setdefault(_PROPERTIES[kind], f"{path}:{line} could not be checked, since it {problem}")
