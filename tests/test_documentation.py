@@ -5,7 +5,8 @@ it are its expected output, where `...` stands for anything. `console exit=1` na
 language is followed by a file's name is an excerpt of it.
 
 The commands of a block marked `console session` belong together, and run in an empty folder, or a copy of the tutorial's. One
-that ends with & runs until the end of the block, and its output is its first line. `exit=1` is about the last command.
+that ends with & runs until the end of the block, and its output is its first line. `exit=1` is about the last command. A block
+marked `console continued` continues the session before it.
 
 A command that is nothing but a call of kubeproof needs no shell: it runs in a fork of a process that has imported everything.
 """
@@ -33,12 +34,14 @@ from tests.timing import TIMEOUT_S
 
 ROOT = Path(__file__).parent.parent
 BLOCK = re.compile(r"^```console(?: exit=(\d+))?\n(.*?)^```$", re.MULTILINE | re.DOTALL)
-SESSION = re.compile(r"^```console session(?: exit=(\d+))?\n(.*?)^```$", re.MULTILINE | re.DOTALL)
+SESSION = re.compile(r"^```console (session|continued)(?: exit=(\d+))?\n(.*?)^```$", re.MULTILINE | re.DOTALL)
 EXCERPT = re.compile(r"^```\w+ (\S+\.\w+)\n(.*?)^```$", re.MULTILINE | re.DOTALL)
 CALL = re.compile(r"kubeproof( [^|;&<>()$]*)?")
 """A command in which a shell has nothing to do but to split it, once variables are replaced."""
 LONG = re.compile(r"--node |--real|--all|record etcd| controller-| cluster-|kubeproof failover |failover conformance/")
 """An example that needs another program, or explores a large scenario."""
+PROGRESS = re.compile(r"^\d+ of \d+ searches have finished\n", re.MULTILINE)
+"""Only a slow machine prints this."""
 PAGES = [*sorted(ROOT.glob("*.md")), *sorted((ROOT / "docs").rglob("*.md"))]
 
 
@@ -96,17 +99,19 @@ def run(example: Example, folder: Path, variables: dict[str, str]) -> None:
             timeout=TIMEOUT_S,
             check=False,
         )
-    output = done.stdout + done.stderr
+    output = done.stdout + PROGRESS.sub("", done.stderr)
     assert done.returncode == example.exit_code, output
     check_output(example, output)
 
 
 def sessions() -> list[list[Example]]:
-    found = []
+    found: list[list[Example]] = []
     for page in PAGES:
-        for code, block in SESSION.findall(page.read_text()):
+        for mark, code, block in SESSION.findall(page.read_text()):
             *before, last = commands_in(page, block)
-            found.append([*before, last._replace(exit_code=int(code or 0))])
+            if mark == "session":
+                found.append([])
+            found[-1] += [*before, last._replace(exit_code=int(code or 0))]
     return found
 
 

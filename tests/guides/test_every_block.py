@@ -18,7 +18,7 @@ NOT_RUN = {
     ("docs/conform-apiserver.md", "that fault ends"): "It is output, whose requests differ between runs.",
     ("docs/systems.md", "lease duration > "): "It is a formula, which models/election.py proves.",
 }
-SELF_TESTING = re.compile(r"```console( session)?( exit=\d+)?|```\w+ \S+\.\w+")
+SELF_TESTING = re.compile(r"```console( session| continued)?( exit=\d+)?|```\w+ \S+\.\w+")
 """The opening fences of the blocks that test_documentation.py finds."""
 FROM_WHEEL = re.compile(r"```console wheel( exit=\d+)?")
 """Those that packaging/test_wheel.py finds in the README."""

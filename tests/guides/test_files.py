@@ -163,8 +163,11 @@ def test_a_custom_model(terminal, value, exit_code):
     terminal.run("kubeproof check history.json --model counter.py", exit_code)
 
 
-def test_the_audit_policy_is_the_one_that_is_printed(terminal):
-    assert terminal.run("kubeproof check --audit-policy") == read_block("docs/checking-kubernetes.md", "kind: Policy")
+def test_the_printed_audit_policy_logs_no_content_of_secrets(terminal):
+    policy = yaml.safe_load(terminal.run("kubeproof check --audit-policy"))
+    first = policy["rules"][0]
+    assert (policy["kind"], first["level"]) == ("Policy", "Metadata")
+    assert "secrets" in first["resources"][0]["resources"]
 
 
 @pytest.mark.slow

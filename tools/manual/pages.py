@@ -72,7 +72,7 @@ TABLES: dict[str, dict[str, Callable[[], str]]] = {
     "reference/language.md": {"language": language.sections},
     "reference/packages.md": {folder: partial(packages.list_tree, folder) for folder in packages.FOLDERS}
     | {"entry points": entries.tabulate_entry_points},
-    "ci.md": {"entries": entries.tabulate_entries},
+    "reference/verify.md": {"entries": entries.tabulate_entries},
     "reference/properties.md": {"explored": glossary.tabulate_explored, "guarantees": glossary.list_guarantees},
     "reference/hazards.md": {
         "failovers": ids.tabulate_failover_hazards,
