@@ -35,7 +35,8 @@ def check_traces(format_: str, recordings: Sequence[Recording], limits: Limits, 
         if isinstance(rules, RaftChecker):
             lines, remarks = _read_lines(reader, lambda line: (path, line), limits)
             return _check(lines, remarks, limits, check_log)
-    raise InvalidInput(path, None, "expected traces of etcd-io/raft, or one Run that follows its rules, with --spec raft")
+    expected = "expected traces of etcd-io/raft, or one Run that follows its rules, with --spec raft"
+    raise InvalidInput(path, None, f"{expected}: check the trace of another library without --spec")
 
 
 def _check_library_traces(recordings: Sequence[Recording], limits: Limits, check_log: CheckLog) -> CheckedTrace:
