@@ -130,10 +130,11 @@ def list_caveats(results: Sequence[Result]) -> Iterator[str]:
     manifests = [result.details for result in results if isinstance(result.details, ManifestsDetails)]
     checks = [result.details for result in results if isinstance(result.details, CheckDetails)]
     hazards = [hazard.id for result in results for hazard in list_reachable_hazards(result)]
-    violated = {name for result in results for name in list_violated(result)}
+    accepted = [violation.property for details in manifests for violation in details.accepted_violations]
+    violated = {*accepted, *[name for result in results for name in list_violated(result)]}
     found = {
         "hazards reachable": [*hazards, *[name for details in manifests for name in details.hazards or ()]],
-        "accepted violations": [violation.property for details in manifests for violation in details.accepted_violations],
+        "accepted violations": accepted,
         "not checked": [name for result in results for name in list_outside(result) if name not in violated],
         "skipped, not recognised": [file for details in checks for file in details.skipped_files or ()],
         "release": [*filter(None, map(format_release, results))],
