@@ -226,7 +226,7 @@ def test_a_reason_stands_once_and_what_is_not_checked_has_one():
     write({"kubeproof.toml": Path("kubeproof.toml").read_text() + '\naccept = [{ property = "left_out", reason = "known" }]'})
     write({"web.yaml": SINGLE.replace("image: ", "image: other-")})
     output = CliRunner().invoke(cli, ["verify", "--base", "HEAD"], env={"GITHUB_ACTIONS": None}).output
-    assert "drain_ends: its violation for PodDisruptionBudget web is accepted: the deployed version has it, too" in output
+    assert "drain_ends: its violation for Deployment web is accepted: the deployed version has it, too" in output
 
 
 def test_one_finding_at_the_budget_that_another_application_adds(monkeypatch):

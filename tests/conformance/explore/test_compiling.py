@@ -124,7 +124,7 @@ def test_what_explores_nothing_imports_no_numba(tmp_path: Path) -> None:
     assert listed.returncode == 0, listed.stderr
     explored = run(tmp_path, COMMAND, "explore", "--json", "register-two-servers")
     replayed = run(tmp_path, command, "replay", json.loads(explored.stdout)["counterexample"])
-    assert "HOLDS" in replayed.stdout
+    assert "REPRODUCED" in replayed.stdout
     assert replayed.returncode == 0, replayed.stderr
 
 
