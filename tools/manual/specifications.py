@@ -62,7 +62,7 @@ def index(specs: list[Specification]) -> Iterator[str]:
         " An action is covered if it occurs in the run that explains a recording of the real components."
         " The kubelets and the cloud in these recordings are those of the reference."
         " A guard is covered if it alone rejects an edit of one. `kubeproof verify --shipped` checks both."
-        " Of the others, [no trace can show](#what-real-traces-do-not-cover) those that are not *open*."
+        " The others have [a reason](#what-real-traces-do-not-cover), or are *open*."
     )
     yield (
         "The evidence for `membership` and `reads` is weaker: their recordings are"
