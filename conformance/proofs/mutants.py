@@ -14,6 +14,8 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 
+from msgspec import structs
+
 from kubeproof.conformance.proofs.chain import find_link, list_links
 from kubeproof.conformance.proofs.link_mutants import check_link_mutants
 from kubeproof.conformance.proofs.work import (
@@ -79,13 +81,12 @@ def check_mutants(
 def _require_reason(result: Result) -> Result:
     """Return a surviving weakening with the reason why it is harmless. Without one, it should have been noticed."""
     details = result.get_details(MutantDetails)
-    if details.weakening != "survives":
+    if details.weakening != "survives" or details.spec is None:
         return result
     if reason := list_harmless(details.spec).get(details.mutant):
-        details.sentence = reason
-        return replace(result, message=f"survives, and is harmless: {reason}")
-    details.expected = Verdict.VIOLATED
-    return result
+        message = f"survives, and is harmless: {reason}"
+        return replace(result, message=message, details=structs.replace(details, sentence=reason))
+    return replace(result, details=structs.replace(details, expected=Verdict.VIOLATED))
 
 
 def _list_changes(spec: Specification) -> list[Change]:
