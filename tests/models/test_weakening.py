@@ -64,6 +64,7 @@ def test_an_exempted_case_survives_until_a_run_has_it(tries_vip, fate):
         "weakened only_payers_enter unless not vip(g)": "noticed",
     }
     row = format_mutant(weakened["weakened only_payers_enter unless vip(g)"], explain=False)[0]
+    assert row.startswith("FOUND " if tries_vip else "MISSED ")
     assert row.endswith("noticed by vip_slips_in" if tries_vip else "survives, as no run of never notices it")
     assert f"{int(not tries_vip)} of 2 weakened properties survive" in summarize_proofs(results, explain=False)[-1]
 

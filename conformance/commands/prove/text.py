@@ -66,7 +66,9 @@ def choose_heading(result: Result) -> Heading:
     if list_unmet(result):
         return Heading.CONDITIONAL
     details = result.details
-    if isinstance(details, MutantDetails) and details.expected is Verdict.VIOLATED and not details.weakening:
+    if isinstance(details, MutantDetails) and details.weakening == "survives":
+        return Heading.MISSED
+    if isinstance(details, MutantDetails) and details.expected is Verdict.VIOLATED:
         if result.verdict is Verdict.VIOLATED:
             return Heading.FOUND
         if result.verdict is Verdict.HOLDS:
@@ -154,7 +156,7 @@ def format_mutant(result: Result, explain: bool) -> list[str]:
     """Return an incorrect protocol and the property that it violates. With `explain`, the reason is printed by default."""
     details = result.get_details(MutantDetails)
     if details.weakening:
-        return [f"{format_verdict(result.verdict)}  {make_printable(f'{result.subject}: {result.message}')}"]
+        return [f"{format_verdict(choose_heading(result))}  {make_printable(f'{result.subject}: {result.message}')}"]
     is_expected = result.verdict is details.expected
     outcome = "nothing breaks"
     if result.verdict is Verdict.VIOLATED:
