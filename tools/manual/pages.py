@@ -63,7 +63,7 @@ TABLES: dict[str, dict[str, Callable[[], str]]] = {
         )
     },
     "differences.md": {"gaps": lambda: table(("kind", "field or subresource", "consequence"), map(_gap, GAPS))},
-    "operators.md": {"faults": operators.tabulate_faults},
+    "reference/operators.md": {"faults": operators.tabulate_faults},
     "releases.md": {"behaviours": releases.tabulate_behaviours, "earlier-behaviours": releases.tabulate_earlier_behaviours},
     "reference/commands.md": {"commands": commands.tabulate_commands},
     "reference/elector-tests.md": {
