@@ -84,7 +84,7 @@ class ExplorationPresenter(Presenter[ExplorationDetails]):
             return f"within the bounds of the search no checked property is violated{allowed}"
         bounds = self.details.bounds
         sizes = dict(self.details.sizes or {})
-        of_model = {}
+        of_model: dict[str, int] = {}
         for name, bound in (bounds or {}).items():
             (sizes if bound.is_size else of_model)[name] = bound.value
         parts = []

@@ -66,7 +66,7 @@ def choose_heading(result: Result) -> Heading:
     if list_unmet(result):
         return Heading.CONDITIONAL
     details = result.details
-    if isinstance(details, MutantDetails) and details.weakening == "survives":
+    if isinstance(details, MutantDetails) and details.weakening == "survives" and not details.sentence:
         return Heading.MISSED
     if isinstance(details, MutantDetails) and details.expected is Verdict.VIOLATED:
         if result.verdict is Verdict.VIOLATED:
