@@ -30,6 +30,7 @@ RUNS: Mapping[str, Mapping[str, Any]] = {
     # Members have no clocks, so a lease is known to hold only if there is no newer term.
     "reads-lease": {"reads": 1, "terms": 1, "candidates": 1, "crashes": 0, "check_quorum": True, "lease_based_reads": True},
     "reads-alone": {"reads": 1, "members": 1},
+    "reads-learner": {"reads": 1, "members": 2, "learners": 1, "crashes": 0},
 }
 """The setup of each run. Its name starts with that of the specification."""
 

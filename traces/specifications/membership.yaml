@@ -32,6 +32,15 @@ guards:
     file: raft/membership-simple.ndjson.gz
     changes:
       - {line: 102, set: {after.node.raft.vote: 1, after.storage.hard_state.vote: 1, sent.0.body.reject: false}}
+  grant_vote.voted_for_no_other:
+    says: A member votes for 2 while its vote for 1 in that term is being written.
+    file: raft/membership-slow.ndjson.gz
+    changes:
+      - line: 191
+        set:
+          before.node.raft.term: 19
+          before.node.raft.vote: 1
+          held.writes: [[19, 0, 3, 19, 0, 0, [], 1, 1]]  # MsgStorageAppend with term 19, commit index 1 and vote 1
   send_vote.written:
     says: A member sends a vote that it has not stored.
     file: raft/membership-simple.ndjson.gz
@@ -150,6 +159,24 @@ guards:
           after.storage.entries: [[0, 0]]
           after.node.raft.log.unstable.entries: [[2, 1]]
           after.node.raft.log.unstable.offset: 1
+  advance_commit.advances:
+    says: A leader that has committed its whole log raises its commit index beyond its end.
+    file: raft/membership-simple.ndjson.gz
+    changes:
+      - line: 57
+        set:
+          before.node.raft.log.committed: 1
+          before.node.raft.log.applied: 1
+          before.storage.hard_state.commit: 1
+          received.body.index: 2
+          held.node.raft.tracker.progress.1.1.match: 2
+          after.node.raft.log.committed: 2
+          sent: []
+  advance_commit.acks:
+    says: A leader commits an entry upon an acknowledgement that it has received before it appended the entry.
+    file: raft/membership-joint.ndjson.gz
+    changes:
+      - {line: 93, set: {received.body.index: 7, after.node.raft.log.committed: 7, after.storage.hard_state.commit: 7, sent: []}}
   advance_commit.incoming_half:
     says: A leader commits an entry that only it has acknowledged, of three voters.
     file: raft/membership-simple.ndjson.gz
@@ -194,7 +221,7 @@ unseen:
             update_term.in_term, become_leader.in_term, "propose*.in_term", send_append.in_term, advance_commit.in_term,
             write.in_term, hand_over.in_term]
     because: They only pick an argument, which the mapping reads from the state of the member.
-  - names: ["*.is_leader", receive_append.in_term, "*.to_simple", propose_joint.to_joint]
+  - names: ["*.is_leader", receive_append.in_term, "*.to_simple", propose_joint.to_joint, propose_simple.from_simple]
     because: The mapping selects the action by this condition.
   - names: ["*.next_entry", advance_commit.has_entry, apply.advances]
     because: The mapping takes the entry by its position in the log of the member.
@@ -206,3 +233,11 @@ unseen:
     because: The mapping takes the term, the entries and the vote from the pending write that completes.
   - names: [grant_vote.requested, receive_append.sent]
     because: A step takes the message that it receives as sent. The step of its sender has to justify it.
+  - names: [propose_simple.one_voter]
+    because: By the library's encoding, an entry with several changes enters a joint configuration, so it is another action.
+  - names: ["*.newer_term"]
+    because: A member keeps only the vote of its own term. So after a step back, its vote is rejected without the guard, too.
+  - names: [grant_vote.in_term]
+    because: The vote in a member's state is that of its own term. A vote in another term does not explain that state.
+  - names: [advance_commit.entry_of_own_term]
+    because: An acknowledgement covers only entries of the leader's term, so `acks` rejects the same step.

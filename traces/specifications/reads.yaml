@@ -1,4 +1,4 @@
-# tools/raft_runs.py has recorded go.etcd.io/raft v3.7.0. `ask` is open: it is a step of the client, which is not recorded.
+# tools/raft_runs.py has recorded go.etcd.io/raft v3.7.0.
 recordings:
   - files: raft/reads-quorum.ndjson.gz
     replayed: true
@@ -12,6 +12,8 @@ recordings:
   - files: raft/reads-alone.ndjson.gz
     replayed: true
     actions: [answer_alone]
+  - files: raft/reads-learner.ndjson.gz
+    replayed: true
 guards:
   become_leader.quorum_of_votes:
     says: A candidate of term 13 wins by a vote of term 6.
@@ -88,6 +90,11 @@ guards:
     file: raft/reads-alone.ndjson.gz
     changes:
       - {line: 20, set: {held.node.raft.log.committed: 6, held.node.raft.log.applied: 6, sent.0.body.index: 6}}
+  answer_alone.single_voter:
+    says: A learner that takes itself for the leader returns an index without asking the only voter.
+    file: raft/reads-learner.ndjson.gz
+    changes:
+      - {line: 113, set: {held.node.raft.state: StateLeader, sent.0.body.type: MsgReadIndexResp, sent.0.body.index: 1}}
   serve_read.answered:
     says: A follower serves read 1 with the index that was returned for read 2.
     file: raft/reads-lease.ndjson.gz
@@ -109,7 +116,8 @@ unseen:
     because: They read history variables, which no member has.
   - names: ["*.in_term", read_by_lease.commit_index, answer_alone.commit_index, confirm_read.pending]
     because: They only pick an argument, which the mapping reads from the state of the member.
-  - names: [advance_commit.is_leader, confirm_read.is_leader, read_by_lease.is_leader, answer_alone.is_leader]
+  - names: [advance_commit.is_leader, confirm_read.is_leader, read_by_lease.is_leader, answer_alone.is_leader,
+            receive_read.new_number]
     because: The mapping selects the action by this condition.
   - names: [receive_read.is_leader]
     because: Only a leader knows the entries of its own term, so `committed_in_own_term` rejects another member, too.
@@ -117,3 +125,7 @@ unseen:
     because: Each heartbeat has a commit index, so `tell_commit.is_leader` rejects it, too.
   - names: [read_by_lease.asked, answer_alone.asked]
     because: The mapping takes the read from a request that the member has received.
+  - names: [receive_read.asked]
+    because: A pending read that nobody has asked for is also rejected when the leader's state is compared.
+  - names: [ask]
+    because: It is a step of the application, which chooses the id of a read. The library only copies that id.
