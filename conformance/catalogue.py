@@ -108,7 +108,7 @@ SUBJECTS = (
         bugs=("impl.etcd.bugs",),
         formats="conformance.systems.etcd.formats:FORMATS",
         simulation="conformance.systems.etcd.simulation",
-        translations=_OF_ETCD,
+        translations={**_OF_ETCD, "backup": "conformance.systems.etcd.translation.checking:check_backups"},
     ),
     Subject("monitored", model="conformance.systems.monitored.model:model"),
     Subject(

@@ -3,6 +3,9 @@ recordings:
     actions: [become_leader, promote, grant, apply_grant, revoke, apply_revoke, ask, ensure_leadership, renew, answer_not_found]
   - files: etcd/expiry.ndjson.gz
     actions: [time_passes, propose_expired, revoke_expired]
+  # tools/etcd_runs.py has recorded etcd 3.6.14.
+  - files: etcd/lock.ndjson.gz
+    actions: [demote, take_lock]
 guards:
   grant.new_lease:
     says: A lease that exists is granted again.
@@ -34,10 +37,17 @@ guards:
     file: etcd/expiry.ndjson.gz
     changes:
       - {line: 11, unset: [args.resp.TTL], end: true}
+  take_lock.is_free:
+    says: A client gets a lock whose lease is alive.
+    file: etcd/lock.ndjson.gz
+    changes:
+      - {line: 14, set: {args.resp: {header: {revision: 3}, succeeded: true, responses: [{response_put: {}}]}}, end: true}
 unseen:
+  - names: [take_lock.lives]
+    because: The lease of each put is compared with those that exist, which rejects the same responses.
   - names: ["become_leader.*", "promote.*", "*.is_leader", "*.is_primary", "*.no_newer_leader", "*.leadership_is_ensured",
       ensure_leadership.quorum_confirms, revoke_expired.proposed_in_own_term]
-    because: Any member forwards a request, and no response says which leader has served it. One is taken to lead throughout.
+    because: Any member forwards a request, and no response says which leader has served it. One is taken to be the only leader.
   - names: [forget, "apply_grant.*", "apply_revoke.*", "*.applied_grants", "*.applied_revocations"]
     because: No client sees when the leader applies an entry. An answer from an old state is rejected by has_lease or has_no_lease.
   - names: [checkpoint, clear_checkpoint, ensure_leadership.checkpoint_is_cleared, renew.no_checkpoint_meanwhile]

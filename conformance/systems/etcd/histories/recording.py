@@ -61,7 +61,7 @@ class Recording(NamedTuple):
     received: Callable[[Response | Watch], int] = attrgetter("time")
     """When a response arrived, by the clock of the operations; 0 if that was not recorded.
 
-    Only a sequential recording also knows when a watch was created.
+    Only a Run or a sequential recording also knows when a watch was requested.
     """
     headers: Sequence[Response] = ()
     """The revisions in all other responses, which a member may have given from an old state."""
@@ -77,6 +77,8 @@ class Recording(NamedTuple):
     """All requests, in a format that has the messages of etcd's API."""
     cancellations: Sequence[Cancellation] = ()
     """The ends of watches that name their compaction."""
+    member_events: Sequence[tuple[int, str]] = ()
+    """The lines and actions of the events of a Run that are not of clients, such as `crash`."""
     has_one_member: bool = False
     is_sequential: bool = False
     """Whether one client has sent all requests, also those of watches, one after the other."""

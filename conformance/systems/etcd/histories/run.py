@@ -32,7 +32,7 @@ from kubeproof.conformance.systems.etcd.histories.operations import COMPACTED, F
 from kubeproof.conformance.systems.etcd.histories.order import WRITES, InitialStore, rank
 from kubeproof.conformance.systems.etcd.histories.recording import Recording, TimedExchange
 from kubeproof.conformance.systems.etcd.histories.refusals import find_highest_compaction, find_unjustified_errors
-from kubeproof.conformance.systems.etcd.histories.run_watches import Watchers
+from kubeproof.conformance.systems.etcd.histories.run_watches import Watchers, parse_number
 from kubeproof.conformance.systems.etcd.histories.watches import Broken
 from kubeproof.conformance.systems.etcd.histories.watching import Response, Watch
 from kubeproof.conformance.systems.store.answers import recorded
@@ -75,6 +75,7 @@ class _Reader:
         """The milliseconds of these lines."""
         self._lines: dict[int, int] = {}
         self._calls: dict[str, tuple[int, dict[str, Any]]] = {}
+        self._member_events: list[tuple[int, str]] = []
         self._now = 0
         self._revisions: list[tuple[int, int]] = [(0, begin.revision)]
         """The time of each response, and its revision."""
@@ -115,6 +116,7 @@ class _Reader:
             case "watch_response":
                 self._watchers.add_response(event.actor, args.get("resp"), line, self._now)
             case _:
+                self._member_events.append((line, event.action))
                 self._deadlines.take_event(event.action, event.actor, args, self._now)
 
     def _add_operation(self, actor: str, call: int, request: dict[str, Any], end: int, outcome: dict[str, Any]) -> None:
@@ -124,7 +126,7 @@ class _Reader:
             | {key: outcome[key] for key in ("resp", "err") if key in outcome},
             Exchange,
         )
-        client = int("".join(filter(str.isdigit, actor)) or 0)
+        client = parse_number(actor)
         is_unknown = outcome.get("unknown") is not None
         response = Answer() if is_unknown else convert_response(exchange)
         converted = convert_request(exchange)
@@ -245,6 +247,7 @@ class _Reader:
                 for (exchange, _), (call, end) in zip(self._exchanges, self._places, strict=True)
             ],
             cancellations=watchers.compactions,
+            member_events=self._member_events,
             has_one_member=self._deadlines.has_one_member,
         )
 

@@ -53,6 +53,7 @@ class Watchers:
             omitted = tuple(_FILTERED[name] for name in create.filters if name in _FILTERED)
             start = max(0, create.start_revision)
             watch = Watch(WatchRequest(create.key, start, with_prev_kv=create.prev_kv, end=create.range_end, omitted=omitted), [])
+            watch.client = parse_number(actor)
             self._open[actor] = watch
             self._awaited[actor] = now_ms
             self._fragments.pop(actor, None)
@@ -105,6 +106,11 @@ class Watchers:
             for response in watch.responses or ():
                 if response.events:
                     response.events = [_strip_versions(event) for event in response.events]
+
+
+def parse_number(actor: str) -> int:
+    """Return the number of a client or a watcher, or 0 if its name has none."""
+    return int("".join(filter(str.isdecimal, actor)) or 0)
 
 
 def _strip_versions(event: Event) -> Event:

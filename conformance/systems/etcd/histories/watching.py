@@ -87,6 +87,8 @@ class Watch(Struct, gc=False, rename="pascal"):
     responses: list[Response] | None = None
     created: int = field(name="created", default=0)
     """The revision at which the server confirmed the watch. The robustness tests do not record it."""
+    client: int = field(name="client", default=0)
+    """The number of its watcher in a Run."""
 
     @property
     def first(self) -> int:

@@ -1,4 +1,4 @@
-"""Reads recordings of etcd for `kubeproof check --spec mvcc`, `watch` and `lease`, and checks their translation."""
+"""Reads recordings of etcd for `kubeproof check --spec mvcc`, `watch`, `lease` and `backup`, and checks their translation."""
 
 from __future__ import annotations
 
@@ -17,7 +17,8 @@ from kubeproof.conformance.systems.etcd.histories.recording import Recording
 from kubeproof.conformance.systems.etcd.histories.report import read_report
 from kubeproof.conformance.systems.etcd.histories.run import read_run
 from kubeproof.conformance.systems.etcd.translation.answers import read_answers
-from kubeproof.conformance.systems.etcd.translation.lease import Leases
+from kubeproof.conformance.systems.etcd.translation.backup import Backups
+from kubeproof.conformance.systems.etcd.translation.lease import Leases, collect_statements, select_handovers
 from kubeproof.conformance.systems.etcd.translation.mvcc import Transactions
 from kubeproof.conformance.systems.etcd.translation.watch import Watches
 from kubeproof.conformance.validation.events import Event, Header
@@ -40,7 +41,7 @@ def _check(
             total.gaps += translation.gaps
             total.assumptions += translation.assumptions
             total.remarks += [remark for remark in (recording.remark, *translation.remarks) if remark not in ("", *total.remarks)]
-    if not total.logs:
+    if not total.logs and not total.gaps:
         total.gaps.append(Gap(GapKind.UNCHECKED, f"the recording has no {lacking}"))
     return check_translation(total, check_log)
 
@@ -74,7 +75,12 @@ def _translate_store(recording: Recording, limits: Limits) -> Translation:
     gaps = [*store.gaps.values()]
     if store.stop and store.stop.kind is GapKind.UNREAD:  # Otherwise the last step is rejected.
         gaps.append(store.stop)
-    return Translation(0, [store.make_log()], gaps, _describe_inferred(store), store.inferred)
+    remarks = _describe_inferred(store)
+    if store.changed_twice:
+        _, line = store.changed_twice[min(store.changed_twice)]
+        what = "transactions that change a key twice (etcd#22445), checked as if it were two keys, and without its events"
+        remarks.append(f"{what}: {len(store.changed_twice):,}, the first in line {line}")
+    return Translation(0, [store.make_log()], gaps, remarks, store.inferred)
 
 
 def _translate_watches(recording: Recording, limits: Limits) -> Translation:
@@ -86,25 +92,44 @@ def _translate_watches(recording: Recording, limits: Limits) -> Translation:
         remarks.append("a watch is checked up to its last response, so later events may be missing")
     if watches.resumptions:
         remarks.append(f"watchers that fall behind, taken as streams that end and resume: {watches.resumptions:,}")
+    if watches.changed_twice:
+        what = "revisions that change a watched key twice (etcd#22445), whose events of that key count as one"
+        remarks.append(f"{what}: {len(watches.changed_twice):,}")
     if log and not recording.is_sequential:
         remarks.append("the members are taken as one, which compacts after its last response")
-    gaps = [*watches.gaps, *filter(None, [store.stop])]
+    gaps = [store.stop] if store.stop else []
     return Translation(0, [log], gaps, remarks, store.inferred + watches.resumptions)
 
 
 def _translate_leases(recording: Recording, limits: Limits) -> Translation:
-    leases = Leases(recording, limits)
+    statements = collect_statements(recording)
+    leases = Leases(recording, statements, limits)
+    handovers = [Leases(recording, selected, limits) for selected in select_handovers(recording, statements)]
+    untimed = leases.untimed + sum(handover.untimed for handover in handovers)
     counts = {
         "grants and revocations without a response that later responses show": leases.inferred,
         "responses that are not checked, as their lease is granted or revoked meanwhile": leases.unordered,
         "identifiers that are granted again, taken as new leases": leases.regranted,
-        "leases that are taken to have expired, as the Run has no time_ms": leases.untimed,
+        "leases that are taken to have expired, as the Run has no time_ms": untimed,
     }
     remarks = [f"{what}: {count:,}" for what, count in counts.items() if count]
     log = leases.make_log()
     if log and not recording.has_one_member:
         remarks.append("no recording has the terms, so one member is taken to lead throughout")
-    return Translation(0, [log], leases.gaps, remarks, leases.inferred + leases.untimed)
+    return Translation(0, [log, *map(Leases.make_log, handovers)], leases.gaps, remarks, leases.inferred + untimed)
+
+
+def _translate_backups(recording: Recording, limits: Limits) -> Translation:
+    if not recording.operations or all(action != "restore" for _, action in recording.member_events):
+        return Translation(0)
+    path, _ = recording.place(recording.operations[0])
+    if recording.begin.is_shared:
+        return Translation(0, gaps=[Gap(GapKind.UNREAD, f"{path}: the Run lacks the writes of the store's other clients")])
+    backups = Backups(recording, path, limits)
+    remarks = []
+    if others := len(recording.watches) - len(backups.watches):
+        remarks.append(f"watches that are not checked, as they do not continue a list of all keys: {others:,}")
+    return Translation(0, [backups.make_log()], [backups.stop] if backups.stop else [], remarks)
 
 
 def _describe_inferred(store: Transactions) -> list[str]:
@@ -116,3 +141,4 @@ def _describe_inferred(store: Transactions) -> list[str]:
 check_store = partial(_check, _translate_store, "request with a response")
 check_watches = partial(_check, _translate_watches, "watch that delivers an event, progress or a compaction")
 check_leases = partial(_check, _translate_leases, "request about a lease")
+check_backups = partial(_check, _translate_backups, "event `restore` among its requests")

@@ -47,3 +47,11 @@ def get_expected_revision(condition: Condition) -> int | None:
     if not isinstance(condition, Compare):
         return None if condition.expected_version else condition.expected_revision
     return int(condition.given) if condition.target == "MOD" and condition.relation in (0, "EQUAL") else None
+
+
+def requires_absence(condition: Condition) -> bool:
+    """Return whether a condition is the usual test that one key does not exist."""
+    if not isinstance(condition, Compare):
+        return not (condition.expected_revision or condition.expected_version)
+    is_zero = condition.relation in (0, "EQUAL") and condition.given == 0
+    return is_zero and condition.target in ("CREATE", "MOD", "VERSION") and not get_range_end(condition)

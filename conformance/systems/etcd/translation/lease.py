@@ -2,14 +2,16 @@
 
 Leases are independent, so their steps follow each other lease by lease. No recording has the terms: one member leads throughout,
 which allows the earliest expiry, since a new leader only extends leases. Time passes only before a lease is found to be gone.
-Then it is the real time since the call of its last grant or keepalive.
+Then it is the real time since the call of its last grant or keepalive. A member that is alone leads anew after each restart.
+
+The specification has only one lock. So each handover of a lock is a run of its own, with its two leases.
 """
 
 from __future__ import annotations
 
 from bisect import bisect_right
 from collections import defaultdict
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from enum import Enum, auto
 from fractions import Fraction
 from operator import attrgetter
@@ -19,10 +21,11 @@ from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.etcd.histories.operations import NEVER, PUT, Operation
 from kubeproof.conformance.systems.etcd.histories.recording import Recording, TimedExchange
+from kubeproof.conformance.systems.etcd.translation.locks import Taking, find_handovers
 from kubeproof.conformance.systems.store.answers import recorded
 from kubeproof.conformance.validation.events import NOTHING, Event, Header, Named
 
-LEADER: dict[str, Any] = {"m": "leader", "t": 1}
+FIRST_LEADER: dict[str, Any] = {"m": "leader", "t": 1}
 NOT_FOUND = "requested lease not found"
 EXISTS = "lease already exists"
 
@@ -36,6 +39,8 @@ class Kind(Enum):
     NOT_RENEWED = auto()
     PRESENT = auto()
     ABSENT = auto()
+    LOCKED = auto()
+    UNLOCKED = auto()
 
 
 class _Statement(NamedTuple):
@@ -54,7 +59,7 @@ class _Statement(NamedTuple):
 
     @property
     def says_gone(self) -> bool:
-        return self.kind in (Kind.NOT_RENEWED, Kind.ABSENT)
+        return self.kind in (Kind.NOT_RENEWED, Kind.ABSENT, Kind.UNLOCKED)
 
     def overlaps(self, other: _Statement) -> bool:
         return self is not other and self.call <= other.end and other.call <= self.end
@@ -63,7 +68,7 @@ class _Statement(NamedTuple):
 class Leases:
     """The steps of the leases of one history."""
 
-    def __init__(self, recording: Recording, limits: Limits) -> None:
+    def __init__(self, recording: Recording, statements: Mapping[int, Sequence[_Statement]], limits: Limits) -> None:
         self.gaps: list[Gap] = []
         self.unordered = 0
         """The number of responses that are concurrent with the grant or the revocation of their lease."""
@@ -76,11 +81,12 @@ class Leases:
         self._has_clock = any(self._times.values())
         self._steps: list[Event] = []
         self._initial: dict[str, dict[str, Any]] = {"ttl": {}, "lease_of": {}, "passes": {}, "ticks": {}}
+        self._leader = FIRST_LEADER
+        self._starts = [line for line, action in recording.member_events if action == "start" and recording.has_one_member]
         self._name = ""
         self._unanswered: list[_Statement] = []
         self._is_granted = self._is_revoked = False
         self._renewed = self._lives = 0
-        statements = _collect_statements(recording)
         unnamed = [grant for grant in statements.get(0, ()) if grant.end == NEVER]  # The server has chosen their identifiers.
         for lease, own in statements.items():
             limits.check()
@@ -94,7 +100,7 @@ class Leases:
         initial = {"extend": 0, "clock_ratio": 1, **self._initial}
         if not self._initial["passes"]:
             initial |= {"passes": {"no time": 0}, "ticks": {"no time": {"leader": 0}}}
-        start = [Event(file, None, action, LEADER) for action in ("become_leader", "promote")]
+        start = [Event(file, None, action, FIRST_LEADER) for action in ("become_leader", "promote")]
         return [Header(file, None, initial=initial), *start, *self._steps]
 
     def _translate(self, lease: int, statements: Sequence[_Statement]) -> None:
@@ -143,6 +149,8 @@ class Leases:
                 self._add(
                     statement, None, {"granted": {self._name: True}, "revoked": {self._name: False}} | self._tell(statement)
                 )
+            case Kind.LOCKED:
+                self._add(statement, "take_lock", x=self._name)
             case Kind.ABSENT:
                 self._add(statement, None, {"revoked": {self._name: self._is_granted}})
 
@@ -161,10 +169,12 @@ class Leases:
         elif self._times:
             passage = f"until line {statement.place[1]}, for {self._name}"
             seconds = self._measure_wait(statement)
+            if statement.kind is Kind.UNLOCKED and seconds < self._initial["ttl"][self._name]:
+                return  # No response says that the lease is gone, so it is the next owner of the lock that is rejected.
             self._initial["passes"][passage] = seconds
             self._initial["ticks"][passage] = {"leader": seconds}
             self._add(statement, "time_passes", p=passage)
-            self._add(statement, "propose_expired", x=self._name, **LEADER)
+            self._add(statement, "propose_expired", x=self._name, **self._leader)
             self._revoke(statement, "revoke_expired")
 
     def _measure_wait(self, statement: _Statement) -> Fraction:
@@ -178,7 +188,7 @@ class Leases:
         if self._is_revoked:
             self.regranted += 1
             self._begin_life(lease)
-        self._add(statement, "grant", x=self._name, **LEADER)
+        self._add(statement, "grant", x=self._name, **self._leader)
         if not self._is_granted:
             self._initial["ttl"][self._name] = max(statement.ttl or 1, 1)
             self._add(statement, "apply_grant", m="leader", x=self._name)
@@ -186,21 +196,29 @@ class Leases:
         self._renewed = statement.call
 
     def _revoke(self, statement: _Statement, action: str) -> None:
-        self._add(statement, action, x=self._name, **LEADER)
+        self._add(statement, action, x=self._name, **self._leader)
         if self._is_granted:
             self._add(statement, "apply_revoke", m="leader", x=self._name)
         self._is_revoked = True
 
     def _keep_alive(self, statement: _Statement) -> None:
+        if statement.kind is Kind.RENEWED and any(self._renewed < line < statement.call for line in self._starts):
+            self._elect_again(statement)
         keepalive = str(len(self._initial["lease_of"]) + 1)
         self._initial["lease_of"][keepalive] = self._name
         self._add(statement, "ask", a=keepalive)
-        self._add(statement, "ensure_leadership", a=keepalive, **LEADER)
+        self._add(statement, "ensure_leadership", a=keepalive, **self._leader)
         if statement.kind is Kind.RENEWED:
-            self._add(statement, "renew", self._tell(statement), a=keepalive, **LEADER)
+            self._add(statement, "renew", self._tell(statement), a=keepalive, **self._leader)
             self._renewed = statement.call
         else:
-            self._add(statement, "answer_not_found", a=keepalive, **LEADER)
+            self._add(statement, "answer_not_found", a=keepalive, **self._leader)
+
+    def _elect_again(self, statement: _Statement) -> None:
+        self._add(statement, "demote", **self._leader)
+        self._leader = self._leader | {"t": self._leader["t"] + 1}
+        self._add(statement, "become_leader", **self._leader)
+        self._add(statement, "promote", **self._leader)
 
     def _tell(self, statement: _Statement) -> dict[str, Any]:
         """Return the time to live in a response, if it has one."""
@@ -210,7 +228,32 @@ class Leases:
         self._steps.append(Event(*statement.place, action, args, state, label=statement.label, step=action is not None))
 
 
-def _collect_statements(recording: Recording) -> dict[int, list[_Statement]]:
+def select_handovers(
+    recording: Recording, statements: Mapping[int, Sequence[_Statement]]
+) -> Iterator[dict[int, list[_Statement]]]:
+    """Yield what decides about each handover of a lock, if both leases were granted once, and before they took it."""
+
+    def state(kind: Kind, taking: Taking) -> _Statement:
+        operation = taking.operation
+        return _Statement(kind, operation.call, operation.end, recording.place(operation), f"lock {taking.key!r}")
+
+    for first, second in find_handovers(recording):
+        selected = {}
+        for taking in (first, second):
+            grants = [each for each in statements[taking.lease] if each.kind is Kind.GRANTED]
+            if len(grants) == 1 and grants[0].end < taking.operation.call:
+                selected[taking.lease] = [*grants, state(Kind.LOCKED, taking)]
+        if len(selected) == 2:
+            own = statements[first.lease]
+            renewals = [each for each in own if each.kind is Kind.RENEWED and each.end < second.operation.call]
+            # A revocation releases the lock at some time after its call, like one without a response.
+            revocations = [each._replace(end=NEVER) for each in own if each.kind is Kind.REVOKED]
+            selected[first.lease] += [*renewals[-1:], *revocations, state(Kind.UNLOCKED, second)]
+            yield selected
+
+
+def collect_statements(recording: Recording) -> dict[int, list[_Statement]]:
+    """Return what the requests say about each lease."""
     statements: defaultdict[int, list[_Statement]] = defaultdict(list)
     for sent in recording.exchanges:
         for lease, kind, ttl in _read_exchange(sent, recording.has_one_member):

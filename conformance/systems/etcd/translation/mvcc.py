@@ -14,6 +14,7 @@ from zlib import crc32
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.etcd.histories.operations import (
+    ALL,
     FUTURE,
     NEVER,
     NO_COUNT,
@@ -47,7 +48,6 @@ OTHER_KEY = "(a key of other clients)"
 UNWRITTEN_KEY = "(a key that was never written)"
 VALUE_LENGTH_MAX = 40
 UNRECORDED_REVISIONS_MAX = 100_000
-TWO_CHANGES = "the specification excludes that (etcd#22376), so it is checked as two keys"
 NOT_MODELLED = "the specification does not model that: check it without --spec"
 
 
@@ -67,7 +67,10 @@ class Transactions:
         self.stop: Gap | None = None
         self.inferred = 0
         """The number of revisions that have no response."""
+        self.changed_twice: dict[int, tuple[str, int | None]] = {}
+        """The revisions that change a key twice, with the places of their transactions."""
         self._recording = recording
+        self._may_change_twice = False
         self._steps: list[Event] = []
         self._deferred: list[Event] = []
         """Reads of what the current transaction has written, which the specification allows only after its end."""
@@ -126,6 +129,7 @@ class Transactions:
             return
         revision = operation.answer.revision
         if request.txn:
+            self._may_change_twice = _escapes_duplicate_check(request.txn)
             self._begin(revision)
             self._run(request.txn, operation.answer.txn)
             self._end(revision)
@@ -267,7 +271,8 @@ class Transactions:
         key = put.key
         before = self.records.find(key, self._writing)
         if before.revision == self._writing:
-            before = self.records.find(key, self.current) if before.pair else self._rename(key)
+            is_recreated = self._may_change_twice and not before.pair
+            before = self._rename(key) if is_recreated else self.records.find(key, self.current)
         value = put.value
         lease = put.lease_id
         shown = before.pair
@@ -311,7 +316,7 @@ class Transactions:
 
     def _delete_pair(self, shown: Pair, *, has_value: bool) -> None:
         before = self.records.find(shown.key, self._writing)
-        if before.revision == self._writing and before.pair:
+        if before.revision == self._writing and before.pair and self._may_change_twice:
             self._store(shown.key, self._rename(shown.key))
             return
         state = self._describe(before.name, shown, has_value=True) if has_value and before.pair else NOTHING
@@ -320,7 +325,7 @@ class Transactions:
 
     def _rename(self, key: str) -> Record:
         """Return the record of a new key of the specification, which takes over from one that this revision has changed."""
-        self._add_gap("twice", f"a transaction changes the key {key!r} twice", TWO_CHANGES, GapKind.UNREAD)
+        self.changed_twice[self._writing] = self._place
         return Record(self._writing, None, f"{key!r} (change {self.records.count(key) + 1})", self.records.first)
 
     def _store(self, key: str, record: Record) -> None:
@@ -433,14 +438,20 @@ class Transactions:
     def _add(self, action: str | None, state: Named = NOTHING, **args: Any) -> None:
         self._steps.append(Event(*self._place, action, args, state, label=self._label, step=action is not None))
 
-    def _add_gap(self, topic: str, what: str, why: str, kind: GapKind = GapKind.UNSETTLED) -> None:
+    def _add_gap(self, topic: str, what: str, why: str) -> None:
         file, line = self._place
-        self.gaps.setdefault(topic, Gap(kind, f"{file}:{line}: {what}, and {why}", place=self._place))
+        self.gaps.setdefault(topic, Gap(GapKind.UNSETTLED, f"{file}:{line}: {what}, and {why}", place=self._place))
 
     def _end_early(self, why: str, kind: GapKind = GapKind.UNREAD) -> NoReturn:
         file, line = self._place
         self.stop = Gap(kind, f"{file}:{line}: {why}; the rest is not checked", place=self._place)
         raise _Stop
+
+
+def _escapes_duplicate_check(txn: Txn) -> bool:
+    """etcd overlooks that a key is put and deleted in nested transactions (etcd#16380), or in a range to the end (etcd#22445)."""
+    steps = [*(txn.operations_on_success or ()), *(txn.operations_on_failure or ())]
+    return any(step.txn or (step.delete and step.delete.end == ALL) for step in steps)
 
 
 def _list_pairs(event: WatchEvent) -> tuple[Pair | None, Pair | None]:

@@ -16,7 +16,6 @@ from itertools import count
 from operator import attrgetter
 from typing import Any, NamedTuple
 
-from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.systems.etcd.histories.operations import COMPACTED, NEVER
 from kubeproof.conformance.systems.etcd.histories.recording import Recording
 from kubeproof.conformance.systems.etcd.histories.refusals import find_highest_compaction
@@ -63,7 +62,8 @@ class Watches:
     """The steps of the watches of one history."""
 
     def __init__(self, recording: Recording, store: Transactions) -> None:
-        self.gaps: list[Gap] = []
+        self.changed_twice: set[int] = set()
+        """The revisions that change a watched key twice."""
         self.resumptions = 0
         """How often a watcher has fallen behind."""
         self._recording = recording
@@ -193,15 +193,8 @@ class Watches:
             for key, record in self._changes.get(revision, ()):
                 if request.wants(key, record.pair):
                     yield watcher.name, revision, repr(key)
-                    if not self.gaps and self._store.records.is_changed_twice(key, revision):
-                        self.gaps.append(self._report_two_changes(watcher.messages[0].response, key, revision))
-
-    def _report_two_changes(self, response: Response, key: str, revision: int) -> Gap:
-        file, line = place = self._recording.place(response)
-        what = f"revision {revision} changes the key {key!r} of this watch twice"
-        return Gap(
-            GapKind.UNREAD, f"{file}:{line}: {what}, and the specification has one event for both (etcd#22445)", place=place
-        )
+                    if self._store.records.is_changed_twice(key, revision):
+                        self.changed_twice.add(revision)
 
     # ---- steps
 

@@ -1,4 +1,4 @@
-"""`check --spec mvcc`, `watch` and `lease` on recordings of etcd. The edits for single guards are in traces/specifications."""
+"""`check --spec mvcc`, `watch`, `lease` and `backup` on recordings of etcd. Edits for guards are in traces/specifications."""
 
 import json
 from pathlib import Path
@@ -14,6 +14,7 @@ from tests.commands import run
 from tests.recorded import TESTDATA, list_recorded, needs_recordings
 
 SHIPPED = Path(__file__).parents[4] / "traces" / "real" / "etcd"
+SCRIPTED = SHIPPED.parents[1] / "specifications" / "etcd"
 RUNS = TESTDATA / "etcd" / "runs"
 COMPACTED = {"err": {"code": 11, "msg": "etcdserver: mvcc: required revision has been compacted"}}
 TIMEOUT = {"unknown": "deadline exceeded"}
@@ -61,6 +62,25 @@ READ_PAST = call(1, "Range", key="a", revision=2)
 COMPACT = [call(0, "Compact", revision=3), end(0, at(3))]
 KEEP = call(1, "LeaseKeepAlive", ID=7)
 REVOKE = call(0, "LeaseRevoke", ID=7)
+SAVE, RESTORE = ({"action": action, "actor": "m1"} for action in ("save", "restore"))
+LIST = call(0, "Range", key="\0", range_end="\0")
+WATCH_ALL = WATCH | {"args": {"req": {"create_request": {"key": "\0", "range_end": "\0", "start_revision": 6}}}}
+RESTORED = [*put(2), SAVE, *put(3), RESTORE, LIST, end(0, at(5))]
+TWO_LEASES = [*GRANT, call(0, "LeaseGrant", ID=8, TTL=2), end(0, at(1, ID=8, TTL=2))]
+
+
+def lock(lease, revision, time_ms):
+    put = {"request_put": {"key": "a", "lease": lease}}
+    request = call(1, "Txn", compare=[{"target": "CREATE", "key": "a"}], success=[put])
+    return [request, end(1, at(revision, succeeded=True, responses=[{"response_put": {}}])) | {"time_ms": time_ms}]
+
+
+def notify(revision):
+    return {"action": "watch_response", "actor": "watcher-0", "args": {"resp": {"header": {"revision": revision}}}}
+
+
+LOCKED = [*TWO_LEASES, *lock(7, 2, 10)]
+UNLOCK = [call(0, "DeleteRange", key="a"), end(0, at(3, deleted=1))]
 
 HISTORIES = {
     "read concurrent with a put": ("mvcc", "holds", [*put(2), call(1, "Range", key="a"), *put(3), end(1, found(2, 2))]),
@@ -87,6 +107,22 @@ HISTORIES = {
     "deletion by an expiry without times": ("mvcc", "unknown", [*GRANT, *LEASED_PUT, call(1, "Range", key="a"), end(1, at(3))]),
     "other time to live": ("lease", "violated", [*GRANT, KEEP, end(1, at(1, ID=7, TTL=3))]),
     "no lease": ("lease", "unknown", put(2)),
+    "lock after its expiry": ("lease", "holds", [*LOCKED, *lock(8, 4, 2100)]),
+    "lock before its expiry": ("lease", "violated", [*LOCKED, *lock(8, 4, 1900)]),
+    "lock after its deletion": ("lease", "holds", [*LOCKED, *UNLOCK, *lock(8, 4, 20)]),
+    "lock during its deletion": ("lease", "holds", [*LOCKED, UNLOCK[0], *lock(8, 4, 20), end(0, TIMEOUT)]),
+    "lock during a revocation": ("lease", "holds", [*LOCKED, REVOKE, *lock(8, 4, 20), end(0, at(3))]),
+    "lock before a revocation": ("lease", "violated", [*LOCKED, *lock(8, 3, 20), REVOKE, end(0, at(3))]),
+    "no restore": ("backup", "unknown", [*put(2), SAVE]),
+    "bump that is large enough": ("backup", "holds", RESTORED),
+    "bump that is too small by one": ("backup", "violated", [*put(2), SAVE, *put(3), RESTORE, *put(5)]),
+    "restore without a later response": ("backup", "unknown", [*put(2), SAVE, *put(3), RESTORE]),
+    "restore without a backup": ("backup", "unknown", [*put(2), RESTORE, *put(9)]),
+    "restore after a timeout": ("backup", "unknown", [SAVE, *LOST_PUT, RESTORE, *put(9)]),
+    "restore during a request": ("backup", "unknown", [SAVE, put(2)[0], RESTORE, put(2)[1], *put(9)]),
+    "event before the response": ("backup", "holds", [*RESTORED, WATCH_ALL, put(6)[0], deliver(6), put(6)[1], notify(6)]),
+    "progress instead of an event": ("backup", "violated", [*RESTORED, WATCH_ALL, *put(6), notify(6)]),
+    "watch of one key": ("backup", "holds", [*RESTORED, WATCH, *put(6), *put(7), deliver(7)]),
 }
 
 
@@ -110,6 +146,7 @@ def test_a_run_is_decided_by_its_revisions_and_times(tmp_path, history):
         ("event that is missing at the end", "later events may be missing"),
         ("expiry without times", "as the Run has no time_ms: 1"),
         ("grant that times out", "without a response that later responses show: 1"),
+        ("watch of one key", "as they do not continue a list of all keys: 1"),
     ],
 )
 def test_a_choice_is_named_also_among_all_specifications(tmp_path, history, says):
@@ -117,6 +154,13 @@ def test_a_choice_is_named_also_among_all_specifications(tmp_path, history, says
     path = write_run(tmp_path / "run.ndjson", events)
     assert says in check(name, path).message
     assert says in check("all", path).message
+
+
+@pytest.mark.parametrize("name", ["restore-without-bump", "restore-small-bump"])
+def test_a_real_restore_after_which_a_watch_misses_the_loss_is_rejected(name):
+    result = check("backup", SCRIPTED / f"{name}.ndjson.gz")
+    assert result.verdict is Verdict.VIOLATED
+    assert result.get_details(CheckDetails).guard.guard == "bump_exceeds_lost"
 
 
 def write_answers(path, *exchanges):
@@ -134,9 +178,11 @@ def test_a_wrong_answer_is_rejected_with_its_line_and_guard(tmp_path):
     assert "line 4, range: read(r=3, k='a', p=2): guard newest is false" in done.stdout
 
 
-@pytest.mark.parametrize(("version", "verdict"), [(1, Verdict.UNKNOWN), (2, Verdict.VIOLATED)])
-def test_two_changes_of_a_key_are_named_and_hide_no_fault(tmp_path, version, verdict):
-    txn = {"success": [{"request_delete_range": {"key": "a", "range_end": "\0"}}, {"request_put": {"key": "a", "value": "3"}}]}
+@pytest.mark.parametrize(
+    ("end", "version", "verdict"), [("\0", 1, Verdict.HOLDS), ("\0", 2, Verdict.VIOLATED), ("b", 1, Verdict.VIOLATED)]
+)
+def test_two_changes_of_a_key_that_etcd_accepts_are_named_and_hide_no_fault(tmp_path, end, version, verdict):
+    txn = {"success": [{"request_delete_range": {"key": "a", "range_end": end}}, {"request_put": {"key": "a", "value": "3"}}]}
     results = [{"response_delete_range": {"deleted": 1}}, {"response_put": {}}]
     path = write_answers(
         tmp_path / "answers",
@@ -147,7 +193,8 @@ def test_two_changes_of_a_key_are_named_and_hide_no_fault(tmp_path, version, ver
     )
     result = check("mvcc", path)
     assert result.verdict is verdict
-    assert [gap.place for gap in result.gaps if "twice" in gap.reason] == [(str(path), 3)]
+    if verdict is Verdict.HOLDS:
+        assert "as if it were two keys, and without its events: 1, the first in line 3" in result.message
 
 
 def test_answers_of_a_store_that_was_in_use_are_invalid(tmp_path):
@@ -171,10 +218,9 @@ QUICK = ("a01-mixed.ndjson.gz", "w01-random.v36.ndjson.gz")
         for path in sorted(SHIPPED.iterdir())
     ],
 )
-def test_real_answers_hold_unless_a_key_is_changed_twice(name):
+def test_real_answers_hold(name):
     result = check("all", SHIPPED / name)
-    assert result.verdict is Verdict.HOLDS or (result.verdict is Verdict.UNKNOWN and name not in QUICK), result.message
-    assert all("twice" in gap.reason for gap in result.gaps)
+    assert result.verdict is Verdict.HOLDS, result.message
 
 
 @pytest.mark.parametrize("count", [pytest.param(8, marks=pytest.mark.long), pytest.param(200, marks=pytest.mark.slow)])
