@@ -1,4 +1,4 @@
-"""Records the scripted Runs in traces/specifications/etcd: `python -m tools.etcd_runs ETCD ETCDUTL [NAME...]`.
+"""Records scripted Runs of etcd for the specifications and their tests: `python -m tools.etcd_runs ETCD ETCDUTL [NAME...]`.
 
 ETCDUTL must know --bump-revision, as that of 3.6 does.
 """
@@ -13,6 +13,7 @@ import sys
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
 from functools import partial
+from pathlib import Path
 
 from kubeproof.conformance.check.coverage.claims import FOLDER
 from kubeproof.conformance.record.etcd.client import JSON
@@ -21,6 +22,8 @@ from kubeproof.conformance.record.etcd.server import Member, make_etcd_environme
 from kubeproof.conformance.run.run import Header, RunWriter
 from kubeproof.conformance.systems.etcd.recording import classify_outcome
 
+ACCEPTED = FOLDER / "etcd"
+REJECTED = Path(__file__).parents[1] / "tests/conformance/systems/etcd/restores"
 ALL_KEYS = {"key": "\0", "range_end": "\0"}
 QUIET_S = 1.0
 LIMIT_S = 60
@@ -124,24 +127,26 @@ def pass_lock(script: Script) -> None:
     script.lock(2)
 
 
-SCRIPTS: Mapping[str, Callable[[Script], None]] = {
-    "restore": partial(lose_writes, bump=1_000_000_000),
-    "restore-small-bump": partial(lose_writes, bump=4),
-    "restore-without-bump": partial(lose_writes, bump=0),
-    "lock": pass_lock,
+SCRIPTS: Mapping[Path, Callable[[Script], None]] = {
+    ACCEPTED / "restore": partial(lose_writes, bump=1_000_000_000),
+    REJECTED / "restore-small-bump": partial(lose_writes, bump=4),
+    REJECTED / "restore-without-bump": partial(lose_writes, bump=0),
+    ACCEPTED / "lock": pass_lock,
 }
 
 
 def main() -> None:
     """Write a file for each script that is named, or for all."""
     etcd, etcdutl, *names = sys.argv[1:]
-    for name in names or SCRIPTS:
+    for path, run_script in SCRIPTS.items():
+        if names and path.name not in names:
+            continue
         text = io.BytesIO()
         with run_etcd_cluster(etcd) as cluster:
             log = Log(RunWriter(text, Header(system="etcd", source="tools/etcd_runs.py", options={"server": cluster.version})))
             log.write("start", cluster.members[0].name)
-            SCRIPTS[name](Script(cluster.members[0], etcdutl, log))
-        (FOLDER / "etcd" / f"{name}.ndjson.gz").write_bytes(gzip.compress(text.getvalue(), mtime=0))
+            run_script(Script(cluster.members[0], etcdutl, log))
+        path.with_suffix(".ndjson.gz").write_bytes(gzip.compress(text.getvalue(), mtime=0))
 
 
 if __name__ == "__main__":

@@ -1,5 +1,5 @@
 # tools/etcd_runs.py has recorded etcd 3.6.14 and its etcdutl, with a bump of a billion. The informer is that script.
-# The same run without a bump, and with one that is too small by one, is rejected: etcd/restore-*.ndjson.gz.
+# The same run without a bump, and with one that is too small by one, is rejected: tests/conformance/systems/etcd/restores.
 recordings:
   - files: etcd/restore.ndjson.gz
     actions: [write, compact, save, restore, list_all, watch_from, refuse_compacted, deliver, stream_ends]

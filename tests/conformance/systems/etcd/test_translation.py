@@ -14,7 +14,7 @@ from tests.commands import run
 from tests.recorded import TESTDATA, list_recorded, needs_recordings
 
 SHIPPED = Path(__file__).parents[4] / "traces" / "real" / "etcd"
-SCRIPTED = SHIPPED.parents[1] / "specifications" / "etcd"
+RESTORES = Path(__file__).with_name("restores")
 RUNS = TESTDATA / "etcd" / "runs"
 COMPACTED = {"err": {"code": 11, "msg": "etcdserver: mvcc: required revision has been compacted"}}
 TIMEOUT = {"unknown": "deadline exceeded"}
@@ -118,7 +118,7 @@ HISTORIES = {
     "bump that is too small by one": ("backup", "violated", [*put(2), SAVE, *put(3), RESTORE, *put(5)]),
     "restore without a later response": ("backup", "unknown", [*put(2), SAVE, *put(3), RESTORE]),
     "restore without a backup": ("backup", "unknown", [*put(2), RESTORE, *put(9)]),
-    "restore after a timeout": ("backup", "unknown", [SAVE, *LOST_PUT, RESTORE, *put(9)]),
+    "restore after a timeout": ("backup", "unknown", [*put(2), SAVE, *LOST_PUT, RESTORE, *put(9)]),
     "restore during a request": ("backup", "unknown", [SAVE, put(2)[0], RESTORE, put(2)[1], *put(9)]),
     "event before the response": ("backup", "holds", [*RESTORED, WATCH_ALL, put(6)[0], deliver(6), put(6)[1], notify(6)]),
     "progress instead of an event": ("backup", "violated", [*RESTORED, WATCH_ALL, *put(6), notify(6)]),
@@ -158,7 +158,7 @@ def test_a_choice_is_named_also_among_all_specifications(tmp_path, history, says
 
 @pytest.mark.parametrize("name", ["restore-without-bump", "restore-small-bump"])
 def test_a_real_restore_after_which_a_watch_misses_the_loss_is_rejected(name):
-    result = check("backup", SCRIPTED / f"{name}.ndjson.gz")
+    result = check("backup", RESTORES / f"{name}.ndjson.gz")
     assert result.verdict is Verdict.VIOLATED
     assert result.get_details(CheckDetails).guard.guard == "bump_exceeds_lost"
 
