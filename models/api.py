@@ -18,6 +18,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
+from kubeproof.models.hypotheses import ETCD_REORDERS_CHANGES
 from kubeproof.models.logic import Action, Element, Formula, Hypothesis, Release, Specification, View, exists, forall
 from kubeproof.models.logic.specification import Script, Steps, Strength
 
@@ -59,6 +60,7 @@ api = Specification(
         "Kubernetes",
         caveats=(
             "A restore of etcd from a backup breaks `durable_log`: it loses writes, and can use resource versions again.",
+            ETCD_REORDERS_CHANGES,
             "`removal_hits_what_was_read` excludes removals that another write overtakes, and the release has these. "
             "A deletion can then ignore a new finalizer, and a patch that removes the last finalizer can remove "
             "the next object of that name.",

@@ -25,6 +25,7 @@ from __future__ import annotations
 from typing import Any
 
 from kubeproof.models.api import CONCEPTS, NO_UNSAFE_DELETION, Server, Uid
+from kubeproof.models.hypotheses import ETCD_REORDERS_CHANGES
 from kubeproof.models.logic import (
     ANY,
     Action,
@@ -102,7 +103,7 @@ end_to_end = Specification(
             "revision": 4,
         },
     ),
-    release=Release("Kubernetes"),
+    release=Release("Kubernetes", caveats=(ETCD_REORDERS_CHANGES,)),
     hypotheses=(ONLY_API_SERVERS, NO_UNSAFE_DELETION, UNIQUE_UIDS),
 )
 

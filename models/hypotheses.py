@@ -7,6 +7,11 @@ DURABLE_LOG = Hypothesis(
     "a member stores its vote and its entries before it acts on them, and no disk failure or restore takes them away",
 )
 FIXED_MEMBERSHIP = Hypothesis("fixed_membership", "no member is added or removed")
+ETCD_REORDERS_CHANGES = (
+    "etcd 3.4.23 and 3.6.14 can break `ordered_changes` if you add or remove members while one of them is slow to apply its "
+    "entries. That member then has wrong voters, and nothing is guaranteed. Without changes of members, this cannot happen."
+)
+"""A caveat of `membership`, of the theorem, and of `api`, on which the other specifications of Kubernetes rest."""
 NO_REPEATED_TRANSACTIONS = Hypothesis(
     "no_repeated_transactions", "no proxy and no network repeats a transaction, so at most one leader gets it, once"
 )

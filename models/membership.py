@@ -31,7 +31,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from typing import Any
 
-from kubeproof.models.hypotheses import DURABLE_LOG
+from kubeproof.models.hypotheses import DURABLE_LOG, ETCD_REORDERS_CHANGES
 from kubeproof.models.logic import (
     Action,
     Element,
@@ -86,7 +86,10 @@ class Version(Element, ordered=True):
     """A number of changes."""
 
 
-ORDERED_CHANGES = Hypothesis("ordered_changes", "no member applies a change of members after a snapshot that covers it")
+ORDERED_CHANGES = Hypothesis(
+    "ordered_changes",
+    "no member applies a change of members after a snapshot that covers it, as etcd can if you change them while one is stalled",
+)
 
 membership = Specification(
     "membership",
@@ -108,6 +111,7 @@ membership = Specification(
                 "v3.7.0 leaves `ordered_changes` to the application, which has to skip the entries that a snapshot covers. "
                 "Otherwise a member can panic, or get wrong voters."
             ),
+            ETCD_REORDERS_CHANGES,
         ),
     ),
     hypotheses=(DURABLE_LOG, ORDERED_CHANGES),
