@@ -192,7 +192,7 @@ def test_bugs_are_listed_and_each_gets_a_line() -> None:
     row, *rest = run("bugs", "raft-vote-granted-twice").stdout.splitlines()
     assert row.endswith("with the bug, a second leader is elected in the same term after 6 steps")
     assert row.startswith("FOUND     raft-vote-granted-twice  ")
-    assert rest[0].split()[:3] == ["with", "the", "bug:"]
+    assert rest[0].strip() == "the injected bug: A vote is granted although another candidate already has it."
 
 
 @pytest.mark.long

@@ -200,7 +200,7 @@ def test_another_property_than_expected_is_no_pass() -> None:
     twice = bugs.load_bugs()[TWICE]
     result = bugs.check_bug_scenario(TWICE, msgspec.structs.replace(twice, property="log_matching"), Limits())
     assert (result.verdict, result.details["off"], result.details["on"]) == (Verdict.VIOLATED, "holds", "violated")
-    assert "expected a violation of log_matching, got election_safety" in result.message
+    assert "the bug should violate log_matching, but election_safety is violated" in result.message
 
 
 @pytest.mark.long
@@ -214,7 +214,7 @@ def test_a_control_that_proves_nothing_is_no_pass() -> None:
         TWICE, msgspec.structs.replace(twice, size=twice.size | {"members": 4, "messages": 3}), Limits()
     )
     assert (result.verdict, result.details["off"]) == (Verdict.VIOLATED, "violated")
-    assert "got sometimes" in result.message
+    assert "but sometimes is violated" in result.message
 
 
 def test_a_limit_is_unknown() -> None:
