@@ -21,7 +21,6 @@ from kubeproof.conformance.report.lines import make_printable as make_printable
 from kubeproof.conformance.run.details.evidence import Evidence, FailedGuard
 from kubeproof.conformance.run.properties import list_unchecked
 from kubeproof.conformance.run.verdict import Result, Verdict
-from kubeproof.models.guards import get_guard_sentence
 
 if TYPE_CHECKING:
     from kubeproof.conformance.report.presenter import AnyPresenter
@@ -113,9 +112,16 @@ def _format_other_violations(presenter: AnyPresenter, *, all_violations: bool) -
 def format_guard(guard: FailedGuard) -> str:
     """Return which guard of a specification forbids something, and what it requires."""
     text = f"rejected by {guard.spec}.{guard.action}: guard {guard.guard} fails"
-    if sentence := get_guard_sentence(guard.spec, guard.action, guard.guard):
+    if sentence := explain_guard(guard):
         return f"{text}. It requires: {sentence}"
     return text
+
+
+def explain_guard(guard: FailedGuard) -> str:
+    """Return what a guard requires, or nothing for that of a user's specification."""
+    from kubeproof.models.guards import get_guard_sentence  # Most commands start without the specifications.
+
+    return get_guard_sentence(guard.spec, guard.action, guard.guard)
 
 
 def _format_place(item: Evidence, result: Result) -> str:

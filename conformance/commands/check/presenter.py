@@ -13,7 +13,7 @@ from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.lines import detail, indent
 from kubeproof.conformance.report.opening import point_to_help
 from kubeproof.conformance.report.presenter import Presenter
-from kubeproof.conformance.report.results import format_findings, format_rejection
+from kubeproof.conformance.report.results import explain_guard, format_findings, format_rejection
 from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.details.evidence import Evidence, PropertyViolation
 from kubeproof.conformance.run.details.manifests import ManifestViolation
@@ -21,7 +21,6 @@ from kubeproof.conformance.run.gaps import GapKind
 from kubeproof.conformance.run.properties import list_violated
 from kubeproof.conformance.run.run import peek_header
 from kubeproof.conformance.run.verdict import Verdict
-from kubeproof.models.guards import get_guard_sentence
 
 if TYPE_CHECKING:
     from kubeproof.conformance.report.pictures import Picture
@@ -147,7 +146,7 @@ class CheckPresenter(Presenter[CheckDetails]):
             return
         # The message names the guard and the rejected event.
         guard = self.details.guard
-        if guard and (sentence := get_guard_sentence(guard.spec, guard.action, guard.guard)):
+        if guard and (sentence := explain_guard(guard)):
             yield f"the guard {guard.guard} requires: {sentence}"
         yield from format_rejection(self, get_evidence(self.result)[1:], has_guard=False)
 

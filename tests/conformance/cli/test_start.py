@@ -36,7 +36,7 @@ def test_a_command_loads_only_its_own_modules(example, tmp_path):
     done = subprocess.run(
         [sys.executable, "-c", LIST_MODULES, name, *words], cwd=tmp_path, capture_output=True, text=True, check=False
     )
-    assert "VIOLATED" in done.stdout, done.stderr
+    assert ("HAZARD" if name == "check" else "VIOLATED") in done.stdout, done.stderr
     loaded = {*done.stderr.split()}
     folders = {path.parent.name for path in Path(commands.__file__).parent.glob("*/__init__.py")}
     assert {folder for folder in folders if f"{commands.__name__}.{folder}" in loaded} == {name}
