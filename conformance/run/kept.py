@@ -64,13 +64,15 @@ class Entry(Generic[T]):
         return kept
 
     def keep(self, value: T) -> None:
-        """Keep the result of a finished search. Does nothing if the folder is not writable."""
+        """Keep the result of a finished search. Does nothing if the folder is not writable, or too small for it."""
         if not _is_on():
             return
         path = self._locate()
         # A name from a user's file may have a lone surrogate, which JSON cannot hold.
         with suppress(OSError, InvalidInput, UnicodeEncodeError):
             packed = zlib.compress(msgspec.json.encode(Kept(f"{datetime.now(UTC):%Y-%m-%dT%H:%M:%SZ}", value)))
+            if _CHECKSUM_BYTES + len(packed) > BYTES_MAX:
+                return
             path.parent.mkdir(0o700, parents=True, exist_ok=True)  # A Run has the confidential fields that an invariant reads.
             with write_atomically(str(path)) as file:
                 file.write(_compute_checksum(path, packed) + packed)

@@ -189,6 +189,14 @@ def test_the_entries_that_were_used_longest_ago_are_removed(cache, monkeypatch):
     assert [entry.recall() is not None for entry in entries] == [True, False, True]
 
 
+def test_an_entry_over_the_limit_is_not_kept_and_evicts_no_other(cache, monkeypatch):
+    Entry("small", int).keep(1)
+    monkeypatch.setattr(kept, "BYTES_MAX", 3 * sum(path.stat().st_size for path in cache.iterdir()))
+    Entry("large", list[int]).keep([*range(1000)])
+    assert Entry("large", list[int]).recall() is None
+    assert Entry("small", int).recall().value == 1
+
+
 def test_no_other_user_can_read_the_entries(cache):
     Entry("search", int).keep(1)
     assert cache.stat().st_mode & 0o077 == 0
