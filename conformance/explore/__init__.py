@@ -12,6 +12,6 @@ steps are pure, so Python computes each one once, and compiled loops combine the
   compute missing entries.
 - Results: counterexample.py and graph.py reconstruct paths. liveness.py, fairness.py and fair_graph.py check liveness.
 - Other searches: walks.py (random), whole.py (a single component), and distributed/ (several machines).
-  A large search of whole.py continues on integers, in column_expansion.py and columns.py.
+  A large search of whole.py continues on integers, in column_expansion.py, columns.py and rows.py.
 - Persistence: checkpoint.py and known_steps.py, both through saving.py.
 """

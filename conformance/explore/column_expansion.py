@@ -14,15 +14,16 @@ from typing import Any, NamedTuple, Protocol, runtime_checkable
 
 import numpy as np
 
-from kubeproof.conformance.explore.columns import NONE, Column, Columns, Mask, Rows
-from kubeproof.conformance.explore.compiled.compiling import force_machine_code
+from kubeproof.conformance.explore.columns import NONE, Columns, Mask
 from kubeproof.conformance.explore.derived import Derived
 from kubeproof.conformance.explore.expansion import SOURCE_SHIFT, Expansion
 from kubeproof.conformance.explore.growing import GrowingArray
 from kubeproof.conformance.explore.predicates import evaluate_predicate
+from kubeproof.conformance.explore.rows import Column, Rows
 from kubeproof.conformance.explore.system import Local
+from kubeproof.conformance.run.limits import Limits
 
-BATCH = 16_384
+BATCH = 8192
 """The number of states that are expanded at a time. Fewer cost more calls of numpy, and more cost memory."""
 
 
@@ -33,19 +34,25 @@ class Dropped(NamedTuple):
     bound: Column
 
 
-TakeMoves = Callable[..., tuple[Sequence[Column], Dropped]]
-"""Gets a column for each field of some states. Returns their moves in the order of `Whole.list_moves`, and those that it drops.
+class Stepper(Protocol):
+    """Takes the moves of a system with the integers and memos of `columns`, which other searches may have used before."""
 
-The columns of the moves are the position of the state, the pair of `name` and `costs`, `beyond`, and each field of `after`.
-"""
+    columns: Columns
+
+    def take_moves(self, *states: Any, **keywords: Any) -> tuple[Sequence[Column], Dropped]:
+        """Get a column for each field of some states. Return their moves in the order of `Whole.list_moves`, and dropped ones.
+
+        The columns of the moves are the position of the state, the pair of `name` and `costs`, `beyond`, and each field of
+        `after`.
+        """
 
 
 @runtime_checkable
 class Columnar(Protocol):
-    """A system whose states are Structs of msgspec, with the fields of the most distinct values first."""
+    """A system whose states are Structs of msgspec."""
 
-    def make_column_steps(self, columns: Columns, *, is_reduced: bool) -> TakeMoves | None:
-        """Return the function that takes moves in columns, or None if that is impossible with these settings."""
+    def make_column_steps(self, *, is_reduced: bool) -> Stepper | None:
+        """Return what takes moves in columns, or None if that is impossible with these settings."""
 
 
 class _UnreadField(BaseException):
@@ -102,9 +109,10 @@ class _States:
 class ColumnExpansion:
     """Takes over from an `Expansion` that has `found` some states with these `numbers`, and has the same attributes."""
 
-    def __init__(self, columns: Columns, take_moves: TakeMoves, found: Expansion, numbers: Mapping[Local, int]) -> None:
-        self._columns = columns
-        self._take_moves = take_moves
+    def __init__(self, stepper: Stepper, found: Expansion, numbers: Mapping[Local, int], limits: Limits) -> None:
+        self._columns = columns = stepper.columns
+        columns.limits = limits
+        self._take_moves = stepper.take_moves
         self._covers = found.covers
         self.states = _States(columns, type(found.states[0]))
         self.states.extend(self.states.encode(found.states))
@@ -113,27 +121,24 @@ class ColumnExpansion:
         self.dropped = found.dropped
         self.ends = found.ends
         self._predicates: dict[Callable[..., bool], _Predicate] = {}
-        self._rows = Rows()
+        self._rows = Rows(len(self.states.kind.__struct_fields__))
         # Covered states have rows, but no numbers of their own.
         self._numbers = GrowingArray()
         self._numbers.extend(numbers.values())
-        with force_machine_code():
-            self._rows.number(self.states.encode([*numbers])[::-1])
+        self._rows.number(self.states.encode([*numbers]))
 
     def expand(self, sources: range) -> Iterator[int]:
         """Expand the states with these numbers. After each batch, yield the number of the first state that is left."""
         for start in sources[::BATCH]:
             stop = min(start + BATCH, sources.stop)
-            with force_machine_code():
-                self._expand_batch(start, stop)
+            self._expand_batch(start, stop)
             yield stop
 
     def evaluate(self, id_: str, function: Callable[..., bool], start: int = 0) -> Mask:
         """Return the result of a property's function for each state from this number on."""
         results = [np.empty(0, np.bool_)]
-        with force_machine_code():
-            for first in range(start, len(self.states), BATCH):
-                results.append(self._evaluate_batch(id_, function, self.states.read(first, first + BATCH)))
+        for first in range(start, len(self.states), BATCH):
+            results.append(self._evaluate_batch(id_, function, self.states.read(first, first + BATCH)))
         return np.concatenate(results)
 
     def _evaluate_batch(self, id_: str, function: Callable[..., bool], states: dict[str, Column]) -> Mask:
@@ -174,7 +179,7 @@ class ColumnExpansion:
 
     def _number(self, states: list[Column], parents: Column) -> Any:
         """Return the number of each state, and add those that are new and not covered."""
-        rows, new = self._rows.number(states[::-1])
+        rows, new = self._rows.number(states)
         count = len(self.states)
         if self._covers is None:
             self._numbers.extend(range(count, count + len(new)))

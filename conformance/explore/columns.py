@@ -1,7 +1,7 @@
 """Calls pure Python functions on whole columns of values, and runs each only once for each distinct row of arguments.
 
 A *column* is an array of integers, each of which stands for a Python value. `Columns.apply(function, xs, ys)` is the column of
-`function(x, y)`, as with `map` and `functools.cache`. But the look-ups are one compiled loop, which takes nanoseconds for a row.
+`function(x, y)`, as with `map` and `functools.cache`. But all rows are looked up together (rows.py), in nanoseconds for each.
 The search in column_expansion.py uses this to take the moves of thousands of states at once.
 
 A *table* is a named tuple of equally long columns, like a relation in a database.
@@ -18,11 +18,10 @@ from typing import Any, TypeVar
 import numpy as np
 from numpy.typing import NDArray
 
-from kubeproof.conformance.explore.compiled.hashing import number_pairs
-from kubeproof.conformance.explore.growing import GrowingArray, HashTable
+from kubeproof.conformance.explore.growing import GrowingArray
+from kubeproof.conformance.explore.rows import Column, Rows, Singles, take
 from kubeproof.conformance.run.limits import Limits
 
-Column = NDArray[np.int64]
 Mask = NDArray[np.bool_]
 Table = TypeVar("Table", bound=tuple[Column, ...])
 Pure = Callable[..., Any]
@@ -30,39 +29,6 @@ Pure = Callable[..., Any]
 NONE = 0
 """The integer that stands for None."""
 CHECK_EVERY = 256
-
-
-class _Pairs:
-    """Numbers pairs of integers."""
-
-    def __init__(self) -> None:
-        self._table = HashTable()
-        self._count = 0
-
-    def number(self, ones: Column, others: Column) -> tuple[Column, Column]:
-        table = self._table
-        numbers = np.empty_like(ones)
-        firsts = np.empty_like(ones)
-        known = self._count
-        row = 0
-        while row < len(ones):
-            table.reserve(self._count + 1)
-            row, self._count = number_pairs(table.keys, table.values, known, self._count, row, ones, others, numbers, firsts)
-        return numbers, firsts[: self._count - known]
-
-
-class Rows:
-    """Numbers the distinct rows of some columns from 0, in the order in which they appear."""
-
-    def __init__(self) -> None:
-        self._prefixes = defaultdict[int, _Pairs](_Pairs)
-
-    def number(self, columns: Sequence[Column]) -> tuple[Column, Column]:
-        """Return the number of each row, and the positions of the new ones. Columns with few values should come first."""
-        numbers = columns[0]
-        for length, column in enumerate(columns[1:] or columns):
-            numbers, firsts = self._prefixes[length].number(numbers, column)
-        return numbers, firsts
 
 
 class _Integers(dict[Hashable, int]):
@@ -81,11 +47,12 @@ class _Integers(dict[Hashable, int]):
 class Columns:
     """The values that integers stand for, and the memos of all functions. Equal values of one type have the same integer."""
 
-    def __init__(self, limits: Limits) -> None:
-        self._limits = limits
+    def __init__(self) -> None:
+        self.limits = Limits()
+        """Those of the current search."""
         self.values: list[Any] = []
         self._integers = defaultdict[type, _Integers](partial(_Integers, self.values))
-        self._memos: dict[Hashable, tuple[Rows, list[GrowingArray]]] = {}
+        self._memos: dict[Hashable, tuple[Rows | Singles, list[GrowingArray]]] = {}
         self._elements = GrowingArray(dtype=np.int64)
         self._intern([None])
 
@@ -98,7 +65,7 @@ class Columns:
         get_value = self.values.__getitem__
 
         def decode_part(start: int) -> Iterator[tuple[Any, ...]]:
-            self._limits.check()
+            self.limits.check()
             return zip(*[map(get_value, column[start : start + CHECK_EVERY].tolist()) for column in columns], strict=True)
 
         return chain.from_iterable(map(decode_part, range(0, len(columns[0]), CHECK_EVERY)))
@@ -125,15 +92,19 @@ class Columns:
     def _look_up(
         self, function: Pure, columns: Sequence[Column], encode: Callable[[list[Any]], list[list[int]]], width: int
     ) -> list[Column]:
-        if (function, encode) not in self._memos:
-            self._memos[function, encode] = Rows(), [GrowingArray(dtype=np.int64) for _ in range(width)]
-        rows, results = self._memos[function, encode]
+        # The memo is put back only at the end: after an exception it has rows without results.
+        memo = self._memos.pop((function, encode), None)
+        rows, results = memo or (
+            Rows(len(columns)) if columns[1:] else Singles(),
+            [GrowingArray(dtype=np.int64) for _ in range(width)],
+        )
         numbers, firsts = rows.number(columns)
         if len(firsts):
             arguments = self.decode(*[column[firsts] for column in columns])
             for known, new in zip(results, encode([function(*row) for row in arguments]), strict=True):
                 known.extend(new)
-        return [known.array[numbers] for known in results]
+        self._memos[function, encode] = rows, results
+        return [take(known.array, numbers) for known in results]
 
     def _encode_values(self, results: Iterable[Hashable]) -> list[list[int]]:
         return [self._intern(results)]

@@ -18,7 +18,6 @@ from typing import Any, cast
 import numpy as np
 
 from kubeproof.conformance.explore.column_expansion import Columnar, ColumnExpansion
-from kubeproof.conformance.explore.columns import Columns
 from kubeproof.conformance.explore.expansion import SOURCE_SHIFT, Covers, Expansion, Reducible, Whole
 from kubeproof.conformance.explore.explorer import Statistics
 from kubeproof.conformance.explore.graph import Way, replay_states
@@ -35,8 +34,8 @@ CHECK_EVERY = 256
 EDGES_AT_ONCE = 1 << 16
 PARALLEL_FROM = 10_000
 """The number of states from which workers are worth their start."""
-COLUMNS_FROM = 1000
-"""The size of a level from which the rest of a search repays loading numba, which takes as long as some thousand states."""
+COLUMNS_FROM = 200
+"""The size of a level from which columns repay their many calls of numpy, which take some milliseconds for each level."""
 
 
 class WholeExploration:
@@ -181,14 +180,13 @@ class WholeExploration:
     def _switch_to_columns(self, found: Expansion) -> None:
         if not isinstance(self.model.system, Columnar):
             return
-        columns = Columns(self._limits)
-        take_moves = self.model.system.make_column_steps(columns, is_reduced=found.covers is not None)
-        if take_moves is None:
+        stepper = self.model.system.make_column_steps(is_reduced=found.covers is not None)
+        if stepper is None:
             return
         if self._workers is not None:
             self._workers.stop()
             self._workers = None
-        self._found = ColumnExpansion(columns, take_moves, found, self._numbers)
+        self._found = ColumnExpansion(stepper, found, self._numbers, self._limits)
         self._numbers = {}
 
     def _start_workers(self, found: Expansion) -> None:

@@ -169,7 +169,7 @@ def list_step_events(model: Model, way: Way) -> list[Event]:
 def narrate_path(model: Model, way: Way) -> Sequence[Narrated]:
     """Return the actor and the sentence of each step, if the model words its steps."""
     before = (make_initial_state(model), *(state for _, state in way))
-    path = [(state.locals, action) for state, (action, _) in zip(before, way, strict=False)]
+    path = tuple([(state.locals, action) for state, (action, _) in zip(before, way, strict=False)])
     return () if model.narrate is None else model.narrate(path)
 
 

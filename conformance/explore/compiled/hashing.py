@@ -124,30 +124,6 @@ def put_pairs(keys: Any, values: Any, pairs: Any) -> None:
         put(keys, values, make_pair_key(pairs[row, 0], pairs[row, 1]), pairs[row, 2])
 
 
-@loop(over="numbers")
-@compiled
-def number_pairs(
-    keys: Any, values: Any, known: int, count: int, start: int, ones: Any, others: Any, numbers: Any, firsts: Any
-) -> Any:
-    """Look up the `numbers` of pairs from the row `start` on, in a table that has `count` entries. A new pair gets the next one.
-
-    `firsts` gets the row of each number from `known` on. Returns the next row and the count once the table is half full, or at
-    the end.
-    """
-    for row in range(start, numbers.shape[0]):
-        key = make_pair_key(ones[row], others[row])
-        slot = find_slot(keys, key)
-        if keys[slot] == 0:
-            if 2 * count >= keys.shape[0]:
-                return row, count
-            keys[slot] = key
-            values[slot] = count
-            firsts[count - known] = row
-            count += 1
-        numbers[row] = values[slot]
-    return numbers.shape[0], count
-
-
 @loop(over="keys")
 @compiled
 def copy_table(keys: Any, values: Any, larger_keys: Any, larger_values: Any) -> None:

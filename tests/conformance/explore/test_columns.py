@@ -9,9 +9,9 @@ from typing import NamedTuple
 import numpy as np
 import pytest
 
-from kubeproof.conformance.explore.columns import NONE, Column, Columns, merge
-from kubeproof.conformance.explore.compiled.compiling import force_machine_code
-from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.explore import rows as of_rows
+from kubeproof.conformance.explore.columns import NONE, Columns, merge
+from kubeproof.conformance.explore.rows import Column
 
 pytestmark = pytest.mark.long
 
@@ -19,7 +19,7 @@ pytestmark = pytest.mark.long
 @pytest.mark.parametrize("seed", range(3))
 def test_results_are_those_of_plain_calls_also_while_the_tables_grow(seed):
     random = Random(seed)
-    columns = Columns(Limits())
+    columns = Columns()
     calls = Counter()
 
     def divide(number, divisor, text):
@@ -37,11 +37,10 @@ def test_results_are_those_of_plain_calls_also_while_the_tables_grow(seed):
         rows = [(random.randrange(900), random.randrange(1, 5), random.choice("abc")) for _ in range(size)]
         seen.update(rows)
         arguments = [columns.encode([row[at] for row in rows]) for at in range(3)]
-        with force_machine_code():
-            quotients = columns.unpack(divide, *arguments, width=2)
-            positions, texts = columns.expand(repeat, *arguments)
-            larger = columns.apply(max, *arguments[:2])
-            is_true = columns.test(bool, arguments[0])
+        quotients = columns.unpack(divide, *arguments, width=2)
+        positions, texts = columns.expand(repeat, *arguments)
+        larger = columns.apply(max, *arguments[:2])
+        is_true = columns.test(bool, arguments[0])
         assert decode(*quotients) == [(number // divisor, text * (number % divisor)) for number, divisor, text in rows]
         repeated = [(position, (text,)) for position, row in enumerate(rows) for text in repeat(*row)]
         assert [*zip(positions.tolist(), decode(texts), strict=True)] == repeated
@@ -50,8 +49,30 @@ def test_results_are_those_of_plain_calls_also_while_the_tables_grow(seed):
     assert calls == Counter(seen)
 
 
+def test_rows_with_the_same_hash_stay_apart(monkeypatch):
+    monkeypatch.setattr(of_rows, "_hash", lambda columns: np.full(len(columns[0]), -1, np.int64))
+    table = of_rows.Rows(2)
+    numbers, new = table.number([np.array([1, 1, 2, 1]), np.array([3, 4, 3, 3])])
+    assert numbers.tolist() == [0, 1, 2, 0]
+    assert new.tolist() == [0, 1, 2]
+
+
+def test_the_next_search_can_use_a_memo_whose_function_was_interrupted():
+    columns = Columns()
+    interruptions = [KeyboardInterrupt]
+
+    def double(number):
+        if number == 2 and interruptions:
+            raise interruptions.pop()
+        return 2 * number
+
+    with pytest.raises(KeyboardInterrupt):
+        columns.apply(double, columns.encode([1, 2]))
+    assert [*columns.decode(columns.apply(double, columns.encode([3, 2, 1])))] == [(6,), (4,), (2,)]
+
+
 def test_equal_values_of_different_types_stay_apart():
-    columns = Columns(Limits())
+    columns = Columns()
     values = [None, 0, False, 1, True, 1]
     column = columns.encode(values)
     assert column[0] == NONE

@@ -12,6 +12,8 @@ from collections.abc import Callable, Hashable
 from operator import attrgetter
 from typing import Any
 
+from msgspec.structs import replace
+
 from kubeproof.conformance.systems.kubernetes.model.failover.components import Reply, Select, SyncResult
 from kubeproof.conformance.systems.kubernetes.model.failover.dialogue import Ask
 from kubeproof.conformance.systems.kubernetes.model.failover.items import Item
@@ -45,9 +47,9 @@ class Aliases(dict[str, str]):
     def _translate_query(self, query: Item | Select | str) -> Hashable:
         if isinstance(query, Select):
             if query.value in self.back:
-                query = query._replace(value=self.back[str(query.value)])
+                query = replace(query, value=self.back[str(query.value)])
             if query.arguments and query.arguments.tokens:
-                query = query._replace(arguments=query.arguments.rename(self.back))
+                query = replace(query, arguments=query.arguments.rename(self.back))
         return query.rename(self.back) if isinstance(query, Item) else query
 
     def _translate_response(self, response: Any) -> Hashable:

@@ -16,7 +16,8 @@ import numpy as np
 from msgspec.structs import astuple, replace
 
 from kubeproof.conformance.explore.column_expansion import Dropped
-from kubeproof.conformance.explore.columns import NONE, Column, Columns, merge, select
+from kubeproof.conformance.explore.columns import NONE, Columns, merge, select
+from kubeproof.conformance.explore.rows import Column
 from kubeproof.conformance.systems.kubernetes.model.failover import scopes
 from kubeproof.conformance.systems.kubernetes.model.failover.delays import are_caches
 from kubeproof.conformance.systems.kubernetes.model.failover.effects import (
@@ -29,6 +30,7 @@ from kubeproof.conformance.systems.kubernetes.model.failover.effects import (
 from kubeproof.conformance.systems.kubernetes.model.failover.faults import Faults, Strike
 from kubeproof.conformance.systems.kubernetes.model.failover.history import History, is_recorded
 from kubeproof.conformance.systems.kubernetes.model.failover.items import Items, Renaming
+from kubeproof.conformance.systems.kubernetes.model.failover.sharing import share
 from kubeproof.conformance.systems.kubernetes.model.failover.state import (
     Delay,
     Delays,
@@ -36,7 +38,8 @@ from kubeproof.conformance.systems.kubernetes.model.failover.state import (
     Past,
     State,
     canonicalize_delays,
-    carry_over,
+    mark_outdated,
+    rename_delays,
 )
 from kubeproof.conformance.systems.kubernetes.model.failover.steps import (
     Caches,
@@ -85,7 +88,7 @@ class _Planned(NamedTuple):
 
 
 class _Moves(NamedTuple):
-    """Complete moves, in the form of `TakeMoves`."""
+    """Complete moves, in the form of `Stepper.take_moves`."""
 
     source: Column
     event: Column
@@ -100,15 +103,15 @@ class _Moves(NamedTuple):
 class ColumnSteps:
     """The moves of a cluster without a work queue."""
 
-    def __init__(self, columns: Columns, steps: Steps, faults: Faults, history: History) -> None:
-        self._columns = columns
+    def __init__(self, steps: Steps, faults: Faults, history: History) -> None:
+        self.columns = share(Columns)
         self._steps = steps
         self._faults = faults
         self._history = history
 
     def take_moves(self, items: Column, delays: Column, left: Column, past: Column, _marks: Column) -> tuple[_Moves, Dropped]:
         """Return the moves of some states in the order of `Cluster.list_moves`, and those that are over a budget."""
-        columns = self._columns
+        columns = self.columns
         workloads = columns.apply(scopes.select_for_workloads, items)
         states = _States(items, delays, left, past, workloads, self._filter(scopes.select_for_cluster, items))
         of_users = columns.apply(self._steps.list_user_operations, workloads)
@@ -127,11 +130,11 @@ class ColumnSteps:
 
     def _plan_syncs(self, states: _States) -> _Planned:
         enabled = self._list_enabled_syncs(states)
-        rows, plan = self._columns.expand(self._steps.plan_sync, states.left[enabled.source], enabled.sync)
+        rows, plan = self.columns.expand(self._steps.plan_sync, states.left[enabled.source], enabled.sync)
         return _make_planned(states, enabled.source[rows], plan)
 
     def _list_enabled_syncs(self, states: _States) -> _Enabled:
-        columns = self._columns
+        columns = self.columns
         syncs = self._steps.syncs
         parts = []
         for list_syncs, scope in ((syncs.list_for_workloads, states.workloads), (syncs.list_for_cluster, states.cluster)):
@@ -142,7 +145,7 @@ class ColumnSteps:
         return select(fresh, ~columns.test(_is_blocked, blocked[fresh.source], fresh.sync))
 
     def _plan_delay_moves(self, states: _States) -> _Planned:
-        columns = self._columns
+        columns = self.columns
         source, delay = columns.expand(tuple, states.delays)
         scope = self._narrow(states.items[source], columns.apply(_make_delays, delay))
         rows, plan = columns.expand(plan_delay_moves, delay, columns.apply(self._steps.list_uses, scope, delay))
@@ -150,12 +153,12 @@ class ColumnSteps:
         return planned._replace(delays=columns.apply(end_delay, planned.delays, plan))
 
     def _plan_operations(self, states: _States, operations: Column) -> _Planned:
-        source, charged = self._columns.expand(self._list_affordable, states.left, operations)
-        plan, left = self._columns.unpack(tuple, charged, width=2)
+        source, charged = self.columns.expand(self._list_affordable, states.left, operations)
+        plan, left = self.columns.unpack(tuple, charged, width=2)
         return _make_planned(states, source, plan)._replace(left=left)
 
     def _plan_strikes(self, states: _States, strikes: Column) -> _Planned:
-        columns = self._columns
+        columns = self.columns
         source, strike = columns.expand(_list_or_nothing, strikes)
         plan, delays, left, past, blocking, interrupt = columns.unpack(_unpack_strike, strike, width=6)
         # Until the end, the source of a plan is the position of its strike.
@@ -168,16 +171,16 @@ class ColumnSteps:
     def _take_other_faults(self, states: _States, sources: Column) -> _Moves:
         found = []
         rows = []
-        for source, fields in zip(sources.tolist(), self._columns.decode(*select(states, sources)[:4]), strict=True):
+        for source, fields in zip(sources.tolist(), self.columns.decode(*select(states, sources)[:4]), strict=True):
             for move in self._history.record(self._faults.generate_moves(State(*fields))):
                 found.append(source)
                 rows.append(((move.name, move.costs), move.beyond, *astuple(move.after)))
         width = len(_Moves._fields) - 1
-        return _Moves(np.array(found, np.int64), *[self._columns.encode([row[at] for row in rows]) for at in range(width)])
+        return _Moves(np.array(found, np.int64), *[self.columns.encode([row[at] for row in rows]) for at in range(width)])
 
     def _branch_on_misses(self, states: _States, planned: _Planned) -> _Planned:
         """Follow each plan by a variant for each cache or backup that can miss its changes."""
-        columns = self._columns
+        columns = self.columns
         positions = np.flatnonzero(columns.test(_may_delay, planned.left))
         before = select(states, planned.source[positions])
         caches = columns.apply(self._steps.list_caches, before.workloads)
@@ -191,8 +194,8 @@ class ColumnSteps:
         return _Planned(*[np.insert(column, positions + 1, new) for column, new in zip(planned, variants, strict=True)])
 
     def _complete(self, states: _States, planned: _Planned) -> _Moves:
-        """Do what `Steps.complete_move` and `History.record` do."""
-        columns = self._columns
+        """Do what `Steps.complete_move` and `History.record` do. It overwrites the columns of `planned`."""
+        columns = self.columns
         source, plan, delays, left, past = planned
         parts = columns.unpack(_unpack_plan, plan, width=9)
         event, plain_change, named_change, changed, marks, successes, begun, kept, recorded = parts
@@ -200,23 +203,28 @@ class ColumnSteps:
         outcomes = columns.apply(self._steps.choose_outcomes, left)
         named, renaming, same, removed = columns.unpack(_apply_to_named, outcomes, named_change, named[source], width=4)
         items = columns.apply(join_state, columns.apply(apply_difference, plain[source], plain_change), named)
-        left, delays, kept = columns.unpack(begin_delay, left, kept, begun, delays, width=3)
+        rows = np.flatnonzero(begun != NONE)
+        begin = left[rows], kept[rows], begun[rows], delays[rows]
+        left[rows], delays[rows], kept[rows] = columns.unpack(begin_delay, *begin, width=3)
 
-        delays, touched = columns.unpack(_carry_over, kept, changed, renaming, delays, width=2)
+        delays, touched = columns.unpack(_mark_outdated, delays, changed, width=2)
+        delays = columns.apply(_rename, delays, kept, renaming)
         rows = np.flatnonzero((kept != NONE) | (begun != NONE) | (touched != NONE) | (removed != NONE))
         beyond = np.full_like(source, NONE)
         scope = self._narrow(items[rows], delays[rows])
         delays[rows], beyond[rows] = columns.unpack(self._steps.carrier.prune, delays[rows], scope, width=2)
-        delays = columns.apply(_canonicalize, same, delays)
+        rows = np.flatnonzero(same != NONE)
+        delays[rows] = columns.apply(_canonicalize, same[rows], delays[rows])
 
-        past = columns.apply(_update_past, left, past, successes)
+        rows = np.flatnonzero((successes != NONE) | columns.test(_has_former, past))
+        past[rows] = columns.apply(_update_past, left[rows], past[rows], successes[rows])
         rows = np.flatnonzero(recorded != NONE)
         past[rows], marks[rows] = columns.unpack(self._record, past[rows], plan[rows], items[rows], width=2)
         return _Moves(source, event, beyond, items, delays, left, past, marks)
 
     def _narrow(self, items: Column, delays: Column) -> Column:
         """Return the objects that concern some delays: those of the workloads for caches, and the targets of requests."""
-        columns = self._columns
+        columns = self.columns
         scope = items.copy()
         rows = np.flatnonzero(columns.test(are_caches, delays))
         scope[rows] = columns.apply(scopes.select_for_workloads, items[rows])
@@ -227,7 +235,7 @@ class ColumnSteps:
 
     def _filter(self, function: Callable[..., Items], items: Column, *arguments: Column) -> Column:
         """Apply a filter to the two parts of each state's objects, of which there are far fewer than of their combinations."""
-        columns = self._columns
+        columns = self.columns
         parts = [columns.apply(function, part, *arguments) for part in columns.unpack(split_state, items, width=2)]
         return columns.apply(add, *parts)
 
@@ -298,25 +306,34 @@ def _unpack_plan(plan: Plan) -> tuple[Hashable, ...]:
     effect = plan.effect
     event = plan.name, plan.costs
     recorded = _flag(is_recorded(plan.name, plan.task))
-    return event, effect.plain, effect.named, effect.changed, effect.breaches, effect.successes, plan.begun, plan.kept, recorded
+    successes = effect.successes or None
+    return event, effect.plain, effect.named, effect.changed, effect.breaches, successes, plan.begun, plan.kept, recorded
 
 
 def _apply_to_named(outcomes: Outcomes, difference: Difference, named: Items) -> tuple[Hashable, ...]:
     outcome = outcomes.apply_to_named(named, difference)
-    return outcome.items, outcome.renaming, outcome.same, _flag(outcome.removals)
+    return outcome.items, outcome.renaming, outcome.same or None, _flag(outcome.removals)
 
 
-def _carry_over(kept: Delay | None, changed: frozenset[str], renaming: Renaming, delays: Delays) -> tuple[Hashable, ...]:
-    carried, _, is_touched = carry_over(delays, changed, kept, renaming)
-    return carried, _flag(is_touched)
+def _mark_outdated(delays: Delays, changed: frozenset[str]) -> tuple[Hashable, ...]:
+    marked, is_touched = mark_outdated(delays, changed)
+    return marked, _flag(is_touched)
+
+
+def _rename(delays: Delays, kept: Delay | None, renaming: Renaming) -> Delays:
+    return rename_delays(delays, kept, renaming)[0]
 
 
 def _canonicalize(automorphisms: tuple[Renaming, ...], delays: Delays) -> Delays:
-    return canonicalize_delays(delays, automorphisms)[0] if automorphisms and delays else delays
+    return canonicalize_delays(delays, automorphisms)[0] if delays else delays
 
 
-def _update_past(left: Left, past: Past, successes: int) -> Past:
-    return update_past(past, successes, left.delays)
+def _has_former(past: Past) -> bool:
+    return bool(past.former)
+
+
+def _update_past(left: Left, past: Past, successes: int | None) -> Past:
+    return update_past(past, successes or 0, left.delays)
 
 
 def _flag(condition: object) -> bool | None:

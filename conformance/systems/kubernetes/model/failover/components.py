@@ -14,6 +14,8 @@ from collections.abc import Callable, Hashable, Iterable
 from functools import cache
 from typing import Any, NamedTuple
 
+from msgspec import Struct
+
 from kubeproof.conformance.systems.kubernetes.model.api import START
 from kubeproof.conformance.systems.kubernetes.model.failover.dialogue import Ask
 from kubeproof.conformance.systems.kubernetes.model.failover.items import CLAIMS, CLOCKS, CONTAINERS, NOW, Item, Items
@@ -50,7 +52,7 @@ JOB_S = 60
 """How long the container of a Job runs."""
 
 
-class Select(NamedTuple):
+class Select(Struct, frozen=True, cache_hash=True):
     """A look-up in the informer cache by index, like client-go's `ByIndex`. The response has the objects.
 
     With a `function`, it has only what that makes of them: of each one if it `is_projection` (`View.project`), and otherwise of
@@ -58,7 +60,7 @@ class Select(NamedTuple):
     """
 
     collection: str
-    index: Index  # type: ignore[assignment]
+    index: Index
     value: Hashable
     function: Callable[..., Any] | None = None
     arguments: Item | None = None

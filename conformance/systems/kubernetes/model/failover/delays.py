@@ -33,7 +33,8 @@ class DelayCarrier:
         self._syncs = syncs
         self._lag = lag
         self._has_scalings = has_scalings
-        self._carried = cache(states.carry_over)
+        self._marked = cache(states.mark_outdated)
+        self._renamed = cache(states.rename_delays)
         self._pruned = cache(self.prune)
 
     def carry(
@@ -45,7 +46,8 @@ class DelayCarrier:
         """
         if not delays and not kept:
             return delays, (outcome.renaming, None), None
-        delays, renaming, is_touched = self._carried(delays, effect.changed, kept, outcome.renaming)
+        delays, is_touched = self._marked(delays, effect.changed)
+        delays, renaming = self._renamed(delays, kept, outcome.renaming)
         automorphism = None
         beyond = None
         if is_touched or kept or has_begun or outcome.removals:
@@ -75,7 +77,7 @@ class DelayCarrier:
             if states.count_missed(copies, current) > self._lag:
                 beyond = LAG
             live.append(delay)
-        return intern_value((intern_tuple(live), beyond))
+        return intern_value((delays if tuple(live) == delays else intern_tuple(live), beyond))
 
     def _may_succeed(self, items: Items, request: Item) -> bool:
         if OUTDATED not in request.text and not reductions.has_generated_name(request):

@@ -189,7 +189,6 @@ def select_named(items: Items) -> Items:
     return split_state(items)[1]
 
 
-@cache
 def join_state(plain: Items, named: Items) -> Items:
     """Return the objects of a state that has these two parts."""
     return intern_tuple(plain + named)

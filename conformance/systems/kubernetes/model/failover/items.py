@@ -11,6 +11,7 @@ rename them by text substitution (`symmetry`).
 from __future__ import annotations
 
 import re
+import sys
 from collections.abc import Callable, Hashable, Iterable, Mapping
 from functools import cache, cached_property
 from typing import Any, ClassVar, TypeVar
@@ -36,6 +37,7 @@ OLD = "app:1"
 NEW = "app:2"
 NOW = START + 3600
 """Stored times are START, so by now every backoff has ended. Only those of schedules and evictions are kept."""
+_AROUND_TOKENS = re.compile(f"({TOKEN.pattern})")
 _TIME = re.compile(r"\d{4}-\d\d-\d\dT[\d:.]+Z")
 _KEPT_TIMES = {"CronJob": "lastScheduleTime", "PodDisruptionBudget": "disruptedPods"}
 
@@ -43,20 +45,47 @@ _KEPT_TIMES = {"CronJob": "lastScheduleTime", "PodDisruptionBudget": "disruptedP
 class Item:
     """An interned JSON value, identified by its text."""
 
+    __slots__ = ("__dict__", "_renamed", "collection", "key", "name", "node", "shape", "text", "tokens", "uid", "value")
     _all: ClassVar[dict[str, Item]] = {}
     text: str
     value: Object
     tokens: tuple[str, ...]
+    shape: int
+    """A hash of the text without its tokens."""
+    collection: str
+    """The plural name of an object's kind. This and the following are "" for a value that lacks them."""
+    name: str
+    uid: str
+    """That of a pod is its token."""
+    node: str
+    """The node of a pod or of its containers."""
+    key: str
+    """What identifies an object in a state. That of a request (server.py) is the key of its target."""
     _renamed: dict[tuple[str, ...], Item]
 
     def __new__(cls, text: str) -> Item:
-        if text not in cls._all:
-            item = cls._all[text] = super().__new__(cls)
-            item.text = text
-            item.value = msgspec.json.decode(text)
-            item._renamed = {}
-            item.tokens = tuple(dict.fromkeys(TOKEN.findall(text)))
-        return cls._all[text]
+        item = cls._all.get(text)
+        if item is None:
+            item = super().__new__(cls)
+            item._decode(text)
+            cls._all[text] = item
+        return item
+
+    def _decode(self, text: str) -> None:
+        """Fill the slots. The inner loops of a search read them several times as fast as cached properties."""
+        self.text = text
+        self.value = value = msgspec.json.decode(text)
+        parts = _AROUND_TOKENS.split(text)
+        self.tokens = tuple(dict.fromkeys(map(sys.intern, parts[1::2])))
+        self.shape = crc32("".join(parts[::2]).encode())
+        self._renamed = {}
+        metadata = value.get("metadata", {})
+        self.collection = sys.intern(f"{value['kind'].lower().removesuffix('s')}s") if "kind" in value else ""
+        self.name = sys.intern(metadata.get("name", ""))
+        self.uid = sys.intern(metadata.get("uid", ""))
+        self.node = sys.intern(value.get("spec", {}).get("nodeName", ""))
+        path = f"{self.node}/{self.uid}" if self.collection == CONTAINERS else self.name
+        self.key = sys.intern(value.get("key", f"{self.collection}/{path}"))
 
     def __reduce__(self) -> tuple[type[Item], tuple[str]]:
         return Item, (self.text,)
@@ -81,11 +110,6 @@ class Item:
         return self._renamed[new]
 
     @cached_property
-    def shape(self) -> int:
-        """A hash of the text without its tokens."""
-        return crc32(TOKEN.sub("", self.text).encode())
-
-    @cached_property
     def outdated(self) -> Item:
         """This object, or this request with its resourceVersion, after the stored object has changed."""
         return Item(self.text.replace(LATEST, OUTDATED))
@@ -96,36 +120,9 @@ class Item:
         return Item(self.text.replace(OUTDATED, LATEST))
 
     @cached_property
-    def collection(self) -> str:
-        """The plural name of an object's kind."""
-        return f"{self.value['kind'].lower().removesuffix('s')}s"
-
-    @cached_property
-    def name(self) -> str:
-        """The name of an object."""
-        return str(self.value["metadata"]["name"])
-
-    @cached_property
-    def uid(self) -> str:
-        """The uid of an object. That of a pod is its token."""
-        return str(self.value["metadata"]["uid"])
-
-    @cached_property
-    def node(self) -> str:
-        """The node of a pod or of its containers, "" if there is none."""
-        return str(self.value.get("spec", {}).get("nodeName", ""))
-
-    @cached_property
     def owner(self) -> str:
         """The uid of an object's controlling owner."""
         return controller_of(self.value)
-
-    @cached_property
-    def key(self) -> str:
-        """What identifies an object in a state. That of a request (server.py) is the key of its target."""
-        if "key" in self.value:
-            return str(self.value["key"])
-        return f"{CONTAINERS}/{self.node}/{self.uid}" if self.collection == CONTAINERS else f"{self.collection}/{self.name}"
 
 
 Items = tuple[Item, ...]
@@ -141,7 +138,7 @@ class _Interned(tuple[Any, ...]):
         return intern_tuple, ((*self,),)
 
 
-_intern_tuple = cache(_Interned)
+_tuples: dict[tuple[Any, ...], tuple[Any, ...]] = {(): ()}
 
 
 def intern_tuple(elements: Iterable[Shared]) -> tuple[Shared, ...]:
@@ -150,7 +147,10 @@ def intern_tuple(elements: Iterable[Shared]) -> tuple[Shared, ...]:
     Its hash is not that of a plain tuple. So the objects and the delays of each state must come from here.
     """
     plain = tuple(elements)
-    return plain and _intern_tuple(plain)
+    interned = _tuples.get(plain)
+    if interned is None:
+        interned = _tuples[plain] = _Interned(plain)
+    return interned
 
 
 class Renaming(dict[str, str]):

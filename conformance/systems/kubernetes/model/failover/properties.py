@@ -12,7 +12,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from functools import cache
+from functools import cache, lru_cache
 from itertools import combinations, pairwise
 from math import inf
 from typing import NamedTuple
@@ -173,7 +173,6 @@ class Properties:
         self._facts = cache(self._compute_node_facts)
         self._job_facts = cache(_compute_job_facts)
         self._has_surplus = cache(self._find_surplus)
-        self._has_converged = cache(self._check_convergence)
 
     def define_guarantees(self) -> tuple[Property, ...]:
         """Return the invariants. A restore that loses writes voids the guarantees about these writes."""
@@ -241,7 +240,8 @@ class Properties:
     def define_convergence(self, without: Iterable[str]) -> Recoverable:
         """Return the property that the workload can converge from every state."""
         sentence = "The workload can converge again, without further faults and without help from users."
-        return Recoverable(CONVERGES, sentence, lambda state: self._has_converged(state.items), without=tuple(without))
+        has_converged = lru_cache(1 << 14)(self._has_converged)
+        return Recoverable(CONVERGES, sentence, lambda state: has_converged(state.items), without=tuple(without))
 
     def _define_workload_hazards(self) -> Iterator[tuple[str, Callable[[State], bool]]]:
         """Yield the hazards that only some workloads have, each with its condition."""
@@ -302,8 +302,8 @@ class Properties:
             name_runs_twice=_has_duplicates([containers.name for containers in running]),
         )
 
-    def _check_convergence(self, items: Items) -> bool:
-        return not select_collection(items, OUTAGES) and self._workload.has_converged(items)
+    def _has_converged(self, items: Items) -> bool:
+        return self._workload.has_converged(items) and not select_collection(items, OUTAGES)
 
     def _find_surplus(self, items: Items, sizes: tuple[int, ...]) -> bool:
         if isinstance(self._workload, DaemonSet):

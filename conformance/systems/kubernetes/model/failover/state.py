@@ -25,6 +25,7 @@ from kubeproof.conformance.systems.kubernetes.model.failover.items import (
     Items,
     Renaming,
     intern_tuple,
+    intern_value,
 )
 from kubeproof.conformance.systems.kubernetes.model.failover.roster import Roster
 from kubeproof.conformance.systems.kubernetes.model.failover.scopes import select_for_workloads
@@ -120,31 +121,23 @@ def count_missed(cached: Items, current: Items) -> int:
     return max(Counter([key.partition("/")[0] for key in keys]).values(), default=0)
 
 
-def carry_over(delays: Delays, changed: frozenset[str], kept: Delay | None, renaming: Renaming) -> tuple[Delays, Renaming, bool]:
-    """Mark the delays' copies of the changed objects as outdated, add `kept`, and give all the names of the next state.
-
-    Also return the renaming, extended by the pods that only delays mention, and whether a delay may now be void or too old.
-    """
-    delays, is_touched = _mark_outdated(delays, changed)
-    return *_rename_delays((*delays, kept) if kept else delays, renaming), is_touched
-
-
-@cache
-def _mark_outdated(delays: Delays, changed: frozenset[str]) -> tuple[Delays, bool]:
-    keys = {item.key for delay in delays for item in delay.items}
-    collections = {key.partition("/")[0] for key in changed}
-    if not keys.isdisjoint(changed):
+def mark_outdated(delays: Delays, changed: frozenset[str]) -> tuple[Delays, bool]:
+    """Mark the delays' copies of the changed objects as outdated. Also return whether a delay may now be void or too old."""
+    if not _list_copied_keys(delays).isdisjoint(changed):
         return intern_tuple([_mark_items_outdated(delay, changed) for delay in delays]), True
+    collections = _list_collections(changed)
     return delays, any(delay.holder == BACKUP or delay.collection in collections for delay in delays)
 
 
-@cache
-def _rename_delays(delays: Delays, renaming: Renaming) -> tuple[Delays, Renaming]:
-    old = sorted(delays, key=lambda delay: delay[:3])
-    deleted = [token for delay in old for token in _list_tokens(delay) if token not in renaming]
-    if deleted:
-        renaming = _extend_by_numbering(renaming, tuple(dict.fromkeys(deleted)))
-    return intern_tuple([_rename_delay(delay, renaming) for delay in old]), renaming
+def rename_delays(delays: Delays, kept: Delay | None, renaming: Renaming) -> tuple[Delays, Renaming]:
+    """Add `kept` to the delays, and give all the names of the next state.
+
+    Also return the renaming, extended by the pods that only delays mention.
+    """
+    ordered, tokens = _order_delays(delays, kept)
+    if deleted := tuple([token for token in tokens if token not in renaming]):
+        renaming = _extend_by_numbering(renaming, deleted)
+    return _replace_tokens(ordered, tokens, tuple([renaming[token] for token in tokens])), renaming
 
 
 @cache
@@ -162,6 +155,31 @@ def rename_state(state: State, renaming: Renaming) -> State:
     """Rename the pods and nodes of a state. The renaming must cover all of them."""
     delays = tuple([_rename_delay(delay, renaming) for delay in state.delays])
     return replace(state, items=rename_items(state.items, renaming), delays=delays)
+
+
+@cache
+def _list_copied_keys(delays: Delays) -> frozenset[str]:
+    return intern_value(frozenset([item.key for delay in delays for item in delay.items]))
+
+
+@cache
+def _list_collections(keys: frozenset[str]) -> frozenset[str]:
+    return frozenset([key.partition("/")[0] for key in keys])
+
+
+@cache
+def _order_delays(delays: Delays, kept: Delay | None) -> tuple[Delays, tuple[str, ...]]:
+    """Return the delays in the order of a state, and the tokens that they mention."""
+    ordered = sorted((*delays, kept) if kept else delays, key=lambda delay: delay[:3])
+    tokens = [token for delay in ordered for token in (*_list_tokens(delay), *TOKEN.findall(delay.task.node))]
+    return intern_tuple(ordered), intern_tuple(dict.fromkeys(tokens))
+
+
+@cache
+def _replace_tokens(delays: Delays, old: tuple[str, ...], new: tuple[str, ...]) -> Delays:
+    """Most renamings differ only in tokens that the delays do not mention, so this has far fewer distinct arguments."""
+    renaming = Renaming.intern(tuple(zip(old, new, strict=True)))
+    return intern_tuple([_rename_delay(delay, renaming) for delay in delays])
 
 
 def _mark_items_outdated(delay: Delay, changed: frozenset[str]) -> Delay:

@@ -10,6 +10,7 @@ search only takes longer.
 
 from __future__ import annotations
 
+import sys
 from bisect import bisect
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Sequence
@@ -98,4 +99,4 @@ def _number_in_order(nodes: tuple[str, ...], pods: tuple[str, ...]) -> Renaming:
 
 
 def _number(kind: str, tokens: Iterable[str]) -> dict[str, str]:
-    return {token: f"{kind}-{number}" for number, token in enumerate(tokens)}
+    return {token: sys.intern(f"{kind}-{number}") for number, token in enumerate(tokens)}

@@ -12,6 +12,7 @@ asks its cache for and the objects that it writes to (`dialogue`), by the respon
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from functools import cache, lru_cache, partial
 from itertools import combinations
@@ -51,6 +52,7 @@ from kubeproof.conformance.systems.kubernetes.model.failover.items import (
     TOKEN,
     Item,
     Items,
+    intern_tuple,
 )
 from kubeproof.conformance.systems.kubernetes.model.failover.server import EVICTION_PATH, Api, Served
 from kubeproof.conformance.systems.kubernetes.model.failover.workloads import select_collection
@@ -185,7 +187,7 @@ class Syncs:
 
     def serve(self, items: Items, request: Item) -> Exchange:
         """Serve a single request, and return the exchange."""
-        return self._exchange(request, _index_by_key(items).get(request.key), 0)[0]
+        return self._exchange(request, _find_by_key(items, request.key), 0)[0]
 
     def find_removals(self, items: Items) -> tuple[Effect, ...]:
         """Return the syncs by which kubelets remove the pods that are leaving."""
@@ -193,7 +195,8 @@ class Syncs:
         return tuple([effect for pod in pods for effect in self._removal(scopes.select_for_node(items, pod.node), pod)])
 
     def _evict(self, items: Items, request: Item) -> Effect:
-        pod = _index_by_key(items)[request.key]
+        pod = _find_by_key(items, request.key)
+        assert pod is not None
         (budget,) = select_collection(items, BUDGETS)
         served, charged = self._api.evict(request, pod, budget)
         return compute_effect((Exchange(request, pod, served),), () if charged is budget else ((budget, charged),))
@@ -227,12 +230,13 @@ class Syncs:
 
     def _sync_stale(self, items: Items, task: Task, collection: str, cached: Items) -> tuple[Sync, ...]:
         collections = _group_by_collection(items)
-        others = _select_others(collections.get(collection, ()), task, collection)
-        return self._sync_with_ties(task, _Reader(items, collections | {collection: others + cached}))
+        stale = _replace_owned(collections.get(collection, _EMPTY), task, collection, cached)
+        return self._sync_with_ties(task, _Reader(items, collections | {collection: stale}))
 
     def _sync_with_lost_response(self, items: Items, sync: Sync, lost: Lost) -> Sync:
         """Run a fresh sync again, and withhold the response to one of its requests."""
-        reader = _Reader(items, _group_by_collection(items)).move_to_front(_list_deleted_pods(sync.effect))
+        reader = _Reader(items, _group_by_collection(items))
+        reader = reader.replace_pods(_move_to_front(reader.pods, _list_deleted_pods(sync.effect)))
         return self._run_to_end(sync.task, reader.respond, lost)[0] or sync._replace(effect=compute_effect())
 
     def _sync_with_ties(self, task: Task, reader: _Reader) -> tuple[Sync, ...]:
@@ -243,10 +247,7 @@ class Syncs:
             return ()
         if task.kind not in OWNERS or not (deleted := _list_deleted_pods(sync.effect)):
             return (sync,)
-        pods = reader.collections.get("pods", ())
-        shapes = {pod.shape for pod in pods if pod.uid in deleted}
-        choices = [*combinations([pod.uid for pod in pods if pod.shape in shapes], len(deleted))]
-        others = [run(reader.move_to_front(first).respond)[0] for first in choices]
+        others = [run(reader.replace_pods(pods).respond)[0] for pods in _list_other_orders(reader.pods, deleted)]
         return tuple(dict.fromkeys([sync, *filter(None, others)]))
 
     def _run_to_end(self, task: Task, respond: Ask, lost: Lost | None = None) -> tuple[Sync | None, SyncResult]:
@@ -336,49 +337,91 @@ class _Replaced(NamedTuple):
     stored: Item
 
 
+class _Collection(dict[Select, Items]):
+    """The cached `objects` of one collection, and the response to each query for them. `_make_collection` interns it."""
+
+    __slots__ = ("objects",)
+    __hash__ = object.__hash__  # type: ignore[assignment]
+    __eq__ = object.__eq__
+
+    def __init__(self, objects: Items) -> None:
+        super().__init__()
+        self.objects = objects
+
+    def __missing__(self, query: Select) -> Items:
+        response = self[query] = intern_tuple(_select(self.objects, query))
+        return response
+
+
+_make_collection = lru_cache(1 << 16)(_Collection)
+_EMPTY = _make_collection(())
+
+
 class _Reader:
-    """All that a sync depends on: the current objects, and the `collections` in its informer cache."""
+    """All that a sync depends on: the current objects, and the collections in its informer cache."""
 
-    __slots__ = ("_items", "collections")
+    __slots__ = ("_collections", "_items")
 
-    def __init__(self, items: Items, collections: dict[str, Items]) -> None:
+    def __init__(self, items: Items, collections: dict[str, _Collection]) -> None:
         self._items = items
-        self.collections = collections
+        self._collections = collections
 
-    def move_to_front(self, uids: Sequence[str]) -> _Reader:
-        """Return a reader whose lists begin with the pods that have these uids."""
-        pods = sorted(self.collections.get("pods", ()), key=lambda pod: pod.uid not in uids)
-        return _Reader(self._items, self.collections | {"pods": tuple(pods)})
+    @property
+    def pods(self) -> _Collection:
+        return self._collections.get("pods", _EMPTY)
+
+    def replace_pods(self, pods: _Collection) -> _Reader:
+        return _Reader(self._items, self._collections | {"pods": pods})
 
     def respond(self, query: Select | _Stored | _Replaced | str) -> Hashable:
-        if isinstance(query, Select):
-            return _select(self.collections.get(query.collection, ()), query)
-        if isinstance(query, _Stored):
-            return _index_by_key(self._items).get(query.key)
-        if isinstance(query, _Replaced):
+        if type(query) is Select:
+            return self._collections.get(query.collection, _EMPTY)[query]
+        if type(query) is _Stored:
+            return _find_by_key(self._items, query.key)
+        if type(query) is _Replaced:
             return self._find_replaced(query.stored)
         if query == UNREACHABLE:
-            return tuple([outage.name for outage in self.collections.get(OUTAGES, ())])
+            return tuple([outage.name for outage in self._collections.get(OUTAGES, _EMPTY).objects])
         assert query == PLACED
-        return tuple(
-            sorted(filter(None, map(components.reduce_to_placement, self.collections.get("pods", ()))), key=lambda pod: pod.node)
-        )
+        return _list_placements(self.pods)
 
     def _find_replaced(self, stored: Item) -> str | None:
-        for cached in self.collections.get(stored.collection, ()):
+        for cached in self._collections.get(stored.collection, _EMPTY).objects:
             if cached.key == stored.key and cached.uid != stored.uid:
                 return cached.uid
         return None
 
 
-@lru_cache(1 << 18)
-def _select(items: Items, query: Select) -> Items:
-    selected = tuple([item for item in items if query.value in _compute_index_values(item, query.index)])
+def _move_to_front(pods: _Collection, uids: Sequence[str]) -> _Collection:
+    """Return a collection that begins with the pods that have these uids."""
+    return _make_collection(tuple(sorted(pods.objects, key=lambda pod: pod.uid not in uids)))
+
+
+@lru_cache(1 << 14)
+def _list_other_orders(pods: _Collection, deleted: tuple[str, ...]) -> list[_Collection]:
+    """Return an order for each choice among the pods that look like the deleted ones. It begins with that choice."""
+    shapes = {pod.shape for pod in pods.objects if pod.uid in deleted}
+    choices = combinations([pod.uid for pod in pods.objects if pod.shape in shapes], len(deleted))
+    return [order for first in choices if (order := _move_to_front(pods, first)) is not pods]
+
+
+@lru_cache(1 << 14)
+def _list_placements(pods: _Collection) -> Items:
+    return tuple(sorted(filter(None, map(components.reduce_to_placement, pods.objects)), key=lambda pod: pod.node))
+
+
+def _select(items: Items, query: Select) -> Iterable[Item]:
+    selected = tuple(filter(_make_filter(query.index, query.value), items))
     if query.function is None:
         return selected
     if query.is_projection:
-        return tuple(filter(None, [_project(item, query.function, query.arguments) for item in selected]))
+        return filter(None, [_project(item, query.function, query.arguments) for item in selected])
     return _derive(selected, query.function, query.arguments)
+
+
+@cache
+def _make_filter(index: Index, value: Hashable) -> Callable[[Item], bool]:
+    return cache(lambda item: value in index(item.value))
 
 
 @cache
@@ -392,22 +435,19 @@ def _derive(items: Items, function: Callable[..., Any], arguments: Item) -> Item
     return (Item.intern({"value": function([item.value for item in items], *arguments.value["value"])}),)
 
 
-@lru_cache(1 << 14)
-def _index_by_key(items: Items) -> dict[str, Item]:
-    return {item.key: item for item in items}
-
-
-@lru_cache(1 << 14)
-def _group_by_collection(items: Items) -> dict[str, Items]:
-    groups: dict[str, Items] = {}
+def _find_by_key(items: Items, key: str) -> Item | None:
     for item in items:
-        groups[item.collection] = (*groups.get(item.collection, ()), item)
-    return groups
+        if item.key == key:
+            return item
+    return None
 
 
-@cache
-def _compute_index_values(item: Item, index: Index) -> frozenset[Hashable]:
-    return frozenset(index(item.value))
+@lru_cache(1 << 14)
+def _group_by_collection(items: Items) -> dict[str, _Collection]:
+    groups = defaultdict[str, list[Item]](list)
+    for item in items:
+        groups[item.collection].append(item)
+    return {name: _make_collection(tuple(group)) for name, group in groups.items()}
 
 
 def _generate_workload_tasks(items: Items) -> Iterator[Task]:
@@ -419,11 +459,16 @@ def _generate_workload_tasks(items: Items) -> Iterator[Task]:
 
 def _find_garbage(items: Items) -> Iterator[Item]:
     """Yield the objects that concern the garbage collector: an owner that is being deleted, and what has no live owner."""
-    alive = {item.uid for item in items if item.collection not in NOT_STORED and not is_deleted(item.value)}
+    alive = {item.uid for item in items if _is_alive(item)}
     for item in items:
         is_deleted_owner = item.collection == "replicasets" and item.uid not in alive
         if is_deleted_owner or (item.owner and item.owner not in alive):
             yield item
+
+
+@cache
+def _is_alive(item: Item) -> bool:
+    return item.collection not in NOT_STORED and not is_deleted(item.value)
 
 
 def _generate_cluster_tasks(items: Items) -> Iterator[Task]:
@@ -471,10 +516,10 @@ def _select_owned(items: Items, task: Task, collection: str) -> Items:
 
 
 @lru_cache(1 << 16)
-def _select_others(items: Items, task: Task, collection: str) -> Items:
-    """Return the objects in a collection that a key is not about."""
-    owned = _select_owned(items, task, collection)
-    return tuple([item for item in select_collection(items, collection) if item not in owned])
+def _replace_owned(current: _Collection, task: Task, collection: str, cached: Items) -> _Collection:
+    """Return a collection in which the objects that a key is about are the cached ones."""
+    owned = _select_owned(current.objects, task, collection)
+    return _make_collection((*[item for item in current.objects if item not in owned], *cached))
 
 
 @cache

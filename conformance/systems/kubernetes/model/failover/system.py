@@ -7,8 +7,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Hashable, Mapping, Sequence
-from functools import cached_property, partial
+from collections.abc import Callable, Hashable, Mapping, Sequence
+from functools import cached_property, lru_cache, partial
 from typing import TYPE_CHECKING, Any, cast
 
 from kubeproof.conformance.explore.system import Event, Message, Model, Property, Step, System
@@ -48,11 +48,12 @@ from kubeproof.impl.scheduler.bugs import AS_RELEASED
 from kubeproof.impl.scheduler.bugs import KNOWN_BUGS as SCHEDULER_BUGS
 
 if TYPE_CHECKING:
-    from kubeproof.conformance.explore.column_expansion import TakeMoves
-    from kubeproof.conformance.explore.columns import Columns
+    from kubeproof.conformance.systems.kubernetes.model.failover.column_steps import ColumnSteps
 
 CACHE_BUGS = frozenset([name for name in SCHEDULER_BUGS if not getattr(AS_RELEASED, name)])
 """Bugs in what the scheduler remembers of events. Only the model with informers has such a memory."""
+ORDINARY_MOVES_MAX = 1 << 14
+"""The number of states whose moves are memoized, which takes a kilobyte for each."""
 WITH_SHORTCUTS = (of_faults.NODE, of_faults.RESTORE)
 WITH_INFORMERS = ("none", of_faults.CRASH, of_faults.PAUSE, of_faults.PARTITION)
 
@@ -69,6 +70,7 @@ class Cluster:
         self.kinds = faults.kinds
         self.fault = ",".join(faults.kinds) or of_faults.NONE
         self._history = share(History, self.settings.workload)
+        self._list_ordinary_moves = share(_memoize_ordinary_moves, steps, self._history)
         self._last: tuple[State | None, list[Move]] = None, []
         # Only with claims does a controller depend on objects that others change, and for which it has no event handler.
         has_claims = isinstance(self.settings.workload, StatefulSetWithClaims)
@@ -86,8 +88,7 @@ class Cluster:
         """Return all moves of a state. The last result is cached, since the explorer requests it once for each event."""
         last, moves = self._last
         if state is not last:
-            moves = self.steps.generate_moves(state) + self._faults.generate_moves(state)
-            moves = self._history.record(moves)
+            moves = self._list_ordinary_moves(state) + self._history.record(self._faults.generate_moves(state))
             if self._queue is not None:
                 moves = self._queue.track(state, moves)
             self._last = state, moves
@@ -98,14 +99,14 @@ class Cluster:
         moves = self.list_moves(state)
         return self._priorities.select_moves(state, moves) if self._priorities else moves
 
-    def make_column_steps(self, columns: Columns, *, is_reduced: bool) -> TakeMoves | None:
-        """Return the function that takes moves in columns. A work queue and priorities need all moves of one state together."""
+    def make_column_steps(self, *, is_reduced: bool) -> ColumnSteps | None:
+        """Return what takes moves in columns. A work queue and priorities need all moves of one state together."""
         if self._queue is not None or (is_reduced and self._priorities is not None):
             return None
         # It imports numpy, which stepping by hand does not need.
         from kubeproof.conformance.systems.kubernetes.model.failover.column_steps import ColumnSteps
 
-        return ColumnSteps(columns, self.steps, self._faults, self._history).take_moves
+        return ColumnSteps(self.steps, self._faults, self._history)
 
     def get_locality(self, state: State) -> Items:
         """Return the objects of a state, by which its syncs are memoized."""
@@ -135,6 +136,11 @@ class Cluster:
 
     def receive(self, _component: int, _state: State, _message: Message) -> None:
         """Accept no message, as there are none."""
+
+
+def _memoize_ordinary_moves(steps: Steps, history: History) -> Callable[[State], list[Move]]:
+    """Most states of a search also occur under other faults, and have the same moves there but for these faults."""
+    return lru_cache(ORDINARY_MOVES_MAX)(lambda state: history.record(steps.generate_moves(state)))
 
 
 def model(
@@ -229,15 +235,16 @@ def model(
         ("cluster",),
         messages_max=0,
         budgets=dict.fromkeys(budgets),
-        always=(*properties.define_guarantees(), *_define_invariants(invariants, chosen)),
-        observable=properties.define_hazards(may_stop=may_stop),
-        recoverable=(properties.define_convergence(budgets),),
+        always=(*share(properties.define_guarantees), *_define_invariants(invariants, chosen)),
+        observable=share(properties.define_hazards, may_stop=may_stop),
+        recoverable=(share(properties.define_convergence, budgets),),
         bounds={**left._asdict(), LAG: lag},
         set_by={OUTAGES: FAULTS} if is_node_fault and not outages else {},
         preventions=list_preventions(kinds, masters, faults, etcd),
         not_guaranteed=properties.list_exceptions(),
         describe=describe,
-        narrate=partial(narrate, cluster.get_move, Names(chosen.name, masters, etcd)),
+        # A result needs the narration of a path three times: for its Run, its steps and its last actor.
+        narrate=lru_cache(1)(partial(narrate, cluster.get_move, Names(chosen.name, masters, etcd))),
         is_whole=True,
         classify=cluster.classify,
         omits_interleavings=has_shortcuts,

@@ -8,6 +8,7 @@ node reveal a scheduling error. A user's workload is of the same classes, with t
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping
+from functools import cache
 from typing import Any
 
 from kubeproof.conformance.systems.kubernetes.model.api import Sent
@@ -111,15 +112,14 @@ class Workload:
 
     def has_converged(self, items: Items) -> bool:
         """Whether exactly the requested pods run, with the requested image."""
+        if any(map(_is_starting_or_terminating, items)):
+            return False
         spec = self.find_object(items).value["spec"]
-        pods = [item.value for item in select_collection(items, "pods")]
-        active = [pod for pod in pods if is_active(pod)]
+        active = [pod.value for pod in select_collection(items, "pods") if is_active(pod.value)]
         return (
             self._has_all_pods(items, active)
-            and all(map(is_ready, active))
             and (_keeps_old_pods(spec) or all(fields.image(pod) == fields.image(spec["template"]) for pod in active))
             and {item.uid for item in list_running_containers(items)} == {pod["metadata"]["uid"] for pod in active}
-            and not any(map(is_deleted, pods))
         )
 
     def _has_all_pods(self, items: Items, active: list[Object]) -> bool:
@@ -317,6 +317,12 @@ def _keeps_old_pods(spec: Object) -> bool:
     """Whether the strategy of a StatefulSet or a DaemonSet leaves some pods with their old template."""
     strategy = spec.get("updateStrategy") or {}
     return strategy.get("type") == "OnDelete" or bool(fields.at(strategy, "rollingUpdate", "partition"))
+
+
+@cache
+def _is_starting_or_terminating(item: Item) -> bool:
+    pod = item.value
+    return item.collection == "pods" and (is_deleted(pod) or (is_active(pod) and not is_ready(pod)))
 
 
 def select_collection(items: Iterable[Item], collection: str) -> list[Item]:

@@ -191,17 +191,17 @@ def test_a_work_queue_and_priorities_stay_in_python(settings, skips_covered):
 )
 def test_a_search_stops_within_a_batch_and_keeps_its_hazards(cause, error, message, monkeypatch):
     used = {"time": 0, "memory": 0}
-    carry_over = column_steps._carry_over
+    rename = column_steps._rename
 
     def exhaust(*arguments):
         if exploration.witnessed:
             used[cause] = 2
             if cause == "signal":
                 signal.raise_signal(signal.SIGINT)
-        return carry_over(*arguments)
+        return rename(*arguments)
 
     monkeypatch.setattr(whole, "COLUMNS_FROM", 1)
-    monkeypatch.setattr(column_steps, "_carry_over", exhaust)
+    monkeypatch.setattr(column_steps, "_rename", exhaust)
     monkeypatch.setattr(limits, "resident_mb", lambda: used["memory"])
     exploration = WholeExploration(model(workload="replicaset", fault="pause"), Limits(1, 1, clock=lambda: used["time"]))
     with pytest.raises(error, match=message) as stop:
