@@ -306,7 +306,7 @@ class Model:
     set_by: Mapping[str, str] = field(default_factory=dict)
     validate: Callable[[Iterable[Transition]], None] | None = None
     preventions: Mapping[str, str] = field(default_factory=dict)
-    narrate: Callable[[Sequence[tuple[tuple[Local, ...], Action]]], Sequence[Narrated]] | None = None
+    narrate: Callable[[tuple[tuple[tuple[Local, ...], Action], ...]], Sequence[Narrated]] | None = None
     is_whole: bool = False
     not_guaranteed: Mapping[str, str] = field(default_factory=dict)
     time_budget: str = "time"

@@ -85,7 +85,7 @@ class Presenter:
         model = self._model
         action, _ = step.reached
         if model.narrate is not None:
-            return model.narrate([*tracked.history, (tracked.state.locals, action)])[-1]
+            return model.narrate((*tracked.history, (tracked.state.locals, action)))[-1]
         return Narrated(model.component_names[action.component], self.describe_outcome(tracked, step))
 
     def label(self, tracked: TrackedState, steps: Sequence[EnabledStep]) -> list[Label]:

@@ -405,7 +405,6 @@ def _list_other_orders(pods: _Collection, deleted: tuple[str, ...]) -> list[_Col
     return [order for first in choices if (order := _move_to_front(pods, first)) is not pods]
 
 
-@lru_cache(1 << 14)
 def _list_placements(pods: _Collection) -> Items:
     return tuple(sorted(filter(None, map(components.reduce_to_placement, pods.objects)), key=lambda pod: pod.node))
 
