@@ -85,6 +85,8 @@ def test_a_bug_is_found_and_its_control_is_silent() -> None:
         "off": "holds",
         "on": "violated",
         "refused_by": {"raft": "grant_vote.voted_for_no_other"},
+        "effect": "a second leader is elected in the same term",
+        "description": "A vote is granted although another candidate already has it.",
     }
 
 
@@ -214,7 +216,7 @@ def test_a_control_that_proves_nothing_is_no_pass() -> None:
         TWICE, msgspec.structs.replace(twice, size=twice.size | {"members": 4, "messages": 3}), Limits()
     )
     assert (result.verdict, result.details["off"]) == (Verdict.VIOLATED, "violated")
-    assert "but sometimes is violated" in result.message
+    assert "without the bug, sometimes is violated" in result.message
 
 
 def test_a_limit_is_unknown() -> None:
