@@ -90,10 +90,10 @@ def find_violation_on_path(model: Model, way: Way, expected: Sequence[str]) -> A
 
 
 def _make_finding(model: Model, way: Way, id_: str, sentence: str) -> AnyFinding:
-    finding: AnyFinding = Finding(id_, f"{sentence} Violated after {format_step_count(len(way))}.")
-    if prevention := model.preventions.get(id_):
-        return finding._replace(advice=f"prevented by: {prevention}")
-    return finding
+    steps = format_step_count(len(way))
+    if prevention := model.preventions.get(id_):  # Only a hazard has one.
+        return Finding(id_, f"{sentence} This happens after {steps}.", advice=f"prevented by: {prevention}")
+    return Finding(id_, f"{sentence} Violated after {steps}.")
 
 
 def _find_violated_property(model: Model, way: Way, limits: Limits) -> Property | Eventually | Recoverable | None:

@@ -225,7 +225,7 @@ def test_an_incident_on_a_time_axis(browser: object, tmp_path: Path, scheme: str
     (logs / "<b>a.log").write_text(line.format("00", "successfully acquired") + line.format(40, "failed to renew"))
     (logs / "b.log").write_text(line.format(30, "successfully acquired"))
     done = CliRunner().invoke(cli, ["report", str(logs), "--out", str(tmp_path / "page.html")])
-    assert "00:00:40 <b>a does not give up Lease kcm until 10.0 s after b has acquired it" in done.output
+    assert "00:00:40  <b>a does not give up Lease kcm until 10.0 s after b has acquired it" in done.output
     page, errors = opened(browser, tmp_path / "page.html", scheme, width)
     leader, former = (page.locator(f".band.is-{kind}").first.bounding_box()["width"] for kind in ("leader", "former"))
     assert leader / former == pytest.approx(3, rel=0.05)
