@@ -16,22 +16,25 @@ GAP = "  "
 Rows = Sequence[Sequence[str]]
 
 
-def tabulate(rows: Iterable[Sequence[str]], *, heads: int = 0, right: Container[int] = ()) -> list[str]:
-    """Return a line for each row. In a matrix, the first `heads` rows name the columns. Those in `right` have numbers."""
+def tabulate(rows: Iterable[Sequence[str]], *, heads: int = 0, right: Container[int] = (), narrowest: int = 0) -> list[str]:
+    """Return a line for each row. In a matrix, the first `heads` rows name the columns. Those in `right` have numbers.
+
+    Text may be wrapped to the `narrowest` width, by default to a third of the terminal.
+    """
     cells = [[*map(make_printable, row)] for row in rows]
     if not cells:
         return []
     first, *others = format_table(cells, sys.maxsize, heads, right)
-    whole = set_layout(first, lambda width: format_table(cells, width, heads, right))
+    whole = set_layout(first, lambda width: format_table(cells, width, heads, right, narrowest))
     return [whole, *[set_layout(line, lambda _: ()) for line in others]]
 
 
-def format_table(rows: Rows, width: int, heads: int = 0, right: Container[int] = ()) -> Iterator[str]:
+def format_table(rows: Rows, width: int, heads: int = 0, right: Container[int] = (), narrowest: int = 0) -> Iterator[str]:
     """Yield the lines of a table in a terminal that has so many columns."""
     columns = [*zip_longest(*rows, fillvalue="")]
     widths = [max(1, *map(len, column)) for column in columns]
     if _measure(widths) > width:
-        widths = _narrow(columns, width, heads)
+        widths = _narrow(columns, width, heads, narrowest or width // 3)
     count = len(widths)
     for cells in rows:
         wrapped = [wrap(cell, size, hanging=0) for cell, size in zip(cells, widths, strict=False)]
@@ -43,18 +46,18 @@ def format_table(rows: Rows, width: int, heads: int = 0, right: Container[int] =
     if heads and count < len(columns):
         yield ""
         moved = {at - count + 1 for at in range(count, len(columns)) if at in right}
-        yield from format_table([[cells[0], *cells[count:]] for cells in rows], width, heads, moved)
+        yield from format_table([[cells[0], *cells[count:]] for cells in rows], width, heads, moved, narrowest)
 
 
-def _narrow(columns: Rows, width: int, heads: int) -> list[int]:
-    """Return the widths of those columns that fit. No word is broken, and text keeps a third of the terminal."""
+def _narrow(columns: Rows, width: int, heads: int, narrowest: int) -> list[int]:
+    """Return the widths of those columns that fit. No word is broken, and text keeps the `narrowest` width."""
     widths = []
     least = []
     for column in columns:
         word = max((len(word) for cell in column for word in wrap(cell, 1)), default=1)
         body = max(map(len, column[heads:]), default=1)
         widths.append(max(word, body))
-        least.append(max(word, min(body, width // 3)))
+        least.append(max(word, min(body, narrowest)))
     ends = accumulate(size + len(GAP) for size in least)
     count = sum(end <= width + len(GAP) for end in ends)
     del widths[max(count, 2 if heads else 1) :]  # A second table repeats the first column, and must have fewer than this one.

@@ -119,18 +119,15 @@ def explore(
     A violated property comes with a shortest counterexample.
 
     SCENARIO is the name of one that ships, or a YAML file with a custom one. With --model, a function in a Python file returns
-    the model. After a name, --help also lists its settings. After `failover`, you can give the files of your control plane, as
-    for `kubeproof failover`, and your manifests or charts; - is standard input.
+    the model. After a name, --help also lists its settings. `explore failover FILE...` is
+    `kubeproof failover FILE... --search` with fewer kinds of fault.
 
     \b
     Examples:
       kubeproof explore --list statefulset
-      kubeproof explore failover --help
+      kubeproof explore raft-crash --help
       kubeproof explore two-phase-commit --set managers=5
-      kubeproof explore failover --set workload=job fault=pause --forbid more_pods
-      kubeproof explore failover cluster.yaml app.yaml --set fault=pause,etcd-leader faults=2
-      kubeproof explore failover --all
-      kubeproof explore failover --interactive
+      kubeproof explore raft-crash --interactive
       kubeproof explore raft-crash --refines raft
       kubeproof explore raft-elections --node "python my_raft.py"
       kubeproof explore --model my_system.py --set clients=3

@@ -11,6 +11,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 
 from kubeproof.conformance.commands.explore.failover_bounds import format_amounts
 from kubeproof.conformance.commands.explore.failover_table import describe_hazards, make_pair_rows, make_rows
+from kubeproof.conformance.commands.explore.inputs import FAILOVER
 from kubeproof.conformance.commands.table import present
 from kubeproof.conformance.failover.caveats import name_some
 from kubeproof.conformance.report.hazards import tabulate_hazards
@@ -34,7 +35,8 @@ def format_overview(table: Table, results: Sequence[Result]) -> list[str]:
     figures = f"{format_count(len(results), 'exploration')}, Kubernetes {table.release.label.partition(':')[0]}"
     summary = f"{format_count(len(hazards), 'hazard')} reached"
     shared = [setting for setting in table.settings if not setting.startswith(("workload=", "fault="))]
-    command = " ".join(("kubeproof explore", table.name, "-v --set", *shared, *Cell("WORKLOAD", "FAULT").settings))
+    search = "kubeproof failover --search" if table.name == FAILOVER else f"kubeproof explore {table.name}"
+    command = " ".join((search, "-v --set", *shared, *Cell("WORKLOAD", "FAULT").settings))
     rows = make_rows(singles)
     return [
         f"{format_verdict(news)}  {make_printable(table.name)}  ({figures})  {summary}",

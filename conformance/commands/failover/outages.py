@@ -29,6 +29,8 @@ ACCEPTED = "accepted"
 PERMANENT = "permanent"
 NAMED_MAX = 3
 WORKLOAD_COLUMNS_MAX = 4
+CELL_WIDTH_MIN = 14
+"""Five such columns fit into a terminal of 80."""
 
 
 def format_cluster(results: Sequence[Result]) -> list[str]:
@@ -47,7 +49,7 @@ def format_cluster(results: Sequence[Result]) -> list[str]:
         gap.reason for result in results if list_rows([result]) for gap in result.gaps if gap.kind is GapKind.UNCHECKED
     )
     defects = [f"already degraded: {text}" for text in rows[0].degraded]
-    body = [*defects, *tabulate(tabulate_outages(rows), heads=1), *unchecked, *explain_outages(rows)]
+    body = [*defects, *tabulate(tabulate_outages(rows), heads=1, narrowest=CELL_WIDTH_MIN), *unchecked, *explain_outages(rows)]
     return [f"{format_verdict(verdict)}  {make_printable(heading)}", *indent(body, ""), *others]
 
 

@@ -35,7 +35,7 @@ def run(command, columns=None):
         "check traces/good-plain.ndjson",
         "simulate raft --events 500",
         "bugs raft-vote-granted-twice",
-        "explore failover --set fault=pause deletions=0 --jobs 1",
+        "explore failover --jobs 1",
         "manifests docs/tutorial/api.yaml --event install --jobs 1",
     ],
 )
