@@ -284,7 +284,7 @@ def test_more_machines_are_advised_only_if_they_help() -> None:
     def advice(**settings: Any) -> str:
         return model(**settings).preventions["outage"]
 
-    assert advice(fault="restore").startswith("none, ")
+    assert advice(fault="restore").startswith("nothing, ")
     assert advice(fault="machine", faults=2).startswith("5 or more ")
     assert advice(fault="machine", masters=1, etcd="external").startswith("2 or more ")
 
