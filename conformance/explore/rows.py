@@ -1,7 +1,7 @@
 """A hash table for rows of integers, which looks up thousands of rows at a time with a few operations of numpy.
 
 It is the memo of each function in columns.py, and the set of visited states in column_expansion.py. A loop compiled with numba
-is about twice as fast, but numba takes a second and 100 MB to load, which most searches would not repay.
+is faster, but numba takes a second and 100 MB to load, which most searches would not repay.
 
 The table uses open addressing with linear probing. All rows probe their first slot together, then those that have met another
 row probe their second one, and so on.
