@@ -20,7 +20,7 @@ from kubeproof.conformance.explore.system import (
     list_budget_names,
 )
 from kubeproof.conformance.interactive.conditions import compile_tree_condition, make_example
-from kubeproof.conformance.interactive.spaces import Space, build_plain_space, name_bounds
+from kubeproof.conformance.interactive.spaces import Space, admit_messages, build_plain_space, name_bounds
 from kubeproof.conformance.interactive.views.parts import View
 from kubeproof.conformance.interactive.views.raft import is_raft, make_raft_view
 from kubeproof.conformance.interactive.views.tree import Trees, shorten
@@ -177,7 +177,8 @@ class Presenter:
 
     def list_bounds(self, tracked: TrackedState) -> dict[str, int]:
         """Return what limits a search besides its budgets, such as the number of messages in flight."""
-        return {name: limit for name, limit in name_bounds(self._unbounded.bounded).items() if name not in tracked.budgets}
+        bounds = name_bounds(admit_messages(self._unbounded.bounded, tracked.state))
+        return {name: limit for name, limit in bounds.items() if name not in tracked.budgets}
 
     def build_space(self, tracked: TrackedState, budgets: Mapping[str, int]) -> Space:
         """Return what a search from a state visits, within these budgets."""

@@ -42,10 +42,7 @@ def build_plain_space(unbounded: UnboundedModel, first: GlobalState, budgets: Ma
     own = _enable_budgets(unbounded, [*used, *[name for name, left in budgets.items() if left]])
     left = tuple([budgets.get(name) for name in own.budgets])
     numbered = _Numbered(own.system)
-    model = replace(own, system=cast(System, numbered), messages_max=max(own.messages_max, len(first.messages)))
-    while model.link_max is not None and not plain.is_within_bounds(model, first):
-        model = replace(model, link_max=model.link_max + 1)
-
+    model = replace(admit_messages(own, first), system=cast(System, numbered))
     limits = _list_limits(model)
     bounds: dict[str, int | str] = {**name_bounds(model), **budgets}
 
@@ -59,6 +56,14 @@ def build_plain_space(unbounded: UnboundedModel, first: GlobalState, budgets: Ma
 
     start = _translate(first, numbered.values.number)._replace(budgets=left)
     return Space(own, start, expand, lambda state: _translate(state, numbered.values.values.__getitem__), bounds)
+
+
+def admit_messages(model: Model, state: GlobalState) -> Model:
+    """Return the model whose limits on messages allow those of a state."""
+    model = replace(model, messages_max=max(model.messages_max, len(state.messages)))
+    while model.link_max is not None and not plain.is_within_bounds(model, state):
+        model = replace(model, link_max=model.link_max + 1)
+    return model
 
 
 def name_bounds(model: Model) -> dict[str, int]:

@@ -1,7 +1,6 @@
 """The interactive page in Chromium, used as a person would use it."""
 
 import json
-import re
 import threading
 from pathlib import Path
 
@@ -230,7 +229,7 @@ def test_raft_has_its_terms_votes_logs_and_messages(page):
     with serve(load("raft-crash")) as server:
         page.goto(f"{server.url}#path=")
         expect_step(page, 0)
-        expect(page.locator("#bounds summary")).to_contain_text(re.compile(r"(?=.*messages=4)(?=.*terms=2)"))
+        expect(page.locator("#bounds summary")).to_contain_text("terms=2 messages=3.")
         take(page, "member 1 times out")
         assert page.locator(".member .process span").all_inner_texts() == ["candidate", "follower", "follower"]
         assert page.locator(".write b").all_inner_texts() == ["member 1", "member 2", "member 1", "member 3"]
