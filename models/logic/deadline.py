@@ -12,6 +12,8 @@ from contextvars import ContextVar
 from math import ceil, inf
 from typing import Any
 
+import z3
+
 Countdown = Callable[[], float]
 """Returns the seconds that remain, and raises an exception of its choice if none do."""
 
@@ -35,8 +37,6 @@ def check_time() -> float:
 
 def solve_within(solver: Any, limit_s: float, assumptions: Sequence[Any] = ()) -> Any:
     """Return Z3's result, which is `unknown` after so many seconds by the clock."""
-    import z3  # The readers need only `check_time`, and commands without proofs should not wait for Z3.
-
     solver.set("timeout", max(1, ceil(min(limit_s, check_time()) * 1000)))
     outcome = solver.check(*assumptions)
     if outcome == z3.unknown:
