@@ -16,31 +16,31 @@ from kubeproof.conformance.run.verdict import Verdict
 
 
 class Heading(Enum):
-    """Each has its word, and the verdict whose colour it gets."""
+    """Each has its word, and the name of the verdict whose colour it gets."""
 
-    HOLDS = "holds", Verdict.HOLDS
-    VIOLATED = "violated", Verdict.VIOLATED
-    UNKNOWN = "unknown", Verdict.UNKNOWN
-    INVALID = "invalid", Verdict.INVALID
-    HAZARD = "hazard", Verdict.UNKNOWN
+    HOLDS = "holds", "holds"
+    VIOLATED = "violated", "violated"
+    UNKNOWN = "unknown", "unknown"
+    INVALID = "invalid", "invalid"
+    HAZARD = "hazard", "unknown"
     """A bad state that Kubernetes allows has been reached, but fails no check."""
-    FAILING_HAZARD = "hazard", Verdict.VIOLATED
+    FAILING_HAZARD = "hazard", "violated"
     """Such a state fails the check."""
-    REPRODUCED = "reproduced", Verdict.UNKNOWN
+    REPRODUCED = "reproduced", "unknown"
     """A replay has shown the violation or the hazard again."""
-    CONDITIONAL = "conditional", Verdict.UNKNOWN
+    CONDITIONAL = "conditional", "unknown"
     """A property is proven, but only under an assumption that Kubernetes does not meet."""
-    FOUND = "found", Verdict.HOLDS
+    FOUND = "found", "holds"
     """A check has found the mistake that was injected to test it."""
-    MISSED = "missed", Verdict.UNKNOWN
+    MISSED = "missed", "unknown"
     """It has not."""
 
-    def __init__(self, word: str, colour: Verdict) -> None:
+    def __init__(self, word: str, colour: str) -> None:
         self.word = word
         self.colour = colour
 
 
-_COLOURS = {Verdict.HOLDS: "green", Verdict.VIOLATED: "red", Verdict.UNKNOWN: "yellow", Verdict.INVALID: "magenta"}
+_COLOURS = {"holds": "green", "violated": "red", "unknown": "yellow", "invalid": "magenta"}
 COLOURED = {heading: click.style(heading.word.upper().ljust(8), fg=_COLOURS[heading.colour], bold=True) for heading in Heading}
 
 

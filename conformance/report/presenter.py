@@ -205,7 +205,7 @@ class Presenter(Generic[DetailsT_co]):
 
     def label_verdict(self) -> tuple[str, str]:
         """Return the verdict in words, and the verdict whose colour it gets."""
-        return self.heading.word, self.heading.colour.value
+        return self.heading.word, self.heading.colour
 
     def list_opening_sentences(self) -> list[str]:
         """Return the sentences that follow the title."""

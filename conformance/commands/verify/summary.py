@@ -155,6 +155,6 @@ def format_total(results: Sequence[Result]) -> str:
     if is_skipped(results):
         return "nothing was checked"
     counts = Counter(present(result).ci_verdict for result in results)
-    passed = counts.pop(Verdict.HOLDS, 0)
-    others = "".join(f", {count} {verdict}" for verdict, count in counts.items())
+    passed = counts[Verdict.HOLDS]
+    others = "".join(f", {count} {verdict}" for verdict, count in counts.items() if verdict is not Verdict.HOLDS)
     return f"{passed} of {len(results)} {'check' if len(results) == 1 else 'checks'} passed{others}"
