@@ -1,7 +1,6 @@
 """The processor time of the README's three examples, against another installation: `examples_speed.py PYTHON`.
 
 They mostly import modules and render a page. The method is that of against_baseline.py, so the caches are filled.
-Wanted: a sum of at most 0.6 of that of commit 57aa66cf.
 """
 
 from __future__ import annotations
