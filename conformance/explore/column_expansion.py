@@ -124,8 +124,8 @@ class ColumnExpansion:
         self._rows = Rows(len(self.states.kind.__struct_fields__))
         # Covered states have rows, but no numbers of their own.
         self._numbers = GrowingArray()
-        self._numbers.extend(numbers.values())
-        self._rows.number(self.states.encode([*numbers]))
+        _, new = self._rows.number(self.states.encode([*numbers]))
+        self._numbers.extend(np.array([*numbers.values()])[new].tolist())
 
     def expand(self, sources: range) -> Iterator[int]:
         """Expand the states with these numbers. After each batch, yield the number of the first state that is left."""

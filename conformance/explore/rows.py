@@ -23,7 +23,10 @@ _GOLDEN_RATIO = np.int64(0x9E3779B97F4A7C15 - (1 << 64))
 
 
 class Rows:
-    """Numbers the distinct rows of `width` columns from 0, in the order in which they appear. No integer may be negative."""
+    """Numbers the distinct rows of `width` columns from 0. Their integers must fit into 32 bits.
+
+    New rows are numbered in the order in which they appear, except that one with the hash of another new row comes later.
+    """
 
     def __init__(self, width: int) -> None:
         self._count = 0
@@ -31,7 +34,7 @@ class Rows:
         self._rows = np.empty((width, len(self._slots) // _SLOTS_PER_ROW), np.int32)
 
     def number(self, columns: Sequence[Column]) -> tuple[Column, Column]:
-        """Return the number of each row, and the positions of the new ones."""
+        """Return the number of each row, and the positions of the new ones in the order of their numbers."""
         hashes = _hash(columns)
         numbers = self._find(hashes, columns)
         missing = (numbers == _EMPTY).nonzero()[0]
@@ -106,7 +109,7 @@ class Singles:
         self._numbers = np.empty(0, np.int32)
 
     def number(self, columns: Sequence[Column]) -> tuple[Column, Column]:
-        """Return the number of each row, and the positions of the new ones."""
+        """Return the number of each row, and the positions of the new ones in the order of their numbers."""
         (column,) = columns
         if (lacking := column.max(initial=0) + 1 - len(self._numbers)) > 0:
             self._numbers = np.concatenate([self._numbers, np.full(lacking, _EMPTY, np.int32)])

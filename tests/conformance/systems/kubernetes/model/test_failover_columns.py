@@ -3,13 +3,15 @@
 from __future__ import annotations
 
 import signal
+from collections import Counter
 from math import inf
 from random import Random
 
 import pytest
 
-from kubeproof.conformance.explore import column_expansion, whole
+from kubeproof.conformance.explore import column_expansion, rows, whole
 from kubeproof.conformance.explore.column_expansion import ColumnExpansion
+from kubeproof.conformance.explore.expansion import SOURCE_SHIFT
 from kubeproof.conformance.explore.judge import Broken
 from kubeproof.conformance.explore.liveness import NotReached
 from kubeproof.conformance.explore.whole import WholeExploration
@@ -78,6 +80,23 @@ def test_a_search_changes_over_at_any_level():
     found = compare({"workload": "replicaset", "fault": "pause,apiserver", "deletions": 1}, columns_from=20)
     assert found["verdict"] == "holds"
     assert found["hazards"].keys() == {"two_leaders", "more_pods"}
+
+
+def test_states_with_the_same_hash_stay_apart(monkeypatch):
+    def list_transitions(found):
+        states = found["states"]
+        pairs = [(event, *divmod(edge, 1 << SOURCE_SHIFT)) for event, edges in found["edges"].items() for edge in edges]
+        return Counter([(event, states[source], states[target]) for event, source, target in pairs])
+
+    full_hash = rows._hash
+    monkeypatch.setattr(rows, "_hash", lambda columns: full_hash(columns) >> 60 << 60)
+    settings = {"workload": "replicaset", "fault": "pause", "nodes": 1}
+    with Sharing().activate():
+        has_columns, found = search(settings, 10)
+        _, expected = search(settings, inf)
+    assert has_columns
+    assert found["statistics"] == expected["statistics"]
+    assert list_transitions(found) == list_transitions(expected)
 
 
 def test_a_path_with_a_move_that_the_model_lacks_does_not_replay(monkeypatch):
