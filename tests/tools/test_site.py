@@ -130,3 +130,21 @@ def test_a_reader_finds_the_jobs_and_searches_for_ids_options_and_words(tab, url
     best.click()
     tab.wait_for_url(re.compile(re.escape(path)))
     assert query in tab.locator("article").inner_text()
+
+
+@pytest.mark.long
+def test_a_newcomers_words_lead_to_the_guide_first(tab, url):
+    guides = {
+        "install": "docs/install.html",
+        "split brain": "docs/failover.html",
+        "quorum": "docs/failover.html",
+        "PVC": "docs/manifests.html",
+        "stuck rollout": "docs/manifests.html",
+    }
+    tab.get_by_role("button", name="Search").first.click()
+    found = {}
+    for query in guides:
+        tab.get_by_placeholder("Search").fill(query)
+        best = tab.locator(f'a[href*="?h={query.split()[0]}"]').first
+        found[query] = urlsplit(best.get_attribute("href").removeprefix(url)).path
+    assert found == guides
