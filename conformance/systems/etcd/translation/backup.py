@@ -89,7 +89,8 @@ class Backups:
             raise _Undetermined("the end of a lease can make a revision that no response shows")
         self._busy_until = operation.end
         if compaction := operation.request.compact:
-            if compaction.revision > self._recording.begin.revision:  # etcd accepts others until its first compaction.
+            # etcd accepts an earlier revision until its first compaction, and removes nothing.
+            if compaction.revision > self._recording.begin.revision and not operation.answer.client_error:
                 self._add("compact", r=self._note(compaction.revision))
             return
         self._current = self._note(operation.answer.revision)
@@ -112,7 +113,9 @@ class Backups:
             raise _Undetermined("no event `save` comes before this restore")
         recording = self._recording
         until = next((line for line, action in recording.member_events if action == "restore" and line > self._line), NEVER)
-        following = min((op for op in recording.operations if self._line < op.call < until), key=attrgetter("call"), default=None)
+        # The readers keep no revision of the response to a compaction.
+        later = (op for op in recording.operations if self._line < op.call < until and not op.request.compact)
+        following = min(later, key=attrgetter("call"), default=None)
         if following is None or following.end == NEVER:
             raise _Undetermined("no response shows the revision of the restored store")
         if any(other is not following and following.call < other.call < following.end for other in recording.operations):

@@ -116,6 +116,12 @@ HISTORIES = {
     "no restore": ("backup", "unknown", [*put(2), SAVE]),
     "bump that is large enough": ("backup", "holds", RESTORED),
     "bump that is too small by one": ("backup", "violated", [*put(2), SAVE, *put(3), RESTORE, *put(5)]),
+    "refused compaction after a restore": ("backup", "holds", [*RESTORED, COMPACT[0], end(0, COMPACTED), *put(6)]),
+    "compaction directly after a restore": (
+        "backup",
+        "holds",
+        [*put(2), SAVE, *put(3), RESTORE, COMPACT[0], end(0, COMPACTED), *put(6)],
+    ),
     "restore without a later response": ("backup", "unknown", [*put(2), SAVE, *put(3), RESTORE]),
     "restore without a backup": ("backup", "unknown", [*put(2), RESTORE, *put(9)]),
     "restore after a timeout": ("backup", "unknown", [*put(2), SAVE, *LOST_PUT, RESTORE, *put(9)]),
