@@ -106,6 +106,7 @@ def check_guarantees(
             account.findings.append(Finding(name, reason, objects=(place,), evidence=[Evidence(*place, reason)]))
         account.checked.append(name)
     account.checked = [name for name in account.checked if name not in lacking]
+    account.gaps += recording.unread
     return CheckedTrace(0, account, remarks=[recording.remark], details=details)
 
 

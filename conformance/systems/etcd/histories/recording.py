@@ -10,6 +10,7 @@ from collections.abc import Callable, Collection, Mapping, Sequence
 from operator import attrgetter
 from typing import NamedTuple
 
+from kubeproof.conformance.run.gaps import Gap
 from kubeproof.conformance.systems.etcd.histories.deadlines import Deadline
 from kubeproof.conformance.systems.etcd.histories.operations import NEVER, Operation
 from kubeproof.conformance.systems.etcd.histories.order import InitialStore
@@ -79,6 +80,8 @@ class Recording(NamedTuple):
     """The ends of watches that name their compaction."""
     member_events: Sequence[tuple[int, str]] = ()
     """The lines and actions of the events of a Run that are not of clients, such as `crash`."""
+    unread: Sequence[Gap] = ()
+    """Why the history ends before its file does."""
     has_one_member: bool = False
     is_sequential: bool = False
     """Whether one client has sent all requests, also those of watches, one after the other."""

@@ -16,6 +16,7 @@ from typing import Any
 import msgspec
 
 from kubeproof.conformance.run.format import CannotBeJudged, Incomplete
+from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.ndjson import explain_validation_error
 from kubeproof.conformance.run.run import Event as RunEvent
 from kubeproof.conformance.run.run import RunReader
@@ -43,8 +44,8 @@ DELIVERY_DEADLINE_MS = 5_000
 OUTCOMES = ("resp", "err", "unknown")
 
 
-def read_run(path: str, blocks: Iterator[bytes]) -> Recording:
-    """Read a Run. Raises InvalidInput."""
+def read_run(path: str, blocks: Iterator[bytes], *, across_restores: bool = False) -> Recording:
+    """Read a Run, by default up to its first restore: the guarantees of a store hold only until then. Raises InvalidInput."""
     run = RunReader[RunEvent](path, RunEvent, blocks)
     options = run.header.options
     begin = InitialStore(options["revision"], is_shared=True) if isinstance(options.get("revision"), int) else InitialStore()
@@ -52,8 +53,12 @@ def read_run(path: str, blocks: Iterator[bytes]) -> Recording:
     with suppress(Incomplete):  # In a truncated Run, the requests in flight have an unknown outcome.
         for first, events in run.blocks():
             for line, event in enumerate(events, first):
-                if event is not None:
-                    reader.take_line(line, event)
+                if event is None:
+                    continue
+                if event.action == "restore" and not across_restores:
+                    reason = f"{path}:{line}: the store is restored from a backup; only --spec backup checks the rest"
+                    return reader.finish()._replace(unread=[Gap(GapKind.UNREAD, reason, place=(path, line))])
+                reader.take_line(line, event)
     return reader.finish()
 
 

@@ -28,17 +28,24 @@ Translate = Callable[[Recording, Limits], Translation]
 
 
 def _check(
-    translate: Translate, lacking: str, format_: str, inputs: Sequence[formats.Recording], limits: Limits, check_log: CheckLog
+    translate: Translate,
+    lacking: str,
+    format_: str,
+    inputs: Sequence[formats.Recording],
+    limits: Limits,
+    check_log: CheckLog,
+    *,
+    across_restores: bool = False,
 ) -> formats.CheckedTrace:
     total = Translation(0)
     with pause_collector():
-        for recording in _read(format_, inputs, limits):
+        for recording in _read(format_, inputs, limits, across_restores=across_restores):
             require_new_store(recording)
             translation = translate(recording, limits)
             total.events += len(recording.exchanges) or len(recording.operations) + len(recording.stale_reads)
             total.events += sum(len(watch.responses or ()) for watch in recording.watches)
             total.logs += [_name_files(log, inputs[0].path) for log in translation.logs if log]
-            total.gaps += translation.gaps
+            total.gaps += [*translation.gaps, *recording.unread]
             total.assumptions += translation.assumptions
             total.remarks += [remark for remark in (recording.remark, *translation.remarks) if remark not in ("", *total.remarks)]
     if not total.logs and not total.gaps:
@@ -46,14 +53,14 @@ def _check(
     return check_translation(total, check_log)
 
 
-def _read(format_: str, inputs: Sequence[formats.Recording], limits: Limits) -> list[Recording]:
+def _read(format_: str, inputs: Sequence[formats.Recording], limits: Limits, *, across_restores: bool) -> list[Recording]:
     path, blocks = inputs[0]
     if len(inputs) > 1:
         raise InvalidInput(inputs[1].path, None, "expected one recording of etcd, got several with --merge")
     if format_ == "etcd-answers":
         return read_answers(path, blocks, limits)
     if format_ == "run":
-        return [read_run(path, blocks)]
+        return [read_run(path, blocks, across_restores=across_restores)]
     if format_ == "etcd-report" and is_folder(Path(path)):
         return [read_report(find_root(Path(path)), limits)]
     raise InvalidInput(
@@ -141,4 +148,4 @@ def _describe_inferred(store: Transactions) -> list[str]:
 check_store = partial(_check, _translate_store, "request with a response")
 check_watches = partial(_check, _translate_watches, "watch that delivers an event, progress or a compaction")
 check_leases = partial(_check, _translate_leases, "request about a lease")
-check_backups = partial(_check, _translate_backups, "event `restore` among its requests")
+check_backups = partial(_check, _translate_backups, "event `restore` among its requests", across_restores=True)

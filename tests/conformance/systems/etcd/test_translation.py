@@ -6,6 +6,7 @@ from pathlib import Path
 import pytest
 
 from benchmarks.etcd_edits import judge_edits
+from kubeproof.conformance.check import check_file
 from kubeproof.conformance.check.specification import check_against
 from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.limits import Limits
@@ -113,6 +114,8 @@ HISTORIES = {
     "lock during its deletion": ("lease", "holds", [*LOCKED, UNLOCK[0], *lock(8, 4, 20), end(0, TIMEOUT)]),
     "lock during a revocation": ("lease", "holds", [*LOCKED, REVOKE, *lock(8, 4, 20), end(0, at(3))]),
     "lock before a revocation": ("lease", "violated", [*LOCKED, *lock(8, 3, 20), REVOKE, end(0, at(3))]),
+    "bump of a restore": ("mvcc", "unknown", RESTORED),
+    "skipped revision before a restore": ("mvcc", "violated", [*put(2), SAVE, *put(4), RESTORE, *put(9)]),
     "no restore": ("backup", "unknown", [*put(2), SAVE]),
     "bump that is large enough": ("backup", "holds", RESTORED),
     "bump that is too small by one": ("backup", "violated", [*put(2), SAVE, *put(3), RESTORE, *put(5)]),
@@ -167,6 +170,13 @@ def test_a_real_restore_after_which_a_watch_misses_the_loss_is_rejected(name):
     result = check("backup", RESTORES / f"{name}.ndjson.gz")
     assert result.verdict is Verdict.VIOLATED
     assert result.get_details(CheckDetails).guard.guard == "bump_exceeds_lost"
+
+
+def test_a_real_restore_is_no_fault_of_the_store():
+    path = SHIPPED.parents[1] / "specifications" / "etcd" / "restore.ndjson.gz"
+    for result in (check_file(str(path), None, Limits()), check("all", path)):
+        assert result.verdict is Verdict.UNKNOWN
+        assert "only --spec backup checks the rest" in result.message
 
 
 def write_answers(path, *exchanges):
