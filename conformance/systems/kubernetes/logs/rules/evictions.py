@@ -8,6 +8,7 @@ appears.
 from __future__ import annotations
 
 from collections import defaultdict, deque
+from enum import IntEnum, auto
 from functools import partial
 
 from msgspec import Struct
@@ -25,8 +26,16 @@ JITTER_S = 1
 
 
 def is_overdue(age_s: float, duration_s: int) -> bool:
-    """Whether a node has missed a renewal. No log has the grace period, which may be so short that this is enough."""
+    """Whether a node has missed a renewal. The grace period is not known, and may be so short that this is enough."""
     return age_s > duration_s / RENEWALS_PER_DURATION + JITTER_S
+
+
+class _Heartbeat(IntEnum):
+    """How a node renews its Lease. Whether an overdue one may be given up depends on the grace period."""
+
+    PUNCTUAL = auto()
+    OVERDUE = auto()
+    SILENT = auto()
 
 
 class _Renewal(Struct, gc=False):
@@ -38,8 +47,7 @@ class _Renewal(Struct, gc=False):
 class Evictions(Rule):
     """A node is alive if it has renewed its Lease twice within the Lease's duration: one renewal may not have been observed yet.
 
-    Its next renewal must not be overdue. One that was marked as unknown while it was unreachable may still get the taint when
-    it is back, until it reports its state.
+    One that was marked as unknown while it was unreachable may still get the taint when it is back, until it reports its state.
     """
 
     resources = ("leases", "nodes")
@@ -49,8 +57,8 @@ class Evictions(Rule):
         self._renewals: dict[str, deque[_Renewal]] = defaultdict(partial(deque, maxlen=2))
         """The last two of each node, by the name of its Lease."""
         self._tainted: set[str] = set()
-        self._unknown: dict[str, bool] = {}
-        """The nodes whose state is unknown, and whether they had stopped renewing when that was noted."""
+        self._unknown: dict[str, _Heartbeat] = {}
+        """The nodes whose state is unknown, and how they renewed their Leases when that was noted."""
 
     def changed(self, version: Version, _known: Version | None) -> None:
         new = version.object
@@ -70,7 +78,7 @@ class Evictions(Rule):
         if not unknown:
             self._unknown.pop(name, None)
         elif name not in self._unknown:
-            self._unknown[name] = not self._is_alive(name, unknown[0].last_transition_time)
+            self._unknown[name] = self._classify_heartbeat(name, unknown[0].last_transition_time)
         if not taints:
             self._tainted.discard(name)
         elif name not in self._tainted:
@@ -84,24 +92,29 @@ class Evictions(Rule):
         elif life.resource == "leases":
             self._renewals.pop(life.name, None)
 
-    def _is_alive(self, name: str, time: str | None) -> bool:
+    def _classify_heartbeat(self, name: str, time: str | None) -> _Heartbeat:
         renewals = self._renewals.get(IN_NODE_LEASES + name, deque())
         if len(renewals) < 2:
-            return False
+            return _Heartbeat.SILENT
         duration_s = renewals[0].lease.lease_duration_seconds or 0
         first_age_s, last_age_s = (measure_seconds_between(each.lease.renew_time or "", time or "") for each in renewals)
-        if first_age_s is None or last_age_s is None:
-            return False
-        return first_age_s + CLOCKS_DIFFER_S < duration_s and not is_overdue(last_age_s, duration_s)
+        if first_age_s is None or last_age_s is None or first_age_s + CLOCKS_DIFFER_S >= duration_s:
+            return _Heartbeat.SILENT
+        return _Heartbeat.OVERDUE if is_overdue(last_age_s, duration_s) else _Heartbeat.PUNCTUAL
 
     def _check(self, name: str, version: Version, time: str | None) -> None:
         renewals = self._renewals.get(IN_NODE_LEASES + name, deque())
         if len(renewals) < 2:
             return
         renewal, latest = renewals
-        self.checked(ID)
         seconds = renewal.lease.lease_duration_seconds or 0
-        if self._is_alive(name, time) and not self._unknown.get(name):
+        heartbeat = max(self._classify_heartbeat(name, time), self._unknown.get(name, _Heartbeat.PUNCTUAL))
+        if heartbeat is _Heartbeat.OVERDUE:
+            reason = f"{name} gets the taint unreachable:NoExecute soon after it has missed a renewal of its Lease of {seconds} s"
+            self.findings.obstacles.setdefault(ID, f"{reason}, which is right only with a short --node-monitor-grace-period")
+            return
+        self.checked(ID)
+        if heartbeat is _Heartbeat.PUNCTUAL:
             self.violated(
                 ID,
                 version.life,

@@ -78,7 +78,9 @@ def test_a_short_grace_period_explains_only_a_node_whose_renewal_is_overdue(chec
     """The controller has a grace period of 12 s. The last renewals of the lost node are lines 19 and 21."""
     changes = [{"lines": [22, 23], "replace": {"node-2": "node-1"}}] if is_punctual else []
     assert check("nodes", "short-grace", *changes, {"line": 27, "end": True}).verdict is verdict
-    assert check_file(str(tmp_path / "audit.log"), None, Limits()).verdict is verdict
+    result = check_file(str(tmp_path / "audit.log"), None, Limits())
+    assert result.verdict is verdict
+    assert ("right only with a short --node-monitor-grace-period" in result.message) is not is_punctual
 
 
 @pytest.mark.parametrize(("specification", "guard"), [("cloud", "has_finalizer"), ("load_balancers", "is_wanted")])
