@@ -10,6 +10,7 @@ from textwrap import wrap
 import click
 
 from kubeproof.conformance.cli import manual
+from kubeproof.conformance.cli.command import Command
 from kubeproof.conformance.cli.manual import Entry
 from kubeproof.conformance.cli.options import print_listing
 from kubeproof.conformance.cli.output import Report
@@ -20,6 +21,24 @@ PAGES = {"failover": "reference/failover.md"}
 """The page that explains the settings of a system, with its faults and workloads."""
 EXAMPLES = 2
 KEYS_WIDTH = 40
+
+
+class ExploringCommand(Command):
+    """Its help also describes the scenarios on the command line."""
+
+    def list_scenarios(self, arguments: Sequence[str]) -> Sequence[str]:
+        """Return the words that may name a scenario."""
+        return arguments
+
+    def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
+        ctx.meta[__name__] = [*args]  # click prints the help before it assigns any argument.
+        return super().parse_args(ctx, args)
+
+    def format_epilog(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
+        for scenario in manual.list_scenarios():
+            if scenario.ids[0] in self.list_scenarios(ctx.meta.get(__name__, ())):
+                write_settings(scenario, formatter)
+        super().format_epilog(ctx, formatter)
 
 
 def print_scenarios(words: Sequence[str], group: str | None, report: Report) -> None:

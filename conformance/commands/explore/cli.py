@@ -14,8 +14,7 @@ import click
 from msgspec import structs
 
 from kubeproof.conformance.catalogue import MAPS
-from kubeproof.conformance.cli import manual
-from kubeproof.conformance.cli.command import Command, Option
+from kubeproof.conformance.cli.command import Option
 from kubeproof.conformance.cli.completion import complete_scenario, make_completer
 from kubeproof.conformance.cli.interactive import interactive_option, reject_other_options, serve_model, serve_scenario
 from kubeproof.conformance.cli.options import (
@@ -30,7 +29,7 @@ from kubeproof.conformance.cli.options import (
     set_option,
 )
 from kubeproof.conformance.cli.output import Report, count_inputs, print_note
-from kubeproof.conformance.cli.scenario_help import print_scenarios, write_settings
+from kubeproof.conformance.cli.scenario_help import ExploringCommand, print_scenarios
 from kubeproof.conformance.commands.execution import Execution
 from kubeproof.conformance.commands.explore.inputs import FAILOVER, allow_all_faults, load_input, split_arguments
 from kubeproof.conformance.commands.explore.job import collect_inputs, make_jobs, make_table, resolve_options
@@ -39,24 +38,6 @@ from kubeproof.conformance.commands.options import list_assignments
 
 if TYPE_CHECKING:
     from kubeproof.conformance.workers.cluster import Cluster
-
-
-class ExploringCommand(Command):
-    """Its help also describes the scenarios on the command line."""
-
-    def list_scenarios(self, arguments: Sequence[str]) -> Sequence[str]:
-        """Return the words that may name a scenario."""
-        return arguments
-
-    def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
-        ctx.meta[__name__] = [*args]  # click prints the help before it assigns any argument.
-        return super().parse_args(ctx, args)
-
-    def format_epilog(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
-        for scenario in manual.list_scenarios():
-            if scenario.ids[0] in self.list_scenarios(ctx.meta.get(__name__, ())):
-                write_settings(scenario, formatter)
-        super().format_epilog(ctx, formatter)
 
 
 @click.command(cls=ExploringCommand, manual="exploring.md")

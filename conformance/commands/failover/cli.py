@@ -1,7 +1,7 @@
 """`kubeproof failover`: what each failure does to the user's own control plane (conformance/failover).
 
 Programs get one result for each failure. People get one table for each cluster. --search and --interactive are other spellings
-of `explore failover`, and the timers of `failover-time`.
+of `explore failover`, and the timers of `failover-time`. Those commands are imported only on use, so that this one starts fast.
 """
 
 from __future__ import annotations
@@ -26,15 +26,11 @@ from kubeproof.conformance.cli.options import (
 )
 from kubeproof.conformance.cli.output import Report
 from kubeproof.conformance.cli.progress import show_preview
-from kubeproof.conformance.commands.explore.cli import ExploringCommand, run_exploration, take_settings
-from kubeproof.conformance.commands.explore.inputs import FAILOVER, allow_all_faults
-from kubeproof.conformance.commands.explore.options import ExploreOptions
+from kubeproof.conformance.cli.scenario_help import ExploringCommand
+from kubeproof.conformance.cli.timers import make_timer_options
 from kubeproof.conformance.commands.failover.job import describe_cluster, list_clusters
 from kubeproof.conformance.commands.failover.options import DEFAULTS, FailoverOptions
 from kubeproof.conformance.commands.failover.outages import format_cluster, tabulate_outages
-from kubeproof.conformance.commands.failover_time.cli import make_timer_options
-from kubeproof.conformance.commands.failover_time.job import make_jobs as make_timing_jobs
-from kubeproof.conformance.commands.failover_time.options import TimingOptions
 from kubeproof.conformance.commands.job import split_job
 from kubeproof.conformance.commands.options import list_assignments
 from kubeproof.conformance.run.decision import report_gap
@@ -54,7 +50,7 @@ class _Failover(ExploringCommand):
     """With --search or --interactive, its help also lists the settings, faults and workloads."""
 
     def list_scenarios(self, arguments: Sequence[str]) -> Sequence[str]:
-        return [FAILOVER] if "--search" in arguments or "--interactive" in arguments else []
+        return ["failover"] if "--search" in arguments or "--interactive" in arguments else []
 
 
 @click.command(cls=_Failover, manual="failover.md")
@@ -112,7 +108,7 @@ def failover(search: bool, interactive: bool, describe: bool, report: Report, **
     _reject(given, (*_OF_TABLE, "--pairs", "--faults", "--release"), "expected a FILE with {}")
     if not any(flag in given for flag in _TIMERS):
         raise click.UsageError("expected a FILE (`kubeproof init --examples` writes one), or --search, --interactive or --lease")
-    return report.run_all(*make_timing_jobs(_select_options(TimingOptions, values), report.make_execution()))
+    return _check_timers(values, report)
 
 
 def _reject(given: Sequence[str], flags: Collection[str], problem: str) -> None:
@@ -127,12 +123,24 @@ def _select_options(type_: type[OptionsT], values: Mapping[str, Any]) -> Options
 
 def _search(values: Mapping[str, Any], report: Report, *, is_interactive: bool) -> int:
     """Run `explore failover`, by default with all kinds of fault."""
+    from kubeproof.conformance.commands.explore.cli import run_exploration, take_settings
+    from kubeproof.conformance.commands.explore.inputs import FAILOVER, allow_all_faults
+    from kubeproof.conformance.commands.explore.options import ExploreOptions
+
     release = None if values["release"] is None else read_release(values["release"], "--release")
     options = take_settings(_select_options(ExploreOptions, {**values, "scenarios": values["files"], "release": release}))
     settings = options.settings if options.all else allow_all_faults(list_assignments(options.settings))
     options = structs.replace(options, scenarios=[FAILOVER], files=options.scenarios, settings=settings)
     execution = report.make_execution(values["jobs"], out=values["out"])
     return run_exploration(options, execution, report, is_interactive=is_interactive)
+
+
+def _check_timers(values: Mapping[str, Any], report: Report) -> int:
+    """Run `failover-time`."""
+    from kubeproof.conformance.commands.failover_time.job import make_jobs
+    from kubeproof.conformance.commands.failover_time.options import TimingOptions
+
+    return report.run_all(*make_jobs(_select_options(TimingOptions, values), report.make_execution()))
 
 
 def _print_outages(options: FailoverOptions, report: Report) -> int:

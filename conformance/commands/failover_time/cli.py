@@ -2,52 +2,16 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
-from functools import partial
 from typing import Any
 
 import click
 
-from kubeproof.conformance.cli.command import Command, Option
-from kubeproof.conformance.cli.options import Decorator, add_common_options, fill_options
+from kubeproof.conformance.cli.command import Command
+from kubeproof.conformance.cli.options import add_common_options, fill_options
 from kubeproof.conformance.cli.output import Report
-from kubeproof.conformance.commands.failover_time.job import RELEASES_LEASE, make_jobs
-from kubeproof.conformance.commands.failover_time.options import DEFAULTS, TimingOptions
-
-
-def make_timer_options(*, hides_rare: bool = False) -> Decorator:
-    """Return the options of a leader election, which `kubeproof failover` has too."""
-    timer = partial(click.option, metavar="DURATION", show_default=True)
-    rare = partial(click.option, hidden=hides_rare)
-    options = [
-        timer("--lease", default=DEFAULTS.lease, help="Your --leader-elect-lease-duration."),
-        timer("--renew", default=DEFAULTS.renew, help="Your --leader-elect-renew-deadline."),
-        timer("--retry", default=DEFAULTS.retry, help="Your --leader-elect-retry-period."),
-        rare(
-            "--clock-ratio",
-            metavar="R",
-            default=str(DEFAULTS.clock_ratio),
-            show_default=True,
-            help="How much faster one node's clock may run than another's, such as 1.01.",
-        ),
-        rare(
-            "--step-down",
-            "step_down",
-            cls=Option,
-            aliases=["--releases"],
-            is_flag=True,
-            help="The leader releases its Lease when it exits, as kube-scheduler does.",
-        ),
-        rare("--component", type=click.Choice(list(RELEASES_LEASE)), help="Only this component has the timers. Default: both."),
-        rare("--coordinated", is_flag=True, help="The feature gate CoordinatedLeaderElection is on."),
-    ]
-
-    def add_options(command: Callable[..., int]) -> Callable[..., int]:
-        for option in reversed(options):
-            command = option(command)
-        return command
-
-    return add_options
+from kubeproof.conformance.cli.timers import make_timer_options
+from kubeproof.conformance.commands.failover_time.job import make_jobs
+from kubeproof.conformance.commands.failover_time.options import TimingOptions
 
 
 @click.command(cls=Command, manual="failover.md")

@@ -16,6 +16,7 @@ from typing import TYPE_CHECKING
 from kubeproof.conformance.commands.execution import Execution
 from kubeproof.conformance.commands.failover_time.options import TimingOptions
 from kubeproof.conformance.commands.job import Job
+from kubeproof.conformance.commands.timers import RELEASES_LEASE
 from kubeproof.conformance.run.decision import Account, decide, report_gap
 from kubeproof.conformance.run.details.timing import UNAVOIDABLE, FailoverTimes, TimingDetails
 from kubeproof.conformance.run.durations import parse_duration
@@ -29,8 +30,6 @@ if TYPE_CHECKING:
     from kubeproof.conformance.systems.election.failover_time import Failure
 
 ONE_LEADER = "one_leader"
-RELEASES_LEASE = {"kube-controller-manager": False, "kube-scheduler": True}
-"""Whether a component releases its Lease when it exits (impl/release.py, MANAGERS_RELEASE_LEASES)."""
 
 
 def make_jobs(options: TimingOptions, _execution: Execution) -> list[Job]:

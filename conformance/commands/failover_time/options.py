@@ -3,15 +3,16 @@
 from __future__ import annotations
 
 from kubeproof.conformance.commands.options import Options
+from kubeproof.conformance.commands.timers import CLOCK_RATIO, LEASE, RENEW, RETRY
 
 
 class TimingOptions(Options):
     """The timers of a leader election. Durations are written as for Kubernetes, or in seconds."""
 
-    lease: str | float = "15s"
-    renew: str | float = "10s"
-    retry: str | float = "2s"
-    clock_ratio: str | float = 1
+    lease: str | float = LEASE
+    renew: str | float = RENEW
+    retry: str | float = RETRY
+    clock_ratio: str | float = CLOCK_RATIO
     step_down: bool = False
     component: str | None = None
     coordinated: bool = False

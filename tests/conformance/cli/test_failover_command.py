@@ -8,7 +8,6 @@ from click.testing import CliRunner
 
 from kubeproof.conformance.cli.main import cli
 from kubeproof.conformance.commands.explore import cli as explore
-from kubeproof.conformance.commands.failover import cli as failover
 
 ALL_FAULTS = "fault=crash,pause,partition,apiserver,etcd-leader,machine,restore,node"
 
@@ -34,8 +33,7 @@ def test_the_timers_are_those_of_failover_time():
     ],
 )
 def test_the_search_is_that_of_explore_with_all_faults(monkeypatch, words, old):
-    for module in (explore, failover):
-        monkeypatch.setattr(module, "run_exploration", lambda options, *_, **__: options)
+    monkeypatch.setattr(explore, "run_exploration", lambda options, *_, **__: options)
     searched = cli.commands["failover"].main(words.split(), standalone_mode=False)
     assert searched == cli.commands["explore"].main(["failover", *old.split()], standalone_mode=False)
 

@@ -14,7 +14,7 @@ import pytest
 from benchmarks import real_failover
 from kubeproof.conformance.cli.durations import Duration
 from kubeproof.conformance.commands.failover_time.cli import failover_time
-from kubeproof.conformance.commands.failover_time.job import RELEASES_LEASE
+from kubeproof.conformance.commands.timers import RELEASES_LEASE
 from kubeproof.conformance.systems.election.failover_time import (
     Timing,
     analyze_component,

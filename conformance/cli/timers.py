@@ -1,0 +1,47 @@
+"""The click options for the timers of a leader election, which `kubeproof failover` and `failover-time` share."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from functools import partial
+
+import click
+
+from kubeproof.conformance.cli.command import Option
+from kubeproof.conformance.cli.options import Decorator
+from kubeproof.conformance.commands.timers import CLOCK_RATIO, LEASE, RELEASES_LEASE, RENEW, RETRY
+
+
+def make_timer_options(*, hides_rare: bool = False) -> Decorator:
+    """Return the options of a leader election. With `hides_rare`, only `help --all` lists those besides the three timers."""
+    timer = partial(click.option, metavar="DURATION", show_default=True)
+    rare = partial(click.option, hidden=hides_rare)
+    options = [
+        timer("--lease", default=LEASE, help="Your --leader-elect-lease-duration."),
+        timer("--renew", default=RENEW, help="Your --leader-elect-renew-deadline."),
+        timer("--retry", default=RETRY, help="Your --leader-elect-retry-period."),
+        rare(
+            "--clock-ratio",
+            metavar="R",
+            default=str(CLOCK_RATIO),
+            show_default=True,
+            help="How much faster one node's clock may run than another's, such as 1.01.",
+        ),
+        rare(
+            "--step-down",
+            "step_down",
+            cls=Option,
+            aliases=["--releases"],
+            is_flag=True,
+            help="The leader releases its Lease when it exits, as kube-scheduler does.",
+        ),
+        rare("--component", type=click.Choice(list(RELEASES_LEASE)), help="Only this component has the timers. Default: both."),
+        rare("--coordinated", is_flag=True, help="The feature gate CoordinatedLeaderElection is on."),
+    ]
+
+    def add_options(command: Callable[..., int]) -> Callable[..., int]:
+        for option in reversed(options):
+            command = option(command)
+        return command
+
+    return add_options
