@@ -36,7 +36,7 @@ def read_settings(text: str) -> dict[str, str]:
 def name_faults(settings: Mapping[str, str]) -> str:
     """Return how many faults a run may have, and of which kinds."""
     is_single = settings.get("faults", "1") == "1"
-    if not _list_untried(settings):
+    if not _list_untried([settings]):
         return "all kinds of fault" if is_single else f"{settings['faults']} faults of all kinds"
     return f"fault {settings['fault']}" if is_single else f"{settings['faults']} faults of {settings['fault']}"
 
@@ -45,7 +45,8 @@ def format_bounds(details: ExplorationDetails) -> Iterator[str]:
     """Yield each bound of the searches, and what they have not tried. With files, a table has their sizes."""
     texts = [search.settings for search in details.searches or ()] or [details.settings or ""]
     yield from format_amounts(texts, has_sizes=not details.searches)
-    if any(texts) and (untried := _list_untried(read_settings(max(texts)))):
+    searches = [read_settings(text) for text in texts if text]
+    if searches and (untried := _list_untried(searches)):
         yield f"faults not tried: {', '.join(untried)}; `kubeproof failover --search` tries all, unless you --set fault"
 
 
@@ -69,10 +70,11 @@ def _count(nouns: Mapping[str, tuple[str, str]], searches: Sequence[Mapping[str,
     return join_with_and(amounts)
 
 
-def _list_untried(settings: Mapping[str, str]) -> list[str]:
+def _list_untried(searches: Sequence[Mapping[str, str]]) -> list[str]:
+    """Return the kinds of fault that none of the searches has."""
     from kubeproof.conformance.systems.kubernetes.model.failover.faults import KINDS
 
-    tried = settings["fault"].split(",") if settings.get("faults") != "0" else []
+    tried = {kind for settings in searches for kind in settings["fault"].split(",")}
     return [kind for kind in KINDS if kind not in tried]
 
 
