@@ -118,7 +118,7 @@ def format_guard(guard: FailedGuard) -> str:
 
 
 def explain_guard(guard: FailedGuard) -> str:
-    """Return what a guard requires, or nothing for that of a user's specification."""
+    """Return what the guard with these names requires in the specifications that ship, or nothing."""
     from kubeproof.models.guards import get_guard_sentence  # Most commands start without the specifications.
 
     return get_guard_sentence(guard.spec, guard.action, guard.guard)

@@ -44,7 +44,8 @@ def make_jobs(options: CheckOptions, execution: Execution, *, has_replay: bool =
         with open_history_model(options.model):
             pass
     processors = 1 if execution.cluster else execution.processors
-    present = prefer(partial(CheckPresenter, all_violations=options.all, has_timeline=True), CheckDetails)
+    own = partial(CheckPresenter, all_violations=options.all, has_timeline=True, has_custom_spec=_names_python(options.spec))
+    present = prefer(own, CheckDetails)
 
     def check(trace: CheckOptions, _subject: str, limits: Limits) -> Result:
         result = (_check_or_replay if replays else _check_trace)(trace, processors, limits)
@@ -69,8 +70,8 @@ def _has_paths_to_replay(options: CheckOptions) -> bool:
     return any(header and header.is_counterexample for header in map(peek_header, options.files))
 
 
-def _names_python(model: str | None) -> bool:
-    return model is not None and ".py" in model
+def _names_python(name: str | None) -> bool:
+    return name is not None and ".py" in name
 
 
 def _group_files(options: CheckOptions) -> list[list[str]]:

@@ -52,6 +52,8 @@ class CheckPresenter(Presenter[CheckDetails]):
 
     all_violations: bool = False
     has_timeline: bool = False
+    has_custom_spec: bool = False
+    """A user's specification may have the names of one that ships, but other guards."""
 
     template = "commands/check/section.html"
     format_write_diff = staticmethod(writes.format_write_diff)
@@ -146,7 +148,7 @@ class CheckPresenter(Presenter[CheckDetails]):
             return
         # The message names the guard and the rejected event.
         guard = self.details.guard
-        if guard and (sentence := explain_guard(guard)):
+        if guard and not self.has_custom_spec and (sentence := explain_guard(guard)):
             yield f"the guard {guard.guard} requires: {sentence}"
         yield from format_rejection(self, get_evidence(self.result)[1:], has_guard=False)
 

@@ -110,3 +110,12 @@ def test_verify_names_the_workload_and_prints_every_patch(tmp_path):
     text = tell(tmp_path, "verify", "--jobs", 1)[2]
     assert text.splitlines()[1] in ("VIOLATED  Deployment web", "VIOLATED  Deployment api")
     assert text.count("kind: PodDisruptionBudget") == 2
+
+
+def test_a_custom_guard_does_not_get_the_sentence_of_a_namesake_that_ships(tmp_path):
+    source = (ROOT / "docs/tutorial/fencing.py").read_text()
+    (tmp_path / "mine.py").write_text(
+        source.replace('Specification("fencing"', 'Specification("lease"').replace("not_stale", "asked")
+    )
+    code, _, text = tell(tmp_path, "check", ROOT / "docs/tutorial/stale-write.ndjson", "--spec", "mine.py")
+    assert (code, "asked" in text, "keepalive" in text) == (1, True, False)
