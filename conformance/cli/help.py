@@ -31,6 +31,8 @@ LISTS = (manual.PROPERTIES, manual.BUGS, manual.SCENARIOS)
 """The pages that are printed with their entries of the glossary."""
 SENTENCES = ("what it says", "what happens")
 """The headings under which an entry has its meaning."""
+UNPRINTED = ("aliases", "strength")
+"""Only --json has these headings. The text says the same in the first line, and under "about"."""
 CATALOGUES = (manual.PROPERTIES, manual.HAZARDS, manual.BUGS, manual.SCENARIOS, manual.SPECIFICATIONS)
 """The pages that define ids. Others may only add a detail."""
 GROUP_SUFFIX = re.compile(r"-[0-9a-f]{6}(@.*)?$")
@@ -120,7 +122,7 @@ def _get_sentence(entry: Entry) -> str:
 
 
 def _format_cells(entry: Entry) -> list[str]:
-    cells = [f"  {heading}: {cell}" for heading, cell in entry.cells.items() if heading != "aliases"]
+    cells = [f"  {heading}: {cell}" for heading, cell in entry.cells.items() if heading not in UNPRINTED]
     return [f"{', '.join(entry.ids)}: {entry.kind}", *cells]
 
 

@@ -34,7 +34,7 @@ def tabulate_specification(spec: Specification) -> Iterator[str]:
     """Yield the tables of one specification, under the headings of `kubeproof spec`."""
     promised = [_describe_promise(spec, each) for each in spec.properties.values() if each.source]
     yield "## Properties\n"
-    yield table(("property", "what it says", "limit", "about", "source", "hypotheses"), promised)
+    yield table(("property", "what it says", "limit", "kind", "about", "strength", "source", "hypotheses"), promised)
     yield "## Auxiliary invariants\n"
     helpers = [each for each in spec.properties.values() if not each.source]
     yield table(
@@ -59,7 +59,8 @@ def tabulate_specification(spec: Specification) -> Iterator[str]:
 
 def _describe_promise(spec: Specification, each: Property) -> tuple[str, ...]:
     hypotheses = code(*(hypothesis.name for hypothesis in list_hypotheses(spec, each)))
-    return code(each.name), each.sentence, warn_of_claim(spec, each), STRENGTHS[each.strength], each.source, hypotheses
+    nature = each.kind.value, STRENGTHS[each.strength], each.strength.value
+    return code(each.name), each.sentence, warn_of_claim(spec, each), *nature, each.source, hypotheses
 
 
 def _list_guard_rows(spec: Specification, action: Action) -> Iterator[tuple[str, ...]]:

@@ -114,6 +114,12 @@ def test_a_property_of_several_commands_is_one_entry():
     assert "also: kubeproof spec election" in text
 
 
+def test_programs_get_the_strength_of_a_property_and_people_its_meaning():
+    text = json.loads(run("help membership election_safety --json"))["text"]
+    assert (text["kind"], text["strength"]) == ("invariant", "true-state")
+    assert "true-state" not in run("help membership election_safety")
+
+
 def test_a_specification_selects_among_namesakes():
     assert json.loads(run("help membership election_safety --json"))["page"] == "specifications/membership.md"
 
