@@ -18,6 +18,8 @@ from kubeproof.conformance.run.verdict import Verdict
 if TYPE_CHECKING:
     from kubeproof.conformance.report.pictures import Picture
 
+AFTER_REPRODUCTION = "next: after a fix, repeat the command that has saved this file, since a replay uses the saved inputs"
+
 
 class ReplayPresenter(Presenter[ReplayDetails]):
     """The reproduction of a Run."""
@@ -47,7 +49,7 @@ class ReplayPresenter(Presenter[ReplayDetails]):
 
     def advise(self) -> str:
         if self.result.verdict is Verdict.HOLDS and self.reproduced:
-            return self.reproduced.advice or "next: after a fix, replay it again; it must then differ from the file"
+            return self.reproduced.advice or AFTER_REPRODUCTION
         if self.result.verdict is Verdict.VIOLATED and self.result.property == self.result.kind:
             return "next: the code or the file has changed since it was saved; if you have fixed the bug, search again for others"
         return super().advise()
