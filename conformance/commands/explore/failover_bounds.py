@@ -50,6 +50,19 @@ def format_bounds(details: ExplorationDetails) -> Iterator[str]:
         yield f"faults not tried: {', '.join(untried)}; `kubeproof failover --search` tries all, unless you --set fault"
 
 
+def advise_on_limit(details: ExplorationDetails) -> str:
+    """Return how to finish searches that a limit has stopped, if they have several kinds of fault."""
+    texts = [search.settings for search in details.searches or ()] or [details.settings or ""]
+    faults = read_settings(max(texts, key=bool)).get("fault", "").split(",")
+    if details.complete or len(faults) == 1:
+        return ""
+    example = "pause" if "pause" in faults else faults[0]
+    advice = f"next: search fewer kinds of fault at a time, as with --set fault={example}"
+    if len(texts) > 1:
+        return f"{advice}; the searches share a --time-limit, and --set workload=NAME selects those of one workload"
+    return advice
+
+
 def format_amounts(texts: Sequence[str], *, has_sizes: bool = True) -> Iterator[str]:
     """Yield the sizes and bounds in the settings of some searches. An election has none: its simplifications name them."""
     if searches := [read_settings(text) for text in texts if text]:

@@ -10,7 +10,13 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING
 
-from kubeproof.conformance.commands.explore.failover_bounds import format_bounds, is_failover, name_faults, read_settings
+from kubeproof.conformance.commands.explore.failover_bounds import (
+    advise_on_limit,
+    format_bounds,
+    is_failover,
+    name_faults,
+    read_settings,
+)
 from kubeproof.conformance.commands.explore.hazards import list_reachable_hazards, summarize_hazards
 from kubeproof.conformance.commands.explore.searches import format_searches
 from kubeproof.conformance.commands.requirements import decide_expectation
@@ -28,6 +34,7 @@ from kubeproof.conformance.run.details.exploration import (
     SearchBound,
 )
 from kubeproof.conformance.run.details.manifests import Place
+from kubeproof.conformance.run.gaps import GapKind
 from kubeproof.conformance.run.verdict import Result, Verdict, format_step_count
 
 if TYPE_CHECKING:
@@ -97,6 +104,8 @@ class ExplorationPresenter(Presenter[ExplorationDetails]):
         return f"no violation within the bounds {' and '.join(parts)}"
 
     def advise_on_gaps(self) -> str:
+        if any(gap.kind is GapKind.LIMIT for gap in self.result.gaps) and (advice := advise_on_limit(self.details)):
+            return advice
         return AFTER_RANDOM_WALKS if self.details.walked else ""
 
     def advise_on_violation(self) -> str:

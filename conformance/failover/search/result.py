@@ -45,6 +45,8 @@ STATES_MAX = 150_000
 """The smallest size of a search stops here, unless the user sets `replicas` or a time limit."""
 SHARED_STATES = 120_000
 """The larger sizes of all searches share so many states."""
+TIME_SHARE = 0.5
+"""Under a time limit, a search leaves the rest of the remaining time to those after it."""
 GROWTH = 8
 """One more replica multiplies the states by about so much."""
 STEPPED_REPLICAS_MAX = 3
@@ -180,8 +182,11 @@ class _Searcher:
     def run_all(self, searches: Sequence[Search], most: int | None) -> list[SearchResult]:
         """Run each distinct search once. All get their smallest size first, so that a time limit leaves none without a result."""
         distinct = {search.key: search for search in reversed(searches)}
-        smallest = [self._run_size(search, search.scenarios[0], most) for search in searches if distinct[search.key] is search]
-        by_key = {first.search.key: self._grow(first, SHARED_STATES // len(smallest)) for first in smallest}
+        results = [*self._run_smallest([search for search in searches if distinct[search.key] is search], most)]
+        is_out_of_time = self.limits.has_time_limit and any(last.result.verdict is Verdict.UNKNOWN for last in results[-1:])
+        if not is_out_of_time:
+            results = [self._grow(first, SHARED_STATES // len(results)) for first in results]
+        by_key = {searched.search.key: searched for searched in results}
         done = []
         for search in searches:
             equal = by_key[search.key]
@@ -193,6 +198,12 @@ class _Searcher:
             else:
                 done.append(equal._replace(search=search, same_as=equal.search.workload))
         return done
+
+    def _run_smallest(self, searches: Sequence[Search], most: int | None) -> Iterator[SearchResult]:
+        """Run each search at its smallest size. Only the last one may use all the time that remains."""
+        for search in searches:
+            limits = self.limits if search is searches[-1] else self.limits.share(TIME_SHARE)
+            yield replace(self, limits=limits)._run_size(search, search.scenarios[0], most)
 
     def _grow(self, last: SearchResult, share: int) -> SearchResult:
         """Repeat a search at larger sizes. Return the first that does not hold, or else the largest within its share."""

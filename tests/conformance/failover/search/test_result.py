@@ -96,6 +96,28 @@ def test_a_search_that_exceeds_its_states_does_not_hold(monkeypatch):
     monkeypatch.setattr(of_result, "STATES_MAX", 10)
     found = explore(make_workload("StatefulSet", "db", 1))
     assert (found.verdict, found.complete) == ("unknown", False)
+    assert "next: search fewer kinds of fault at a time, as with --set fault=pause" in found.text
+
+
+@pytest.mark.parametrize("endless", [0, 1])
+def test_a_search_that_uses_up_its_time_starves_no_other(monkeypatch, endless):
+    now = [0.0]
+    allowed = []
+
+    def explore_scenario(name, scenario, limits, how):
+        allowed.append(limits.check_time())
+        if len(allowed) - 1 == endless:
+            now[0] += allowed[-1] + 1
+        return original(name, scenario, limits, how)
+
+    original = of_result.explore_scenario
+    searcher = of_result._Searcher
+    limits = Limits(100, clock=lambda: now[0])
+    monkeypatch.setattr(of_result, "explore_scenario", explore_scenario)
+    monkeypatch.setattr(of_result, "_Searcher", lambda name, forbidden, _, how: searcher(name, forbidden, limits, how))
+    found = explore(make_workload("StatefulSet", "db", 2), make_workload("DaemonSet", "agent"), fault="crash")
+    assert allowed[:2] == [50, 100 if endless else 49]
+    assert [search.verdict == "unknown" for search in found.searches] == [not endless, bool(endless)]
 
 
 def test_a_larger_size_that_exceeds_its_share_gives_way_to_the_smaller(monkeypatch):
