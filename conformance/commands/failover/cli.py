@@ -42,7 +42,7 @@ from kubeproof.conformance.run.releases import read_release
 
 _TIMERS = "--lease", "--renew", "--retry", "--clock-ratio", "--step-down", "--component", "--coordinated"
 _OF_PAGE = "--search", "--set", "--release", "--always", "--eventually"
-_OF_SEARCH = "--set", "--forbid", "--always", "--eventually", "--all", "--out", "--jobs"
+_OF_SEARCH = "--set", "--forbid", "--always", "--eventually", "--all", "--out"
 _OF_TABLE = "--seeds", "--describe"
 
 

@@ -18,6 +18,13 @@ def read_result(words):
     return result
 
 
+def test_jobs_is_accepted_without_a_search(tmp_path):
+    cluster = tmp_path / "cluster.yaml"
+    cluster.write_text("zones: {a: {control-plane: 3, workers: 1}}\nfailures: [node]")
+    for words in ([str(cluster), "--seeds", "0"], ["--lease", "30s"]):
+        assert CliRunner().invoke(cli, ["failover", *words, "--jobs", "1"]).stdout.startswith("HOLDS")
+
+
 def test_the_timers_are_those_of_failover_time():
     options = "--lease 20s --retry 1s --clock-ratio 1.01 --component kube-scheduler"
     assert read_result(f"failover {options}") == read_result(f"failover-time {options}")
