@@ -15,6 +15,7 @@ from kubeproof.conformance.failover.records import DATASTORE, ELECTED, ENDPOINT,
 from kubeproof.conformance.failover.replacement import Replacements
 from kubeproof.conformance.failover.servers import DEAD_CONNECTION_S
 from kubeproof.conformance.failover.spec import API_WRITES, ClusterSpec
+from kubeproof.conformance.run.details.failover import REDUNDANT_BALANCER
 from kubeproof.conformance.systems.election.coordinated_time import GATE
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count, join_with_and
 from kubeproof.impl.control_plane.cluster import API_SERVER
@@ -95,6 +96,10 @@ def list_assumptions(spec: ClusterSpec) -> Iterator[str]:
         yield f"etcd has {format_count(len(members), 'member')}, and can lose {spare}{condition}; {_describe_members(plane)}"
     for endpoint, clients in _group_clients(plane).items():
         yield f"{join_with_and(clients)} use {_describe_endpoint(plane, endpoint)}"
+    if plane.endpoint.kind == "balancer" and not _list_endpoint_hosts(plane):
+        zone = next((host.zone for host in plane.hosts if host.zone), None)
+        place = f"zone: {zone}" if zone else "machines: [lb-1]"
+        yield f"{REDUNDANT_BALANCER}; if yours is a single machine, write `endpoint: {{kind: balancer, {place}}}` to check it"
     if plane.coordinated:
         yield f"the API servers have --runtime-config=coordination.k8s.io/v1beta1=true, which {GATE} needs"
         yield f"the clocks agree: with {GATE}, one that is behind can cause two leaders of {' or '.join(plane.coordinated)}"
@@ -187,6 +192,11 @@ def _group_clients(plane: Plane) -> dict[Endpoint, list[str]]:
     return {endpoint: [*names] for endpoint, names in clients.items()}
 
 
+def _list_endpoint_hosts(plane: Plane) -> list[str]:
+    """Return the machines of the endpoint that can fail."""
+    return [host for host in plane.list_hosts(ENDPOINT) if not plane.by_name[host].is_reliable]
+
+
 def _describe_endpoint(plane: Plane, endpoint: Endpoint) -> str:
     if endpoint.kind == "single":
         return f"only the API server on {endpoint.backends[0]}"
@@ -198,7 +208,7 @@ def _describe_endpoint(plane: Plane, endpoint: Endpoint) -> str:
         duration = max(holder.timers.election.lease_duration for holder in plane.list_processes(ENDPOINT))
         claim = "Lease" if endpoint.kind == "lease" else "session of etcd"
         return f"an address that follows a {claim} of {format_seconds(float(duration))}"
-    hosts = [host for host in plane.list_hosts(ENDPOINT) if not plane.by_name[host].is_reliable]
+    hosts = _list_endpoint_hosts(plane)
     traits = [f"runs on {join_with_and(hosts)}" if endpoint.is_hosted and hosts else "never fails by itself"]
     if endpoint.vrrp:
         traits.append(f"leaves a lost machine within {format_seconds(endpoint.vrrp.machine_s)}")

@@ -13,7 +13,7 @@ from kubeproof.conformance.report.presenter import Presenter
 from kubeproof.conformance.report.results import format_verdict, make_printable
 from kubeproof.conformance.report.tables import tabulate
 from kubeproof.conformance.run.decision import Account, account_for, decide
-from kubeproof.conformance.run.details.failover import FailoverDetails, OutageTimes
+from kubeproof.conformance.run.details.failover import REDUNDANT_BALANCER, FailoverDetails, OutageTimes
 from kubeproof.conformance.run.gaps import GapKind
 from kubeproof.conformance.run.verdict import Result, Verdict
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count, join_with_and
@@ -49,7 +49,8 @@ def format_cluster(results: Sequence[Result]) -> list[str]:
         gap.reason for result in results if list_rows([result]) for gap in result.gaps if gap.kind is GapKind.UNCHECKED
     )
     defects = [f"already degraded: {text}" for text in rows[0].degraded]
-    body = [*defects, *tabulate(tabulate_outages(rows), heads=1, narrowest=CELL_WIDTH_MIN), *unchecked, *explain_outages(rows)]
+    table = tabulate(tabulate_outages(rows), heads=1, narrowest=CELL_WIDTH_MIN)
+    body = [*defects, *table, *unchecked, *explain_outages(rows, holds=verdict is Verdict.HOLDS)]
     return [f"{format_verdict(verdict)}  {make_printable(heading)}", *indent(body, ""), *others]
 
 
@@ -181,10 +182,11 @@ def format_times(times: OutageTimes) -> str:
     return bound if times.typical is None else f"{times.typical:.0f} s ({bound})"
 
 
-def explain_outages(rows: Sequence[FailoverDetails], *, verbose: bool = True) -> Iterator[str]:
+def explain_outages(rows: Sequence[FailoverDetails], *, verbose: bool = True, holds: bool = False) -> Iterator[str]:
     """Yield the causes and fixes, then what else can happen, and the assumptions. What failures have in common stands once.
 
-    Without `verbose`, the times that end within their limits are not explained.
+    Without `verbose`, the times that end within their limits are not explained. If the cluster `holds`, a balancer that is
+    assumed never to fail is named even in the brief output.
     """
     causes = _merge_explanations(rows, partial(explain_row, verbose=verbose))
     yield from abridge(causes, _merge_explanations(rows, _explain_excesses))
@@ -201,7 +203,9 @@ def explain_outages(rows: Sequence[FailoverDetails], *, verbose: bool = True) ->
     omitted = [f"not modelled: {text}" for text in rows[0].not_modelled]
     is_undecided = any(row.not_judged for row in rows)
     yield from omitted if is_undecided else keep_first(omitted, 1, "more unmodelled part")
-    yield from detail([f"assumed: {text}" for text in rows[0].assumptions_made], "assumption")
+    decisive = [text for text in rows[0].assumptions_made if holds and text.startswith(REDUNDANT_BALANCER)]
+    yield from (f"assumed: {text}" for text in decisive)
+    yield from detail([f"assumed: {text}" for text in rows[0].assumptions_made if text not in decisive], "assumption")
 
 
 def _format_hazards(rows: Sequence[FailoverDetails]) -> list[str]:

@@ -8,6 +8,8 @@ from kubeproof.conformance.run.verdict import Details, Verdict
 
 STEPS_ACCEPTED = "steps-accepted"
 """The property that etcd and the API accept each step of a procedure in the end, if nothing else fails."""
+REDUNDANT_BALANCER = "the load balancer never fails by itself"
+"""The start of the assumption that is printed with each result that holds, since one lost machine may refute it."""
 
 
 class Outage(Struct):

@@ -8,6 +8,7 @@ import pytest
 from kubeproof.conformance.commands.failover.outages import format_cluster
 from kubeproof.conformance.failover import workloads
 from kubeproof.conformance.failover.result import check_failover
+from kubeproof.conformance.report.lines import list_brief
 from kubeproof.conformance.run.limits import Limits
 from tests.commands import run
 from tests.conformance.failover.clusters import (
@@ -125,6 +126,16 @@ def test_an_invalid_copy_of_a_workload_is_not_blamed_on_the_user(tmp_path, monke
 )
 def test_the_first_line_names_only_the_limits_that_are_set(tmp_path, keys, outcome):
     assert format_cluster(check(tmp_path, failures=["zone"], **keys))[0].endswith(outcome)
+
+
+@pytest.mark.parametrize(
+    ("endpoint", "verdict", "is_named"),
+    [("balancer", "HOLDS", True), ({"kind": "balancer", "zone": "a"}, "VIOLATED", False), ("local", "HOLDS", False)],
+)
+def test_a_result_that_holds_names_a_balancer_that_cannot_fail(tmp_path, endpoint, verdict, is_named):
+    text = "\n".join(list_brief(format_cluster(check(tmp_path, failures=["zone"], endpoint=endpoint))))
+    assert verdict in text.split()[0]
+    assert ("write `endpoint: {kind: balancer, zone: a}` to check it" in text) == is_named
 
 
 def test_a_bound_over_the_limit_is_a_violation_only_with_a_witness(tmp_path):
