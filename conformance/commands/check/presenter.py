@@ -91,7 +91,7 @@ class CheckPresenter(Presenter[CheckDetails]):
         counts = (self.details.writes or {}).values()
         decided = sum(own.explained + own.unexplained for own in counts)
         if total := decided + sum(own.undecided for own in counts):
-            yield f"{decided:,} of {total:,} writes decided"
+            yield f"{decided:,} of {total:,} controllers' writes compared with the reference"
         of_specifications = (self.details.specifications or {}).values()
         steps = sum(own.accepted + own.rejected for own in of_specifications)
         if total := steps + sum(own.undecided + own.outside for own in of_specifications):

@@ -1,4 +1,4 @@
-"""Formats what became of the writes of controllers in an audit log, and how to decide more of them."""
+"""Formats what became of the writes of controllers in an audit log, and how to compare more of them."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ def format_log_notes(details: CheckDetails) -> list[str]:
         body += detail(doubt, "more unconfirmed write", 1) if suspect.property in doubted else doubt
         doubted.add(suspect.property)
     if details.snapshot_command:
-        body.append(f"to decide more writes, take a snapshot, copy the log again, and check both: `{details.snapshot_command}`")
+        body.append(f"to compare more writes, take a snapshot, copy the log again, and check both: `{details.snapshot_command}`")
     body += _advise_on_policy(details)
     return body
 
