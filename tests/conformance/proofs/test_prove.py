@@ -88,7 +88,8 @@ def test_a_true_property_whose_proof_fails_is_unknown(lock: Specification) -> No
     assert (first.verdict, first.property) == (Verdict.UNKNOWN, "one_holder")
     assert first.message.startswith("not proven: take: one_holder")
     assert "may be unreachable" in first.message
-    assert format_proof(first, explain=False)[2].strip() == "before:"
+    lines = [line.strip() for line in format_proof(first, explain=False)]
+    assert lines[2:4] == [first.message, "before:"]
 
 
 @pytest.mark.long
