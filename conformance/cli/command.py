@@ -62,7 +62,13 @@ class Command(click.Command):
                     # The values are not repeated, since one may have a password.
                     print_text([f"Warning: {flag} is given {times}, and only its last value counts"], sys.stderr)
         ctx.allow_extra_args = True  # click's own error could not name the command that reads them.
-        surplus = super().parse_args(ctx, args)
+        flags = {word.partition("=")[0] for word in args}
+        try:
+            surplus = super().parse_args(ctx, args)
+        except click.BadParameter as error:
+            if isinstance(error.param, Option) and (typed := flags.intersection(error.param.aliases)):
+                error.param_hint = f"'{min(typed)}', an alias of '{error.param.opts[0]}'"
+            raise
         if surplus and not ctx.resilient_parsing:
             problem = f"Got unexpected extra argument ({make_printable(' '.join(surplus))})"
             ctx.fail("; ".join([problem, *_list_hints(ctx, surplus)]))

@@ -86,7 +86,7 @@ def test_a_group_is_listed_and_explored(tmp_path: Path) -> None:
     [
         ((), "expected a SCENARIO"),
         (("register", "two-phase-commit", "--checkpoint", "x"), "expected one SCENARIO"),
-        (("register", "--threads", "0"), "--jobs"),
+        (("register", "--threads", "0"), "'--threads', an alias of '--jobs'"),
         (("register", "--group", "slow"), "--group"),
         (("raft-elections-symmetric", "--exact"), "expected no symmetry"),
     ],
