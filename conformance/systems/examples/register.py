@@ -6,10 +6,11 @@ use in turn, a client can miss its own write, and the explorer finds that counte
 
 from __future__ import annotations
 
-from collections.abc import Hashable, Iterator
+from collections.abc import Hashable, Iterator, Sequence
+from functools import partial
 from typing import NamedTuple
 
-from kubeproof.conformance.explore.system import Event, Message, Model, Property, Step
+from kubeproof.conformance.explore.system import Action, Event, Message, Model, Narrated, Property, Step
 
 NOTHING = "nothing"
 BEGIN = Event("begin")
@@ -72,6 +73,30 @@ def reads_anothers(state: Hashable, component: int) -> bool:
     return isinstance(state, Client) and state.phase == "done" and state.read not in (NOTHING, f"value {component}")
 
 
+def narrate(names: Sequence[str], path: Sequence[tuple[object, Action]]) -> list[Narrated]:
+    """Word each step of a path."""
+    return [Narrated(names[action.component], f"{names[action.component]} {_word(names, action)}") for _, action in path]
+
+
+def _word(names: Sequence[str], action: Action) -> str:
+    if not action.taken:
+        return f"has a message in flight, and the network takes the step {action.name!r}"
+    state = action.taken[0].step.state
+    if not action.sends:
+        assert isinstance(state, Client)
+        return f"receives the result of its read: {state.read}"
+    [sent] = action.sends
+    peer = names[sent.to]
+    if isinstance(sent.body, Request):
+        if sent.body.value is None:
+            return f"learns that its write is done, and sends a read to {peer}"
+        return f"sends a write of {sent.body.value!r} to {peer}"
+    assert action.message is not None
+    request = action.message.body
+    assert isinstance(request, Request)
+    return f"answers the read of {peer} with {state}" if request.value is None else f"stores {state!r}, and tells {peer}"
+
+
 def model(servers: int = 1, clients: int = 2) -> Model:
     """Build the model with this many servers and clients."""
     names = (*(f"server {number}" for number in range(servers)), *(f"client {number}" for number in range(clients)))
@@ -79,6 +104,7 @@ def model(servers: int = 1, clients: int = 2) -> Model:
         Register(servers, clients),
         names,
         messages_max=clients,
+        narrate=partial(narrate, names),
         always=(Property("reads_a_write", "A client that has written never reads an empty register.", reads_a_write),),
         sometimes=(
             Property(
