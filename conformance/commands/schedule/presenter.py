@@ -18,6 +18,7 @@ from kubeproof.conformance.run.details.placement import PlacementDetails
 
 ALIKE_MAX = 20
 """More nodes with the same reason share a row."""
+VOLUME_PLUGINS = ("VolumeBinding", "VolumeRestrictions", "VolumeZone")
 WORD = re.compile(r"[A-Z]?[a-z]+")
 
 
@@ -31,6 +32,8 @@ class PlacementPresenter(Presenter[PlacementDetails]):
         return format_table(self.details)
 
     def advise_on_violation(self) -> str:
+        if any(status.by in VOLUME_PLUGINS for status in (self.details.refused or {}).values()):
+            return "next: check the pod's volumes and PersistentVolumeClaims (`kubectl describe pvc`), then any other reason"
         return "next: change the pod or the nodes so that one of these reasons no longer applies"
 
 

@@ -7,7 +7,9 @@ import json
 
 import pytest
 import yaml
+from click.testing import CliRunner
 
+from kubeproof.conformance.cli.main import cli
 from kubeproof.conformance.commands.schedule.presenter import format_table
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput, Verdict
@@ -62,6 +64,13 @@ def test_table(tmp_path):
     *_, best, fits, rejected = [line.split(maxsplit=1) for line in format_table(result.details)]
     assert (best[0], fits[0]) == ("large", "small")
     assert rejected == ["closed", "TaintToleration: node(s) had untolerated taint(s)"]
+
+
+def test_the_advice_for_a_missing_claim_names_claims(tmp_path):
+    volumes = [{"name": "data", "persistentVolumeClaim": {"claimName": "data"}}]
+    (tmp_path / "cluster.json").write_text(json.dumps(listed(node("small"), pod("waits", volumes=volumes))))
+    done = CliRunner().invoke(cli, ["schedule", "--cluster", str(tmp_path / "cluster.json"), "--pod", "waits"])
+    assert "next: check the pod's volumes and PersistentVolumeClaims" in done.stdout
 
 
 def test_many_nodes_with_the_same_reason_share_a_row(tmp_path):
