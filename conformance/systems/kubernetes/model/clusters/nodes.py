@@ -147,7 +147,9 @@ def build_total_outage(bugs: Bugs) -> Cluster:
         return not _find_tainted_nodes(view)
 
     promise = ClusterProperty(
-        "no_eviction_in_an_outage", "While all nodes are unreachable, no pods are evicted.", has_no_eviction
+        "no_eviction_in_an_outage",
+        "While all nodes are unreachable, none gets a NoExecute taint, which evicts its pods.",
+        has_no_eviction,
     )
     manager = build_manager(bugs, node_lifecycle(TIMES, bugs.apply_to(ControllerBugs())), has_clock=True)
     return Cluster(promise, {CLOCK: Clock(STEP_S), "manager": manager}, (create_node("a"), create_node("b")), {"time": 3})
