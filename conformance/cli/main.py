@@ -80,7 +80,7 @@ GROUPS = {
         "recorder": "Copy the recorder of a Raft library into your project.",
         "compare": "Compare a Raft implementation with the reference.",
         "adapters": "Install third-party implementations of Raft.",
-        "interaction": "Run etcd-io/raft's datadriven files on the reference.",
+        "interaction": "Run etcd-io/raft's datadriven test files on kubeproof's Raft.",
     },
     "Other spellings": {
         "report": "Check traces and logs, and write an HTML report.",

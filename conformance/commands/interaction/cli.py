@@ -19,10 +19,10 @@ from kubeproof.conformance.commands.interaction.options import InteractionOption
 
 @click.command(cls=Command, manual="systems.md")
 @click.argument("files", metavar="PATH...", nargs=-1, required=True)
-@click.option("--rewrite", is_flag=True, help="Replace the expected output in the files by the reference's.")
+@click.option("--rewrite", is_flag=True, help="Replace the expected output in the files by the actual output.")
 @add_engine_options
 def interaction(report: Report, **values: Any) -> int:
-    """Run etcd-io/raft's datadriven files on the reference.
+    """Run etcd-io/raft's datadriven test files on kubeproof's Raft.
 
     Interaction, confchange and quorum files are recognised by content; a failing directive is shown as a diff.
 

@@ -68,7 +68,8 @@ class AllMajorities(Sequence[Any]):
 
     def describe_members(self) -> str:
         """Return the number of members, with their sort."""
-        return f"the {len(self.members)} {name_of(self.among)}"
+        noun = "element" if len(self.members) == 1 else "elements"
+        return f"the {len(self.members)} {noun} of {name_of(self.among)}"
 
     def explain_minority(self, members: object) -> str:
         """Say that a set is no element."""

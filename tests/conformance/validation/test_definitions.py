@@ -77,7 +77,7 @@ def test_more_than_half_of_the_votes_win_and_no_fewer(total):
     assert check(quota, [header, *elect(nodes[: total // 2 + 1])])[0].verdict == "holds"
     decision, message, _ = check(quota, [header, *elect(nodes[: total // 2])])
     assert decision.verdict == "violated"
-    assert f"guard has_votes is false for each majority of the {total} node" in message
+    assert f"guard has_votes is false for each majority of the {total} element" in message
 
 
 def test_a_later_rejection_does_not_try_each_majority():
@@ -95,9 +95,9 @@ CASES = {
     "a logged minority": (
         quota,
         [FIVE, *elect("abc", q=["a"])],
-        "violated: line 6: win: expected a majority of the 5 node, got {a}",
+        "violated: line 6: win: expected a majority of the 5 elements of node, got {a}",
     ),
-    "no header": (quota, elect("a"), "holds: a majority is one of the 1 node that the trace names"),
+    "no header": (quota, elect("a"), "holds: a majority is one of the 1 element of node that the trace names"),
     "hidden votes": (quota, [FIVE, {"hidden": ["vote"]}, *elect("")], "holds: 3 vote"),
     "too few hidden votes": (quota, [FIVE, {"hidden": ["vote"], "gap": 2}, *elect("")], "violated: guard has_votes"),
     "names for three votes": (quota, [FIVE, {"sorts": {"quorum": ["q", "r"]}}, *elect("abc")], "holds: has chosen member"),
@@ -114,7 +114,7 @@ CASES = {
         [NODES, {"state": {"met": [[*"abc"]]}}, {"action": "meet", "changed": {"met": {"{c, d, e}": True}}}],
         "holds: 2 meet",
     ),
-    "quorums are majorities": (council, [NODES, AGREE[0], event("decide")], "violated: each majority of the 5 node"),
+    "quorums are majorities": (council, [NODES, AGREE[0], event("decide")], "violated: each majority of the 5 elements of node"),
     "also with names": (council, [NODES, AGREE[0], event("decide", q="q")], "violated: guard all_agree"),
     "unless they are given": (council, [NODES, {"initial": {"member": [["a", "q"]]}}, AGREE[0], event("decide")], "holds: "),
 }
@@ -133,7 +133,7 @@ def test_too_many_majorities_are_unknown(monkeypatch):
     monkeypatch.setattr(majorities, "TRIED_MAX", 3)
     decision, message, _ = check(board, [NODES, *AGREE, event("decide"), event("abstain", n="a")])
     assert decision.verdict == "unknown"
-    assert message.startswith("more than 3 majorities of the 5 node")
+    assert message.startswith("more than 3 majorities of the 5 elements of node")
 
 
 @pytest.mark.parametrize(
@@ -145,7 +145,7 @@ def test_too_many_majorities_are_unknown(monkeypatch):
         (quota, {"state": {"leader": "follower"}}, "log0:2: state.leader: expected leader"),
         (quota, event("grant", amount=0.5), "log0:2: args.amount: expected an integer, got 0.5"),
         (quota, event("win", q=[["a"]]), "log0:2: args.q: expected a string or an integer as node"),
-        (board, {"initial": {"deciders": ["a"]}}, "log0:2: expected a majority of the 5 node, got {a}"),
+        (board, {"initial": {"deciders": ["a"]}}, "log0:2: expected a majority of the 5 elements of node, got {a}"),
         (board, {"initial": {"member": [["a", "q"]]}}, "log0:2: .* the axiom each_quorum_is_a_majority"),
         (council, {"initial": {"member": [["a", "q"], ["b", "r"]]}}, "log0:2: .* the axiom quorums_intersect"),
     ],
@@ -200,7 +200,7 @@ def test_simulated_runs_are_right_and_hold(suffix, tmp_path):
         assert find_wrong_line(header["sorts"]["node"], 9, lines) is None
     else:
         path.write_text(re.sub(r'("q": {"tag": "Some", "value": {"#set": \["\w+")[^]]*', r"\1", path.read_text()))
-        assert "expected a majority of the 5 node" in kubeproof.check(path, spec=str(QUOTA)).message
+        assert "expected a majority of the 5 elements of node" in kubeproof.check(path, spec=str(QUOTA)).message
 
 
 def test_a_simulation_of_many_nodes_stores_a_majority_without_listing_all(tmp_path, monkeypatch):

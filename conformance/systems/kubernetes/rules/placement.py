@@ -202,8 +202,27 @@ def nodes_are_selected(pod: Object, node: Object, _cache: SchedulerCache) -> Che
     Otherwise it runs without the hardware or outside the zone that it needs."""
     if selects_node(pod, node):
         return True
-    wanted = filter(None, (pod["spec"].get("nodeSelector"), at(pod, "spec", "affinity", "nodeAffinity", REQUIRED)))
-    return Mismatch(f"a node that matches {' and '.join(map(str, wanted))}", f"{name(node)} with the labels {labels(node)}")
+    selector = pod["spec"].get("nodeSelector")
+    if selects({"matchLabels": selector}, labels(node)):
+        wanted = f"its required node affinity {_format_node_terms(at(pod, 'spec', 'affinity', 'nodeAffinity', REQUIRED))}"
+    else:
+        wanted = f"its nodeSelector {_format_labels(selector)}"
+    return Mismatch(f"a node that matches {wanted}", f"{name(node)} with the labels {_format_labels(labels(node))}")
+
+
+def _format_labels(given: Object) -> str:
+    return ",".join(f"{key}={value}" for key, value in given.items()) or "(none)"
+
+
+def _format_node_terms(selector: Object) -> str:
+    """Return the terms of a node selector, as in "(zone In a,b and gpu Exists) or (zone In c)"."""
+    terms = [[*items(term, "matchExpressions"), *items(term, "matchFields")] for term in items(selector, "nodeSelectorTerms")]
+    return " or ".join(f"({' and '.join(map(_format_requirement, term))})" for term in terms) or "(no terms)"
+
+
+def _format_requirement(requirement: Object) -> str:
+    values = ",".join(map(str, requirement.get("values") or ()))
+    return f"{requirement.get('key')} {requirement.get('operator')} {values}".rstrip()
 
 
 def list_blocking_taints(node: Object) -> list[Object]:

@@ -20,6 +20,18 @@ from kubeproof.conformance.systems.raft.trace.properties import Property
 
 __all__ = ["CannotBeJudged", "Evidence", "WrongEvent", "shortened"]
 
+FIELD_WORDS = {
+    "state.commit": "its commit index",
+    "state.last_index": "its last log index",
+    "state.role": "its role",
+    "state.term": "its term",
+    "state.term/vote": "its term and vote",
+    "state.vote": "its vote",
+    "state.voters": "its voters",
+    "state.voters_outgoing": "its outgoing voters",
+}
+"""What messages call the fields of a node's state."""
+
 
 class Evidence(NamedTuple):
     """An earlier event that matters here: its line and what happened there."""
@@ -70,15 +82,15 @@ class WrongEvent(Rejected):
             if self.guard == VOTED_FOR_NO_OTHER:  # its reasons name the voter and both votes
                 return self.reason if self.reason.startswith(who) else sentence
             return sentence + (f"; expected {self.expected}, got {self.seen}" if self.expected else "")
-        return (
-            f"event {self.event}, node {self.node}: {self.reason}; {self.field}: expected {self.expected}, got {self.seen}; "
-            f"the {self.event - 1} events before are accepted{self.proviso}"
-        )
+        return f"event {self.event}, {self._describe_difference()}; the {self.event - 1} events before are accepted{self.proviso}"
+
+    def _describe_difference(self) -> str:
+        field = FIELD_WORDS.get(self.field, self.field)
+        return f"node {self.node}: {self.reason}; {field}: expected {self.expected}, got {self.seen}"
 
     def details(self, path: str | None) -> reported.RejectionDetails:
         """Return the violation as details of a result. `path` is the file of the trace."""
-        here = f"node {self.node}: {self.reason}; {self.field}: expected {self.expected}, got {self.seen}"
-        evidence = [*self.evidence, Evidence(self.line, shortened(self.happened) or here)]
+        evidence = [*self.evidence, Evidence(self.line, shortened(self.happened) or self._describe_difference())]
         return reported.RejectionDetails(
             line=self.line,
             event=self.event,
