@@ -1,8 +1,8 @@
 """Writes results as one self-contained HTML page, for `--report` and `kubeproof report`.
 
 Styles, scripts and data are inlined, so the page works as a CI artifact and without a network. Each result becomes a section,
-the failures first, with a diagram of its trace if it has one. The markup is in page.html and section.html, which the
-templates of single commands extend.
+the failures first: one sentence, a picture or table, and a block for each finding. The markup is in page.html and section.html,
+which the templates of single commands extend with the parts in blocks.html.
 """
 
 from __future__ import annotations
@@ -22,6 +22,7 @@ from kubeproof.conformance.report.lines import list_brief
 from kubeproof.conformance.report.opening import get_field_label
 from kubeproof.conformance.report.pictures import Picture
 from kubeproof.conformance.report.presenter import AnyPresenter
+from kubeproof.conformance.report.results import format_guard
 from kubeproof.conformance.report.templates import build_environment
 from kubeproof.conformance.run.details.evidence import Evidence
 from kubeproof.conformance.run.details.manifests import ManifestViolation
@@ -49,6 +50,7 @@ def write_page(file: BinaryIO, presenters: Sequence[AnyPresenter]) -> None:
         presenters=presenters,
         sections=sections,
         verdicts=sorted(Counter(presenter.label_verdict() for presenter in presenters).items()),
+        alarming=[colour for presenter in presenters if (colour := presenter.label_verdict()[1]) != "holds"],
         reachable=[*dict.fromkeys(hazard.id for presenter in presenters for hazard in presenter.hazards)],
     )
     file.write(page.encode("utf-8", "replace"))
@@ -63,6 +65,7 @@ def _load_template() -> Any:
         "brief": list_brief,
         "counted": format_property_counts,
         "figure": _format_figure,
+        "format_guard": format_guard,
         "label_of": get_field_label,
         "quote": quote,
         "unchecked": list_unchecked,

@@ -45,6 +45,11 @@ class Picture(NamedTuple):
     """The step of the picture for each position in the evidence that describes one."""
 
     @property
+    def is_drawn(self) -> bool:
+        """Whether there is a picture."""
+        return bool(self.space_time or self.sequence or self.states or self.frames)
+
+    @property
     def has_frame_for_each_event(self) -> bool:
         """Whether the diagram selects the frame. If a step has several events, the frames get their own list of steps."""
         events = self.space_time["events"] if self.space_time else self.frames

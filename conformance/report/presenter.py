@@ -6,7 +6,7 @@ so no writer has to ask which command has made a result.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, ClassVar, Generic, TypeVar, cast
 
@@ -207,12 +207,16 @@ class Presenter(Generic[DetailsT_co]):
         """Return the verdict in words, and the verdict whose colour it gets."""
         return self.heading.word, self.heading.colour
 
-    def list_opening_sentences(self) -> list[str]:
-        """Return the sentences that follow the title."""
-        return [*filter(None, (self.state_outcome(), self.advise()))]
+    def label_finding(self, _name: str, /) -> tuple[str, str]:
+        """Return the same for the block of one violated property."""
+        return self.label_verdict()
 
-    def format_block(self) -> Iterable[str]:
-        """Return the lines that the page copies from the terminal, such as a table."""
+    def state_opening(self) -> str:
+        """Return the one sentence above the picture or table."""
+        return self.state_outcome()
+
+    def list_explanations(self) -> Sequence[str]:
+        """Return the sentences between the picture and the advice."""
         return ()
 
     def select_figures(self) -> dict[str, object]:

@@ -1,6 +1,7 @@
-// Draws each incident on one time axis (commands/check/time_axis.py has its data). Text from logs is only ever set as textContent.
+// Draws each incident on one time axis (commands/check/time_axis.py has its data), and each test of an elector, whose
+// times are relative to its start. Text from logs is only ever set as textContent.
 for (const root of document.querySelectorAll(".time-axis")) {
-  const { lanes, sentences, texts } = JSON.parse(root.querySelector("script").textContent);
+  const { lanes, sentences, texts, isRelative } = JSON.parse(root.querySelector("script").textContent);
   const make = (parent, tag, className = "", textContent = "") =>
     parent.appendChild(Object.assign(document.createElement(tag), { className, textContent }));
   const items = lanes.flatMap((lane) => [...lane.bands, ...lane.marks]);
@@ -32,8 +33,8 @@ for (const root of document.querySelectorAll(".time-axis")) {
     chosen = item;
     if (end(item) < shown[0] || begin(item) > shown[1]) shown = zoom(1);
     opened.replaceChildren();
-    make(opened, "b", "", `${stamp(begin(item)).slice(11, 23)} ${describe(item)}`);
-    make(opened, "div", "hint", `${item.file}:${item.line}`);
+    make(opened, "b", "", `${isRelative ? `${begin(item).toFixed(1)} s:` : stamp(begin(item)).slice(11, 23)} ${describe(item)}`);
+    if (item.file) make(opened, "div", "hint", `${item.file}:${item.line}`);
     // A band has the line of the mark with which it starts.
     const diff = item.diff ?? items.find((each) => each.diff && each.file === item.file && each.line === item.line)?.diff;
     if (diff) {
@@ -47,7 +48,7 @@ for (const root of document.querySelectorAll(".time-axis")) {
   function draw() {
     const span = shown[1] - shown[0], percent = (time) => Math.min(100, Math.max(0, (100 * (time - shown[0])) / span));
     chart.replaceChildren();
-    make(chart, "span", "hint", `${stamp(shown[0]).slice(5, 10)}, UTC`);
+    make(chart, "span", "hint", isRelative ? "since the start" : `${stamp(shown[0]).slice(5, 10)}, UTC`);
     make(chart, "div", "axis");
     for (const lane of lanes) {
       make(chart, "span", "name", lane.name);
@@ -68,6 +69,7 @@ for (const root of document.querySelectorAll(".time-axis")) {
   function drawTicks() {
     const axis = chart.querySelector(".axis"), span = shown[1] - shown[0];
     const label = (time, step) => {
+      if (isRelative) return `${Number(time.toFixed(2))} s`;
       const text = stamp(time + 0.001);
       return step >= 21600 ? text.slice(5, 16).replace("T", " ") : text.slice(11, step < 1 ? 22 : 19);
     };
@@ -85,12 +87,12 @@ for (const root of document.querySelectorAll(".time-axis")) {
     }
   }
 
-  // A band that is too narrow for its label says only "stale" or "Lease", or nothing. Its tooltip has all.
+  // A band that is too narrow for its label says only "stale", "Lease", "paused" or the holder, or nothing. Its tooltip has all.
   function fitLabels() {
     drawTicks();
     const bands = [...chart.querySelectorAll(".band:not(.is-gap)")];
     for (const band of bands) band.textContent = band.title;
-    for (const shorter of [(text) => /^(stale|Lease) /.exec(text)?.[1] ?? "", () => ""])
+    for (const shorter of [(text) => /^(?:stale|Lease|paused)\b|(?<=^held by ).*/.exec(text)?.[0] ?? "", () => ""])
       for (const band of bands.filter((each) => each.scrollWidth > each.clientWidth)) band.textContent = shorter(band.title);
     // The label of a gap may be longer than the gap, but ends before the next band and the edge. Else it is only the duration.
     for (const gap of chart.querySelectorAll(".band.is-gap")) {

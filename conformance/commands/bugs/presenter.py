@@ -73,8 +73,8 @@ class BugPresenter(Presenter[BugDetails]):
     def list_annotations(self) -> list[Annotation]:
         return [Annotation(self, story=self.details.story)]
 
-    def list_opening_sentences(self) -> list[str]:
-        return [*super().list_opening_sentences(), *self._explain(), f"source: {self.details.reference}"]
+    def list_explanations(self) -> list[str]:
+        return [*self._explain(), f"source: {self.details.reference}"]
 
     def list_steps(self) -> Sequence[Evidence]:
         from kubeproof.conformance.report.pictures import cite_steps

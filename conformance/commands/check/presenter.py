@@ -14,7 +14,7 @@ from kubeproof.conformance.report.lines import detail, indent
 from kubeproof.conformance.report.opening import point_to_help
 from kubeproof.conformance.report.presenter import Presenter
 from kubeproof.conformance.report.results import explain_guard, format_findings, format_rejection
-from kubeproof.conformance.run.details.check import CheckDetails
+from kubeproof.conformance.run.details.check import CheckDetails, TimelineLane
 from kubeproof.conformance.run.details.evidence import Evidence, PropertyViolation
 from kubeproof.conformance.run.details.manifests import ManifestViolation
 from kubeproof.conformance.run.gaps import GapKind
@@ -165,9 +165,16 @@ class CheckPresenter(Presenter[CheckDetails]):
 
         return replace(self, result=complete_incident(self.result))
 
-    def list_opening_sentences(self) -> list[str]:
+    def label_finding(self, name: str, /) -> tuple[str, str]:
+        heading = Heading.FAILING_HAZARD if are_hazards(self.result.subject, [name]) else Heading.VIOLATED
+        return heading.word, heading.colour
+
+    def state_opening(self) -> str:
         summary = self.details.incident.summary if self.details.incident else ()
-        return [*summary, *super().list_opening_sentences()]
+        return summary[0] if summary else super().state_opening()
+
+    def list_explanations(self) -> Sequence[str]:
+        return self.details.incident.summary[1:] if self.details.incident else ()
 
     def draw(self, steps: Sequence[Evidence]) -> Picture:
         from kubeproof.conformance.report.history import FACTS
@@ -179,6 +186,18 @@ class CheckPresenter(Presenter[CheckDetails]):
         if self.details.format == FACTS and is_drawable(path):
             return draw_facts(path, steps, get_line(self.result))
         return super().draw(steps)
+
+    def draw_elector(self) -> list[TimelineLane]:
+        """Return the timeline, if the trace is a test of an elector."""
+        from kubeproof.conformance.report.pictures import is_drawable
+
+        path = self.result.subject
+        header = peek_header(path) if self.details.format == "run" and is_drawable(path) else None
+        if header is None or header.system != "elector":
+            return []
+        from kubeproof.conformance.systems.election.trace.lanes import read_lanes
+
+        return read_lanes(path)
 
     def lay_out_operations(self) -> tuple[list[str], list[operations.Bar], int]:
         """Return the bars of a client history."""

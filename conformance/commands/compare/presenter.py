@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterator
 from typing import Any
 
 import msgspec
@@ -20,6 +20,8 @@ TEXT_MAX = 400
 class ComparisonPresenter(Presenter[ComparisonDetails]):
     """The comparison of a Raft library with the reference."""
 
+    template = "commands/compare/section.html"
+
     def format_text(self) -> list[str]:
         lines = super().format_text()
         for number, cause in enumerate(self.details.differences):
@@ -27,8 +29,18 @@ class ComparisonPresenter(Presenter[ComparisonDetails]):
             lines += group if number < CAUSES_SHOWN else detail(group, "more difference", 1)
         return lines
 
-    def format_block(self) -> Iterable[str]:
-        return [line for cause in self.details.differences for line in format_differences(cause)]
+    @staticmethod
+    def format_value(value: Any) -> str:
+        """Return an event or the value of a field as JSON of a limited length."""
+        text = msgspec.json.encode(value, order="deterministic").decode()
+        return text if len(text) <= TEXT_MAX else f"{text[:TEXT_MAX]}..."
+
+    @classmethod
+    def list_values(cls, cause: DifferenceGroup) -> Iterator[tuple[str, str, str]]:
+        """Yield each field that differs in the first example, with the values of the reference and of the library."""
+        for field in cause.fields:
+            ours, theirs = (cls.format_value(_get_path(side, field)) for side in (cause.first.ours, cause.first.theirs))
+            yield field, ours, theirs
 
     def advise_on_gaps(self) -> str:
         return AFTER_RANDOM_WALKS if self.details.walked else ""
@@ -42,11 +54,9 @@ def format_differences(cause: DifferenceGroup) -> Iterator[str]:
     first = cause.first
     yield f"{format_step_count(cause.count)} with a difference in {', '.join(cause.fields)}; for example:"
     for step, event in enumerate(first.history or (), 1):
-        yield f"  {step}. member {first.member}: {_format_value(event)}"
-    yield f"  member {first.member}: {_format_value(first.event)}"
-    for field in cause.fields:
-        ours = _format_value(_get_path(first.ours, field))
-        theirs = _format_value(_get_path(first.theirs, field))
+        yield f"  {step}. member {first.member}: {ComparisonPresenter.format_value(event)}"
+    yield f"  member {first.member}: {ComparisonPresenter.format_value(first.event)}"
+    for field, ours, theirs in ComparisonPresenter.list_values(cause):
         yield f"    {field}: the reference has {ours}, the library {theirs}"
 
 
@@ -61,8 +71,3 @@ def _get_field(value: Any, name: str) -> Any:
     if isinstance(value, list):
         return [_get_field(each, name) for each in value if isinstance(each, list | dict)]
     return value.get(name) if isinstance(value, dict) else None
-
-
-def _format_value(value: Any) -> str:
-    text = msgspec.json.encode(value, order="deterministic").decode()
-    return text if len(text) <= TEXT_MAX else f"{text[:TEXT_MAX]}..."

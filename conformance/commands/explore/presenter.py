@@ -7,7 +7,7 @@ that the system allows, each with the steps that reach it.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING
 
 from kubeproof.conformance.commands.explore.failover_bounds import (
@@ -18,11 +18,11 @@ from kubeproof.conformance.commands.explore.failover_bounds import (
     read_settings,
 )
 from kubeproof.conformance.commands.explore.hazards import list_reachable_hazards, summarize_hazards
-from kubeproof.conformance.commands.explore.searches import format_searches
+from kubeproof.conformance.commands.explore.searches import format_notes, format_searches, list_rows
 from kubeproof.conformance.commands.requirements import decide_expectation
 from kubeproof.conformance.report.hazards import explain_hazard, tabulate_hazards
 from kubeproof.conformance.report.headings import Heading
-from kubeproof.conformance.report.lines import abridge, detail, indent, list_brief
+from kubeproof.conformance.report.lines import abridge, detail, indent
 from kubeproof.conformance.report.opening import AFTER_RANDOM_WALKS, point_to_help
 from kubeproof.conformance.report.presenter import Presenter
 from kubeproof.conformance.report.results import format_heading, format_unchecked, make_printable
@@ -127,11 +127,23 @@ class ExplorationPresenter(Presenter[ExplorationDetails]):
             return path, self.details.at.line
         return path, line
 
-    def list_opening_sentences(self) -> list[str]:
-        return [summarize_hazards(self.result), *super().list_opening_sentences()]
+    def state_opening(self) -> str:
+        if self.result.verdict is Verdict.HOLDS and self.hazards:
+            return summarize_hazards(self.result)
+        return super().state_opening()
 
-    def format_block(self) -> Iterable[str]:
-        return list_brief([*format_searches(self.details), *format_bounds(self.details)])
+    def list_explanations(self) -> Sequence[str]:
+        summary = summarize_hazards(self.result)
+        return () if summary == self.state_opening() else (summary,)
+
+    def list_searches(self) -> list[tuple[str, ...]]:
+        """Return the heads and the rows of the table of searches, if there is one."""
+        return list_rows(self.details)
+
+    def list_limits(self) -> list[str]:
+        """Return what was searched, and what was not."""
+        plane = [f"control plane: {self.details.control_plane}"] if self.details.control_plane else []
+        return [*plane, *format_notes(self.details), *format_bounds(self.details)]
 
     def select_figures(self) -> dict[str, object]:
         figures = super().select_figures()

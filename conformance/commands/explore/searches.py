@@ -19,9 +19,22 @@ def format_searches(details: ExplorationDetails) -> list[str]:
     """Return a table with a row for each search, and the notes on it. A scenario without files has none."""
     if not details.control_plane:
         return []
-    lines = [f"control plane: {details.control_plane}"]
+    return [f"control plane: {details.control_plane}", *tabulate(list_rows(details), heads=1), *format_notes(details)]
+
+
+def list_rows(details: ExplorationDetails) -> list[tuple[str, ...]]:
+    """Return the heads of the table and a row for each search, or nothing if there are no files."""
+    if not (details.control_plane and details.searches):
+        return []
+    return [("workload", "during", "replicas", "nodes", "result"), *map(_format_row, details.searches)]
+
+
+def format_notes(details: ExplorationDetails) -> list[str]:
+    """Return the further replays, and how the searches differ from the files."""
+    if not details.control_plane:
+        return []
+    lines = []
     if searches := details.searches:
-        lines += tabulate([("workload", "during", "replicas", "nodes", "result"), *map(_format_row, searches)], heads=1)
         others = [search for search in searches if search.replay and search.replay != details.replay]
         lines += [keep_whole(f"replay for {search.workload}: {search.replay}") for search in others]
         if any(search.replicas < (search.real_replicas or 0) for search in searches):

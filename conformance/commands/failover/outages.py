@@ -190,6 +190,16 @@ def explain_outages(rows: Sequence[FailoverDetails], *, verbose: bool = True, ho
     """
     causes = _merge_explanations(rows, partial(explain_row, verbose=verbose))
     yield from abridge(causes, _merge_explanations(rows, _explain_excesses))
+    yield from format_remarks(rows, verbose=verbose)
+
+
+def group_excesses(rows: Sequence[FailoverDetails]) -> dict[tuple[str, ...], list[FailoverDetails]]:
+    """Return the causes and fixes of what exceeds a limit or never recovers, each with the failures that share them."""
+    return _group_explanations(rows, _explain_excesses)
+
+
+def format_remarks(rows: Sequence[FailoverDetails], *, verbose: bool = True) -> Iterator[str]:
+    """Yield the risks of procedures, what else can happen, and the assumptions."""
     yield from format_procedures(rows, with_steps=verbose)
     if disruptive := [row.failure for row in rows if row.forces_election]:
         yield f"without PreVote, a returning member of etcd may depose a healthy leader ({_name_some(disruptive, NAMED_MAX)})"
@@ -219,13 +229,19 @@ def _format_hazards(rows: Sequence[FailoverDetails]) -> list[str]:
     return abridge(lines, [brief])
 
 
-def _merge_explanations(rows: Sequence[FailoverDetails], explain: Callable[[FailoverDetails], Iterable[str]]) -> Iterator[str]:
-    explained: dict[tuple[str, ...], list[str]] = {}
+def _group_explanations(
+    rows: Sequence[FailoverDetails], explain: Callable[[FailoverDetails], Iterable[str]]
+) -> dict[tuple[str, ...], list[FailoverDetails]]:
+    explained: dict[tuple[str, ...], list[FailoverDetails]] = {}
     for row in rows:
         if lines := tuple(explain(row)):
-            explained.setdefault(lines, []).append(row.failure)
-    for lines, failures in explained.items():
-        yield f"{_name_some(failures, NAMED_MAX)}:"
+            explained.setdefault(lines, []).append(row)
+    return explained
+
+
+def _merge_explanations(rows: Sequence[FailoverDetails], explain: Callable[[FailoverDetails], Iterable[str]]) -> Iterator[str]:
+    for lines, alike in _group_explanations(rows, explain).items():
+        yield f"{_name_some([row.failure for row in alike], NAMED_MAX)}:"
         yield from (f"  {line}" for line in lines)
 
 

@@ -12,14 +12,16 @@ from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.lines import indent
 from kubeproof.conformance.report.presenter import Presenter
 from kubeproof.conformance.report.tables import tabulate
-from kubeproof.conformance.run.details.timing import UNAVOIDABLE, TimingDetails
+from kubeproof.conformance.run.details.timing import UNAVOIDABLE, FailoverTimes, TimingDetails
 from kubeproof.conformance.run.verdict import Verdict
 
 
 class TimingPresenter(Presenter[TimingDetails]):
     """The timers of a leader election."""
 
+    template = "commands/failover_time/section.html"
     hidden_figures = ("outage_survived",)
+    unavoidable = UNAVOIDABLE
 
     @property
     def heading(self) -> Heading:
@@ -39,18 +41,25 @@ class TimingPresenter(Presenter[TimingDetails]):
         return f"next: raise --leader-elect-lease-duration by {int(overlap) + 1} s, which makes a failover that much slower"
 
     def format_text(self) -> list[str]:
-        return [*super().format_text(), *indent(self.format_block())]
-
-    def format_block(self) -> list[str]:
         rows = []
         for component, failures in self.details.components.items():
             rows.append((component, "without a leader", "two leaders"))
-            for name, times in failures.items():
-                together = "no" if times.together is None else f"for up to {times.together:g} s"
-                alone = "permanent" if times.may_be_permanent else f"{times.first:g} to {times.last:g} s"
-                rows.append((f"  {name}", alone, together))
-        outage = f"the leader survives an outage of the API server that is shorter than {self.details.outage_survived:g} s"
-        lines = [*tabulate(rows), outage]
+            rows += [(f"  {name}", *self.format_times(times)) for name, times in failures.items()]
+        return [*super().format_text(), *indent([*tabulate(rows), *self.list_remarks()])]
+
+    @staticmethod
+    def format_times(times: FailoverTimes) -> tuple[str, str]:
+        """Return for how long there is no leader, and for how long there are two."""
+        alone = "permanent" if times.may_be_permanent else f"{times.first:g} to {times.last:g} s"
+        return alone, "no" if times.together is None else f"for up to {times.together:g} s"
+
+    def find_longest(self) -> float:
+        """Return the seconds that fill a bar on the page."""
+        return max((times.last for failures in self.details.components.values() for times in failures.values()), default=0) or 1
+
+    def list_remarks(self) -> list[str]:
+        """Return the sentences below the table."""
+        lines = [f"the leader survives an outage of the API server that is shorter than {self.details.outage_survived:g} s"]
         if any(times.may_be_permanent for times in self.details.failures.values()):
             lines.append(
                 "restarting the Lease's holder ends a permanent outage; with --renew 4s --retry 1s, it survives one lost write"

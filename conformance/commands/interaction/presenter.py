@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterator
 
 from kubeproof.conformance.report.presenter import Presenter
 from kubeproof.conformance.run.details.raft import InteractionDetails
@@ -11,14 +11,12 @@ from kubeproof.conformance.run.details.raft import InteractionDetails
 class InteractionPresenter(Presenter[InteractionDetails]):
     """One test file of etcd-io/raft."""
 
+    template = "commands/interaction/section.html"
     hidden_figures = ("diff",)
 
     def format_evidence(self) -> Iterator[str]:
         yield from super().format_evidence()
-        yield from self.format_block()
-
-    def format_block(self) -> Iterable[str]:
-        return (self.details.diff or "").splitlines()
+        yield from (self.details.diff or "").splitlines()
 
     def advise_on_violation(self) -> str:
         return "next: correct the expected output in the file, or let --rewrite replace it by the reference's"

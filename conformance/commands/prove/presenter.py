@@ -18,6 +18,7 @@ from kubeproof.conformance.commands.prove.text import (
     is_exception,
     list_unmet,
     state_proofs,
+    state_theorem,
     summarize_proofs,
     warn_of_ghosts,
 )
@@ -40,7 +41,7 @@ class Proofs(NamedTuple):
     exceptions: Mapping[str, Result]
     graphs: Mapping[str, list[str]]
     summary: list[str]
-    """What all proofs amount to, such as the theorem."""
+    """What all proofs amount to, such as the theorem. The first sentence opens the list."""
     colour: str
     assumptions: Mapping[str, list[NamedHypothesis]]
 
@@ -111,11 +112,8 @@ class ProofPresenter(Presenter[Details]):
             return f"{self.result.verdict.value} as expected", "holds"
         return super().label_verdict()
 
-    def list_opening_sentences(self) -> list[str]:
-        sentences = super().list_opening_sentences()
-        if self._proof is not None:
-            sentences += _summarize_briefly([self.result])
-        return sentences
+    def list_explanations(self) -> Sequence[str]:
+        return _summarize_briefly([self.result]) if self._proof is not None else ()
 
     def draw(self, steps: Sequence[Evidence]) -> Picture:
         from kubeproof.conformance.report.pictures import Picture
@@ -146,9 +144,22 @@ class ProofPresenter(Presenter[Details]):
         for kind in ("proof", "mutant"):
             results = [presenter.result for presenter in presenters if presenter.result.kind == kind]
             summary += _summarize_briefly(results)
+        proofs = [presenter for presenter in presenters if presenter._proof is not None and not is_exception(presenter.result)]
+        if proofs and not state_theorem([presenter.result for presenter in presenters if presenter.result.kind == "proof"]):
+            summary.insert(0, _count_proven(proofs))
         is_guaranteed = all(presenter.has_passed and not presenter.warning for presenter in presenters)
         assumptions = group_assumptions([presenter.result for presenter in presenters])
         return Proofs(specs, exceptions, graphs, summary, "holds" if is_guaranteed else "unknown", assumptions)
+
+
+def _count_proven(proofs: Sequence[ProofPresenter]) -> str:
+    """Return the sentence above a list of proofs that amounts to no theorem."""
+    proven = sum(proof.result.verdict is Verdict.HOLDS for proof in proofs)
+    text = f"{proven} of {len(proofs)} {'property' if len(proofs) == 1 else 'properties'} {'is' if proven == 1 else 'are'} proven"
+    if conditional := sum(proof.heading is Heading.CONDITIONAL for proof in proofs):
+        which = "but" if conditional == proven else f"but {conditional} of them"
+        return f"{text}, {which} only under assumptions that Kubernetes does not ensure."
+    return f"{text}."
 
 
 def _summarize_briefly(results: Sequence[Result]) -> list[str]:

@@ -1,4 +1,4 @@
-"""Formats the result of `kubeproof schedule` as a text table, with a row for each node.
+"""Formats the result of `kubeproof schedule` as a table, with a row for each node.
 
 Nodes that fit come first, from the best to the worst, with a column for each scoring plugin. Then follow the nodes on which a
 preemption would help, and then the others with the filter that rejected them. Many nodes with the same reason share a row.
@@ -7,7 +7,7 @@ preemption would help, and then the others with the filter that rejected them. M
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterator
 from itertools import groupby
 
 from msgspec import UNSET
@@ -25,11 +25,14 @@ WORD = re.compile(r"[A-Z]?[a-z]+")
 class PlacementPresenter(Presenter[PlacementDetails]):
     """Where a pod is placed, and why not elsewhere."""
 
-    def format_text(self) -> list[str]:
-        return [*super().format_text(), *self.format_block()]
+    template = "commands/schedule/section.html"
 
-    def format_block(self) -> Iterable[str]:
-        return format_table(self.details)
+    def format_text(self) -> list[str]:
+        return [*super().format_text(), *format_table(self.details)]
+
+    def list_nodes(self) -> tuple[list[str], list[list[str]]]:
+        """Return the plugins and the rows of the page's table."""
+        return _score_nodes(self.details)
 
     def advise_on_violation(self) -> str:
         if any(status.by in VOLUME_PLUGINS for status in (self.details.refused or {}).values()):
@@ -38,20 +41,27 @@ class PlacementPresenter(Presenter[PlacementDetails]):
 
 
 def format_table(details: PlacementDetails) -> list[str]:
-    """Return the lines of the table. Plugins that give 0 to all nodes get no column."""
-    scores = details.scores
-    if scores is UNSET:  # No pod has reached the scheduler.
+    """Return the lines of the table."""
+    if details.scores is UNSET:  # No pod has reached the scheduler.
         return []
-    names = dict.fromkeys(name for of_node in scores.values() for name, score in of_node.items() if score)
-    columns = sorted(names, key=lambda name: name != "total")
+    columns, nodes = _score_nodes(details)
     heads = [WORD.findall(name) for name in ("node", *columns, "verdict")]
     height = max(map(len, heads))
     # To keep the columns narrow, a plugin's name gets a line for each word, aligned at the bottom.
     padded = [[""] * (height - len(words)) + words for words in heads]
     rows = [list(line) for line in zip(*padded, strict=True)]
+    return tabulate([*rows, *nodes], heads=height, right=range(1, len(columns) + 1))
+
+
+def _score_nodes(details: PlacementDetails) -> tuple[list[str], list[list[str]]]:
+    """Return the plugins, and each node with their scores and its verdict. Plugins that give 0 to all nodes are omitted."""
+    scores = details.scores or {}
+    names = dict.fromkeys(name for of_node in scores.values() for name, score in of_node.items() if score)
+    columns = sorted(names, key=lambda name: name != "total")
+    rows = []
     for node, verdict in _list_verdicts(details):
         rows.append([node, *[str(scores[node].get(name, 0)) if node in scores else "" for name in columns], verdict])
-    return tabulate(rows, heads=height, right=range(1, len(columns) + 1))
+    return columns, rows
 
 
 def _list_verdicts(details: PlacementDetails) -> Iterator[tuple[str, str]]:

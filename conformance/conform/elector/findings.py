@@ -14,6 +14,7 @@ from kubeproof.conformance.systems.election.trace.causes import CAUSES, NEVER_LE
 from kubeproof.conformance.systems.election.trace.checking import GUARANTEES, LEADS, OUTPUT_MS
 from kubeproof.conformance.systems.election.trace.events import FIRST_LINE, Trace
 from kubeproof.conformance.systems.election.trace.hazards import HAZARDS
+from kubeproof.conformance.systems.election.trace.lanes import draw_lanes
 from kubeproof.conformance.systems.election.trace.progress import measure_leaderless_ms, measure_overlap_ms
 
 
@@ -54,8 +55,12 @@ def _measure_overlap_ms(finding: TraceFinding, trace: Trace) -> int:
     """Return for how long there are two leaders within the timeline of a finding. Later ones may have another cause."""
     if finding.property == LEADS:
         return 0
+    return measure_overlap_ms(_cut_after_evidence(finding, trace))
+
+
+def _cut_after_evidence(finding: TraceFinding, trace: Trace) -> Trace:
     last_line = max((evidence.line or 0 for evidence in finding.evidence), default=FIRST_LINE)
-    return measure_overlap_ms(trace._replace(events=trace.events[: last_line - FIRST_LINE + 1]))
+    return trace._replace(events=trace.events[: last_line - FIRST_LINE + 1])
 
 
 def summarize_group(code: str, group: Sequence[Occurrence], options: Sequence[str], command: Sequence[str]) -> ElectorFinding:
@@ -79,6 +84,7 @@ def summarize_group(code: str, group: Sequence[Occurrence], options: Sequence[st
         run=None,
         report="",
         report_file=None,
+        lanes=draw_lanes(_cut_after_evidence(finding, trace)) if finding.evidence else [],
     )
     summary.report = _compose_report(summary, trace, cause.see if cause else "")
     return summary

@@ -40,11 +40,14 @@ class TimelineBand(Struct):
     """A period on the timeline of an incident."""
 
     begin: float
-    """Its start, in seconds since 1970."""
+    """Its start, in seconds since 1970, or since the start of an elector's test."""
     end: float
-    """Its end, in seconds since 1970."""
+    """Its end, likewise."""
     kind: str
-    """`leader`; `former` for a leader that is still active after its successor's election; or `gap` without a leader."""
+    """`leader`; `former` for a leader that is still active after its successor's election; or `gap` without a leader.
+
+    A test of an elector also has `paused`, `outage`, `overlap` of two leaders, and a lock that is `held` or `expired`.
+    """
     what: str
     """Its description."""
     file: str
@@ -57,7 +60,7 @@ class TimelineMark(Struct, omit_defaults=True):
     """An event on the timeline of an incident."""
 
     time: float
-    """Its time, in seconds since 1970."""
+    """Its time, in seconds since 1970, or since the start of an elector's test."""
     what: str
     """What happened."""
     file: str

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from msgspec import Struct
 
+from kubeproof.conformance.run.details.check import TimelineLane
 from kubeproof.conformance.run.details.evidence import FailedGuard
 from kubeproof.conformance.run.verdict import Details
 
@@ -39,6 +40,8 @@ class ElectorFinding(Struct):
     """A text in Markdown for the maintainers of the elector."""
     report_file: str | None
     """The path of that text, if it was saved."""
+    lanes: list[TimelineLane] = []
+    """The example on a time axis: who acts as leader, who holds the lock, and the faults."""
 
     def describe_effect(self) -> str:
         """Return for how long the example has two leaders or none, or "" if it has neither."""

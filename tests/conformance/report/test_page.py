@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import re
 from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
 from io import BytesIO
 from pathlib import Path
 
@@ -17,12 +18,15 @@ from kubeproof.conformance.commands.failover.outages import SUBJECTS
 from kubeproof.conformance.commands.table import present
 from kubeproof.conformance.proofs.chain import list_links
 from kubeproof.conformance.report import write_report
+from kubeproof.conformance.run.details.apiserver import ApiServerDetails, Guarantee, LaneStep, ShrunkViolation
+from kubeproof.conformance.run.details.store import StoreDetails, StoreNeed
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.run import Event, Header, write_run
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
 from kubeproof.conformance.schedule.placement import place
 from kubeproof.models import catalogue
 from kubeproof.models.end_to_end import EXCEPTIONS
+from tests.conformance.conform.elector.simulated import run_planted
 from tests.conformance.systems.kubernetes.manifests.incidents import shops
 
 pytestmark = pytest.mark.long
@@ -154,7 +158,7 @@ def test_nodes_and_differences_are_shown(tmp_path: Path) -> None:
     ("arguments", "texts"),
     [
         (["bugs", "controller-stale-leader"], ["ith the bug, a second pod is created", 'data-step="0">1. ', "states <b>"]),
-        (["failover-time"], ["slow API server        0 to 11.8 s", "shorter than 8 s"]),
+        (["failover-time"], ["<td>slow API server</td><td>0 to 11.8 s</td>", "shorter than 8 s"]),
     ],
 )
 def test_the_page_has_what_the_terminal_prints(tmp_path: Path, arguments: list[str], texts: list[str]) -> None:
@@ -242,7 +246,7 @@ def test_the_header_names_the_hazards(browser: object, tmp_path: Path) -> None:
     reached = {"id": "two_leaders", "sentence": "", "steps": ["a is paused"], "prevention": "", "replay": "", "run": str(run)}
     details = {"observable": [reached, {"id": "more_pods", "sentence": "", "steps": None}]}
     page, errors = opened(browser, write(tmp_path / "page.html", Result("a", "exploration", Verdict.HOLDS, details=details)))
-    assert " ".join(page.inner_text("header p").split()) == "1 hazard reachable: two_leaders"
+    assert " ".join(page.inner_text("header p").split()) == "reachable hazards: two_leaders"
     assert page.locator("header .holds, h2 .holds").count() == 0
     assert "sends" not in page.inner_text(".what")
     page.click(".what summary")
@@ -307,7 +311,9 @@ def open_command(browser: object, folder: Path, *arguments: object, width: int =
 def test_a_failover_opens_with_its_sentences_and_has_a_state_for_each_step(browser: object, tmp_path: Path) -> None:
     page, errors, printed = open_command(browser, tmp_path, "explore", "failover-deleted-claim", "--jobs", 1, width=380)
     sentences = page.locator("h2 + .hint, .opening p").all_inner_texts()
-    assert [sentence in printed for sentence in sentences] == [True] * 3
+    assert [sentence in printed for sentence in sentences] == [True] * 2
+    assert page.locator(".opening + .drawn .sequence").count() == 1
+    assert page.inner_text(".finding .advice span") in printed.replace("`", "")
     assert not re.search("resumed|terminal|generated", page.inner_text("body"))
     assert "data-web-1 being deleted" in " ".join(page.inner_text(".state [data-change=changed]").split())
     assert "deleted_claim" in page.inner_text(".reached >> nth=0")
@@ -385,4 +391,52 @@ def test_a_comparison_has_its_differences(tmp_path: Path) -> None:
     first = {"member": 1, "state": {}, "event": {}, "ours": {"term": 1}, "theirs": {"term": 2}}
     details = {"node": "n", "differences": [{"count": 1, "others": [], "fields": ["term"], "first": first}]}
     page = write(tmp_path / "page.html", Result("a", "comparison", Verdict.VIOLATED, details=details)).read_text()
-    assert "term: the reference has 1, the library 2" in page
+    assert re.findall(r"<td[^>]*>(\w+)</td>", page) == ["term", "1", "2"]
+
+
+def run_elector(traits: str, only: str, out: Path) -> Result:
+    """The campaign needs an event loop, and the browser has that of this thread."""
+    with ThreadPoolExecutor(1) as pool:
+        return pool.submit(run_planted, traits, only, out=out).result()
+
+
+def test_an_elector_has_a_timeline(browser: object, tmp_path: Path) -> None:
+    result = run_elector("no-timeout", "^partition-silent$", tmp_path)
+    [finding] = result.details.violations
+    finding.message = finding.fix = finding.lanes[0].marks[0].what = HOSTILE
+    page, errors = opened(browser, write(tmp_path / "page.html", result))
+    assert page.locator(".finding .chart .name").all_inner_texts() == ["driver-1", "rival", "Lease", "faults", "two leaders"]
+    assert page.locator(".band.is-held").all_inner_texts() == ["held by driver-1", "held by rival"]
+    assert page.inner_text(".band.is-overlap") == f"for {finding.two_leaders_s:.1f} s"
+    stale, overlap = (page.locator(f".band.is-{kind}").bounding_box() for kind in ("former", "overlap"))
+    assert (stale["x"], stale["width"]) == pytest.approx((overlap["x"], overlap["width"]), abs=3)
+    page.click(".band.is-outage")
+    assert page.inner_text(".opened") == "2.2 s: outage for all requests of driver-1"
+    assert (errors, page.evaluate("window.hostile"), page.locator("pre").count()) == ([], None, 0)
+    assert '"kind":"overlap"' in write(tmp_path / "run.html", check_file(finding.run, None, Limits())).read_text()
+
+
+def test_a_paused_leader_does_not_act(tmp_path: Path) -> None:
+    [hazard] = run_elector("", "^pause$", tmp_path).details.hazards
+    lanes = {lane.name: lane.bands for lane in hazard.lanes}
+    assert [band.what for band in lanes["driver-1"]] == ["leader", "paused, and believes that it is leader"]
+    assert [band.what for band in lanes["Lease"]] == ["held by driver-1", "expired", "held by rival"]
+    assert lanes["rival"][0].begin < lanes["driver-1"][-1].end
+    assert "two leaders" not in lanes
+
+
+def test_servers_and_stores_have_a_table_and_a_block_for_each_finding(browser: object, tmp_path: Path) -> None:
+    steps = [LaneStep(0, "request", "c", "s", HOSTILE, 2), LaneStep(1, "fault", "", "s", "paused", 3)]
+    steps.append(LaneStep(2, "response", "c", "s", "200", 4, HOSTILE))
+    example = ShrunkViolation("kept", "kept", HOSTILE, None, ["pods"], steps, HOSTILE)
+    guarantees = [Guarantee("a", "holds", "", 1, HOSTILE), Guarantee("kept", "violated", HOSTILE, 1, HOSTILE)]
+    servers = ApiServerDetails(None, None, 1, 2, 0, 0, 0, ["pods"], [], [], guarantees, [example], [], [], [])
+    needs = [StoreNeed(verdict, verdict, HOSTILE, verdict != "ignored", HOSTILE, HOSTILE) for verdict in ("violated", "ignored")]
+    details = servers, StoreDetails(None, "/", [], needs)
+    results = [Result("a", "conform", Verdict.VIOLATED, "kept", f"`{HOSTILE}`", details=each) for each in details]
+    page, errors = opened(browser, write(tmp_path / "page.html", *results), width=380)
+    assert page.inner_text("nav .opening") == "2 of 2 results need your attention."
+    assert page.locator(".opening + .table td .verdict").all_inner_texts() == ["violated"] * 2
+    assert [page.locator(each).count() for each in (".finding", ".request.to-right", ".request.to-left", "pre")] == [2, 1, 1, 0]
+    assert page.evaluate("document.documentElement.scrollWidth <= innerWidth")
+    assert (errors, page.evaluate("window.hostile")) == ([], None)

@@ -6,7 +6,7 @@ server. A known hazard gets only a sentence in the terminal, since every run on 
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from functools import partial
 
 from kubeproof.conformance.report.hazards import name_hazards, tabulate_hazards
@@ -25,6 +25,8 @@ STEPS_MAX = 40
 class ApiServerPresenter(Presenter[ApiServerDetails]):
     """The tests of API servers."""
 
+    template = "commands/conform/apiserver/section.html"
+
     @property
     def heading(self) -> Heading:
         if self.result.verdict is Verdict.HOLDS and self.details.hazards:
@@ -42,11 +44,21 @@ class ApiServerPresenter(Presenter[ApiServerDetails]):
         hazards = name_hazards(hazard.id for hazard in self.details.hazards) if self.heading is Heading.HAZARD else ""
         lines = [*format_heading(self, hazards), *indent([*self.format_findings(), *self.format_unchecked()])]
         if self.details.requests:
-            lines += format_guarantees(self.details, draws_hazards=False)
+            lines += format_guarantees(self.details)
         return lines
 
-    def format_block(self) -> Iterable[str]:
-        return format_guarantees(self.details, draws_hazards=True)
+    @staticmethod
+    def select_steps(example: ShrunkViolation) -> list[LaneStep]:
+        """Return the steps of an example that are drawn."""
+        if len(example.steps) <= STEPS_MAX:
+            return example.steps
+        evidence = {step.line for step in example.steps if step.note or step.kind == "fault"}
+        return [step for step in example.steps if step.line in evidence]
+
+    @staticmethod
+    def list_lanes(steps: Sequence[LaneStep]) -> list[str]:
+        """Return the clients, and then the servers."""
+        return [*dict.fromkeys(step.client for step in steps if step.client), *sorted({step.server for step in steps})]
 
     def advise_on_violation(self) -> str:
         if self._has_only_forbidden_hazards:
@@ -54,7 +66,7 @@ class ApiServerPresenter(Presenter[ApiServerDetails]):
         return "next: report the example below to the maintainers of this API server, or of its store"
 
 
-def format_guarantees(details: ApiServerDetails, *, draws_hazards: bool) -> list[str]:
+def format_guarantees(details: ApiServerDetails) -> list[str]:
     """Return the table, what was tested, and the examples."""
     others = [row for row in details.guarantees if row.verdict != Verdict.HOLDS]
     count = len(details.guarantees) - len(others)
@@ -72,8 +84,6 @@ def format_guarantees(details: ApiServerDetails, *, draws_hazards: bool) -> list
     hazards = []
     for hazard in details.hazards:
         hazards += ["", f"hazard    {hazard.id} ({', '.join(hazard.resources)})", f"{INDENT}{hazard.effect}"]
-        if draws_hazards:
-            hazards += _format_example(hazard)
     lines += abridge(hazards, tabulate_hazards((hazard.id, hazard.effect or "") for hazard in details.hazards))
     for violation in details.violations:
         lines += ["", f"{'HAZARD' if violation.effect else 'VIOLATED':10}{violation.id}", *_format_example(violation)]
@@ -94,10 +104,8 @@ def _tabulate_guarantees(guarantees: Sequence[Guarantee]) -> list[str]:
 
 def _format_example(example: ShrunkViolation) -> Iterator[str]:
     yield f"{INDENT}{example.message}"
-    steps = example.steps
-    if len(steps) > STEPS_MAX:
-        evidence = {step.line for step in steps if step.note or step.kind == "fault"}
-        steps = [step for step in steps if step.line in evidence]
+    steps = ApiServerPresenter.select_steps(example)
+    if len(steps) < len(example.steps):
         yield f"{INDENT}{len(example.steps) - len(steps):,} further steps are only in the recording"
     if steps:
         yield from draw_lanes(steps)

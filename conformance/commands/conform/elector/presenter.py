@@ -6,7 +6,7 @@ terminal, since every elector has some.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterator
 
 from kubeproof.conformance.report.hazards import name_hazards, tabulate_hazards
 from kubeproof.conformance.report.headings import Heading
@@ -22,6 +22,8 @@ TESTS_SHOWN = 4
 
 class ElectorPresenter(Presenter[ElectorDetails]):
     """The tests of an elector."""
+
+    template = "commands/conform/elector/section.html"
 
     @property
     def heading(self) -> Heading:
@@ -41,10 +43,15 @@ class ElectorPresenter(Presenter[ElectorDetails]):
             return super().format_text()
         hazards = name_hazards(hazard.id for hazard in self.details.hazards) if self.heading is Heading.HAZARD else ""
         opening = filter(None, (self.state_outcome(), self.advise()))
-        return [*format_heading(self, hazards), *indent(opening), *self.format_block()]
+        return [*format_heading(self, hazards), *indent(opening), *format_elector_findings(self.details)]
 
-    def format_block(self) -> Iterable[str]:
-        return format_elector_findings(self.details)
+    def state_opening(self) -> str:
+        sentence = super().state_opening()
+        return f"{sentence}, but the hazards below have occurred" if self.heading is Heading.HAZARD else sentence
+
+    def list_guarantees(self) -> list[tuple[str, str, str]]:
+        """Return the rows of the page's table."""
+        return _list_guarantees(self.details)
 
     def advise_on_violation(self) -> str:
         if self._has_only_forbidden_hazards:
@@ -59,7 +66,7 @@ class ElectorPresenter(Presenter[ElectorDetails]):
 
 def format_elector_findings(details: ElectorDetails) -> list[str]:
     """Return the guarantees, the findings, the hazards and the tests."""
-    lines = ["", *_tabulate_guarantees(details)]
+    lines = ["", *tabulate([("verdict", "guarantee", ""), *_list_guarantees(details)])]
     for violation in details.violations:
         word = "VIOLATED" if violation.fix else "HAZARD"
         lines += ["", f"{word:10}{violation.id}: {violation.title}", *indent(_format_finding(violation))]
@@ -73,9 +80,9 @@ def format_elector_findings(details: ElectorDetails) -> list[str]:
     return indent(lines, "")
 
 
-def _tabulate_guarantees(details: ElectorDetails) -> list[str]:
+def _list_guarantees(details: ElectorDetails) -> list[tuple[str, str, str]]:
     reasons = details.not_judged or {}
-    rows = [("verdict", "guarantee", "")]
+    rows = []
     for name, verdict in sorted((details.properties or {}).items()):
         if verdict is Verdict.VIOLATED:
             causes = [finding.id for finding in details.violations if name in finding.properties]
@@ -83,7 +90,7 @@ def _tabulate_guarantees(details: ElectorDetails) -> list[str]:
         else:
             rows.append((verdict.value, name, reasons.get(name, "")))
     rows += [("-", name, f"not checked: {reason}") for name, reason in reasons.items() if name not in (details.properties or {})]
-    return tabulate(rows)
+    return rows
 
 
 def _format_finding(finding: ElectorFinding) -> Iterator[str]:

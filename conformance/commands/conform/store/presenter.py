@@ -6,7 +6,7 @@ and what breaks without it. Differences from etcd that do not harm Kubernetes fo
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Sequence
 from functools import partial
 
 from kubeproof.conformance.report.lines import INDENT, abridge, detail, indent, set_layout, wrap
@@ -19,11 +19,10 @@ from kubeproof.conformance.run.verdict import Verdict
 class StorePresenter(Presenter[StoreDetails]):
     """The tests of a store."""
 
-    def format_text(self) -> list[str]:
-        return [*super().format_text(), *self.format_block()]
+    template = "commands/conform/store/section.html"
 
-    def format_block(self) -> Iterable[str]:
-        return format_needs(self.details)
+    def format_text(self) -> list[str]:
+        return [*super().format_text(), *format_needs(self.details)]
 
     def advise_on_violation(self) -> str:
         return "next: report each violated row to the maintainers of this store, or try a later release of it"

@@ -43,7 +43,7 @@ def build_timeline(trace: Trace, end_ms: int, expiry: tuple[int, str] | None = N
     `expiry` is a time at which the record of an actor expires.
     """
     rows = [
-        (event.time_ms, trace.locate(index), text) for index, event, text in _describe_events(trace) if event.time_ms <= end_ms
+        (event.time_ms, trace.locate(index), text) for index, event, text in describe_events(trace) if event.time_ms <= end_ms
     ]
     counts = Counter(text for _, _, text in rows)
     renewals = {trace.locate(index) for index, change in list_changes(trace).items() if change.effect is Effect.RENEWS}
@@ -61,7 +61,7 @@ def build_timeline(trace: Trace, end_ms: int, expiry: tuple[int, str] | None = N
     return [Evidence(trace.path, line, f"{time_ms / 1000:5.1f} s  {text}") for time_ms, line, text in kept]
 
 
-def _describe_events(trace: Trace) -> Iterator[tuple[int, Event, str]]:
+def describe_events(trace: Trace) -> Iterator[tuple[int, Event, str]]:
     """Yield the events that matter, each with its index and its sentence."""
     changes = list_changes(trace)
     requests: dict[tuple[str, int | None], Event] = {}
