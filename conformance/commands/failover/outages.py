@@ -190,7 +190,7 @@ def explain_outages(rows: Sequence[FailoverDetails], *, verbose: bool = True, ho
     """
     causes = _merge_explanations(rows, partial(explain_row, verbose=verbose))
     yield from abridge(causes, _merge_explanations(rows, _explain_excesses))
-    yield from format_remarks(rows, verbose=verbose)
+    yield from format_remarks(rows, verbose=verbose, holds=holds)
 
 
 def group_excesses(rows: Sequence[FailoverDetails]) -> dict[tuple[str, ...], list[FailoverDetails]]:
@@ -198,7 +198,7 @@ def group_excesses(rows: Sequence[FailoverDetails]) -> dict[tuple[str, ...], lis
     return _group_explanations(rows, _explain_excesses)
 
 
-def format_remarks(rows: Sequence[FailoverDetails], *, verbose: bool = True) -> Iterator[str]:
+def format_remarks(rows: Sequence[FailoverDetails], *, verbose: bool = True, holds: bool = False) -> Iterator[str]:
     """Yield the risks of procedures, what else can happen, and the assumptions."""
     yield from format_procedures(rows, with_steps=verbose)
     if disruptive := [row.failure for row in rows if row.forces_election]:
