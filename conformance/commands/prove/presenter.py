@@ -16,6 +16,7 @@ from kubeproof.conformance.commands.prove.text import (
     format_strengthenings,
     group_assumptions,
     is_exception,
+    is_supporting,
     list_unmet,
     state_proofs,
     state_theorem,
@@ -144,7 +145,8 @@ class ProofPresenter(Presenter[Details]):
         for kind in ("proof", "mutant"):
             results = [presenter.result for presenter in presenters if presenter.result.kind == kind]
             summary += _summarize_briefly(results)
-        proofs = [presenter for presenter in presenters if presenter._proof is not None and not is_exception(presenter.result)]
+        proofs = [each for each in presenters if each._proof is not None and not is_exception(each.result)]
+        proofs = [each for each in proofs if not is_supporting(each.result, each.named)]
         if proofs and not state_theorem([presenter.result for presenter in presenters if presenter.result.kind == "proof"]):
             summary.insert(0, _count_proven(proofs))
         is_guaranteed = all(presenter.has_passed and not presenter.warning for presenter in presenters)
