@@ -39,8 +39,8 @@ def make_jobs(options: CheckOptions, execution: Execution, *, has_replay: bool =
     if options.format is not None:
         require_known("--format", [options.format], FORMAT_NAMES)
     _parse_invariants(options)
-    replays = _has_paths_to_replay(options)
-    if not (replays and _names_python(options.model)):  # Otherwise the file has their model, and none of a client history.
+    has_own_model = _names_python(options.model) and _has_paths_to_replay(options)
+    if not has_own_model:  # Otherwise the file has their model, and none of a client history.
         with open_history_model(options.model):
             pass
     processors = 1 if execution.cluster else execution.processors
@@ -48,7 +48,10 @@ def make_jobs(options: CheckOptions, execution: Execution, *, has_replay: bool =
     present = prefer(own, CheckDetails)
 
     def check(trace: CheckOptions, _subject: str, limits: Limits) -> Result:
-        result = (_check_or_replay if replays else _check_trace)(trace, processors, limits)
+        if has_own_model or _has_paths_to_replay(trace):
+            result = _check_or_replay(trace, processors, limits)
+        else:
+            result = _check_trace(trace, processors, limits)
         if has_replay:
             command = shlex.join(["kubeproof", "check", *trace.files, *trace.list_flags()])
             result = replace(result, details=result.details | CheckDetails(replay=command))
