@@ -138,7 +138,7 @@ def _find_firsts(values: Column) -> Column:
 
 def _hash(columns: Sequence[NDArray[np.signedinteger]]) -> Column:
     """Apply Knuth's multiplicative hashing (TAOCP 6.4) to one column after the other, modulo 2**64."""
-    hashes = np.multiply(columns[0], _GOLDEN_RATIO, dtype=np.int64)
+    hashes: Column = np.multiply(columns[0], _GOLDEN_RATIO, dtype=np.int64)
     for column in columns[1:]:
         hashes += column
         hashes *= _GOLDEN_RATIO

@@ -132,7 +132,8 @@ def _describe_claim(spec: Specification, claim: Property | Theorem) -> tuple[str
 def _describe_progress(theorem: Theorem) -> str:
     """Return what a theorem assumes about the end of a run, without formulas."""
     assumptions = theorem.assumptions
-    conditions = [each.because for each in (*assumptions.calm.values(), *assumptions.stable.values()) if each.because]
+    conditions = [calm.because for calm in assumptions.calm.values() if calm.because]
+    conditions += [stable.because for stable in assumptions.stable.values() if stable.because]
     if assumptions.faults:
         conditions.append(f"these stop: {code(*assumptions.faults)}")
     if assumptions.fair:
