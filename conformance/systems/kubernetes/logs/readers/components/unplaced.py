@@ -24,8 +24,8 @@ from kubeproof.conformance.systems.kubernetes.logs.readers.components.reader imp
 
 NO_TIMES = "save the log with kubectl logs --timestamps, or journalctl -o short-iso"
 OTHER_LIBRARIES = (
-    "only the logs of etcd and hashicorp/raft are read; let another library print its votes and entries as lines of JSON "
-    "(`kubeproof help checking-traces.md`)"
+    "only the logs of etcd and hashicorp/raft are read; let another library print its votes and entries as JSON in the format "
+    "raft-facts (`kubeproof help checking-traces.md`)"
 )
 
 _PROPERTIES = {
