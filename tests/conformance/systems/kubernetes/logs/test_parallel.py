@@ -99,7 +99,7 @@ WRONG_BODY = json.dumps(EVENTS[0] | {"responseObject": {"metadata": 7}}) + "\n"
 DAMAGES = {
     "blank lines": (with_line("\n\n"), "one_active_leader"),
     "other text": (with_line("I0101 other\n"), "one_active_leader"),
-    "line about leaders": (with_line("leaderelection.go:1] successfully acquired lease a/b\n"), "are skipped (1)"),
+    "line about leaders": (with_line("leaderelection.go:1] successfully acquired lease a/b\n"), "1 line could not be used"),
     "cut line": (with_line(LINES[0][:90] + "\n"), f"line {LATE + 1} is incomplete"),
     "cut end": (TEXT[:-40], "the last line is truncated"),
     "wrong field": (with_line(WRONG_FIELD), f":{LATE + 1}: verb"),
