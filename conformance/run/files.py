@@ -77,7 +77,7 @@ def _open_temporary(target: Path) -> tuple[BinaryIO, Path | None]:
     exists = target.exists()
     if exists:
         target.open("ab").close()  # it must be writable
-    else:
+    elif not target.parent.exists():  # For a parent that is a file, mkdir would only say "File exists".
         target.parent.mkdir(parents=True, exist_ok=True)
     if hasattr(os, "O_TMPFILE") and OPEN_FILES.exists():
         with suppress(OSError):

@@ -349,3 +349,9 @@ def test_optional_parts_are_listed() -> None:
     lines = run("doctor").stdout.splitlines()
     assert any(line.startswith("[server]") for line in lines)
     assert any(line.startswith("etcd ") for line in lines)
+
+
+def test_a_file_in_place_of_a_folder_is_named_as_such():
+    done = run("check", "traces/good-plain.ndjson", "--junit", "pyproject.toml/junit.xml")
+    assert done.returncode == 3
+    assert "Not a directory" in done.stderr
