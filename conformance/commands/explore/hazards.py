@@ -6,7 +6,7 @@ from collections.abc import Sequence
 
 from kubeproof.conformance.commands.explore.failover_bounds import may_stop_by_lost_nodes
 from kubeproof.conformance.run.details.exploration import ExplorationDetails, ExploredHazard
-from kubeproof.conformance.run.verdict import Result
+from kubeproof.conformance.run.verdict import Result, Verdict
 
 OUTAGE = "outage"
 """The hazard in which a control plane accepts no more writes. It is too grave to be only a name in a list."""
@@ -25,7 +25,9 @@ def summarize_hazards(result: Result) -> str:
     if not total:
         return ""
     names = [hazard.id for hazard in list_reachable_hazards(result)]
-    summary = f"{len(names)} of {total} hazard{'' if total == 1 else 's'} reachable"
+    count = f"{len(names)} of {total} hazard{'' if total == 1 else 's'}"
+    # Only a complete search shows that the others are not reachable.
+    summary = f"{count} reachable" if result.verdict is Verdict.HOLDS else f"{count} found before the search stopped"
     if OUTAGE in names and may_stop_by_lost_nodes(result.get_details(ExplorationDetails)):
         summary = f"lost control-plane nodes stop the cluster; {summary}"
     return f"{summary}: {', '.join(names)}" if names else summary

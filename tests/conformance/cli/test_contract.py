@@ -355,3 +355,10 @@ def test_a_file_in_place_of_a_folder_is_named_as_such():
     done = run("check", "traces/good-plain.ndjson", "--junit", "pyproject.toml/junit.xml")
     assert done.returncode == 3
     assert "Not a directory" in done.stderr
+
+
+def test_a_stopped_search_calls_no_hazard_unreachable():
+    done = run("explore", "failover", "--set", "workload=replicaset", "fault=pause", "--memory-limit", "1")
+    assert done.returncode == 2
+    heading = done.stdout.splitlines()[0]
+    assert heading.endswith("hazards found before the search stopped")
