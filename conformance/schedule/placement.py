@@ -267,9 +267,8 @@ def _describe_attempt(attempt: Attempt) -> str:
         others = len(decision.best) - NAMED_MAX
         text = f"{_name_pod(attempt)} goes to {' or '.join(named)}{f' or one of {others} others' if others > 0 else ''}"
     elif preemption:
-        text += (
-            f" Evicting {', '.join(['/'.join(victim.key) for victim in preemption.victims])} frees capacity on {preemption.node}."
-        )
+        victims = ", ".join("/".join(victim.key) for victim in preemption.victims)
+        text += f" Evicting {victims} lets it run on {preemption.node}."
     return text
 
 
