@@ -7,4 +7,4 @@ property: living_servers
 distinct:
   - {size: {}, states: 4}
 bug:
-  effect: the endpoints of the API servers keep one that has exited
+  effect: the Service kubernetes keeps the address of an API server that has exited

@@ -7,4 +7,4 @@ property: usage_is_right
 distinct:
   - {size: {}, states: 3}
 bug:
-  effect: a ResourceQuota counts an object that does not exist
+  effect: a ResourceQuota counts a creation that has failed

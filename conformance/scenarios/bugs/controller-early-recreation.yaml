@@ -7,5 +7,5 @@ property: recreated_after_the_end
 distinct:
   - {size: {}, states: 9}
 bug:
-  effect: a Deployment with the strategy Recreate starts new pods beside old ones
+  effect: a Deployment with the strategy Recreate gives its new ReplicaSet replicas beside old pods
   refused_by: {rolling_update: grow.pod_is_gone}

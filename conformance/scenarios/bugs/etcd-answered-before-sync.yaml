@@ -7,5 +7,5 @@ property: acknowledged_writes_are_durable
 distinct:
   - {size: {}, states: 6}
 bug:
-  effect: an acknowledged write is lost
+  effect: a write that a crash would lose is acknowledged
   reference: "etcd#14370"
