@@ -18,14 +18,6 @@ def tabulate_hazards(effects: Iterable[tuple[str, str]]) -> list[str]:
     return tabulate([("hazard", "can happen; no violation unless you --forbid it"), *effects])
 
 
-def name_hazards(ids: Iterable[str]) -> str:
-    """Return the remark by which the first line of a result names its hazards, or nothing if it has none."""
-    names = [*dict.fromkeys(ids)]
-    if not names:
-        return ""
-    return f"{'hazard' if len(names) == 1 else 'hazards'}: {', '.join(names)}"
-
-
 def explain_hazard(hazard: ExploredHazard) -> list[str]:
     """Return the steps that lead to a hazard, what prevents it, and the command that replays it."""
     lines = list(hazard.steps or ())

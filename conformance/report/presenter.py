@@ -78,6 +78,16 @@ class Presenter(Generic[DetailsT_co]):
         return ()
 
     @property
+    def hazard_ids(self) -> Sequence[str]:
+        """The hazards that a search or a test has met, and that fail no check."""
+        return [hazard.id for hazard in self.hazards]
+
+    @property
+    def has_only_forbidden_hazards(self) -> bool:
+        """Whether there are violations, and each is a hazard that the user has forbidden."""
+        return False
+
+    @property
     def counterexample(self) -> str | None:
         """The path of the Run that a search has written for a violation."""
         return None
@@ -101,7 +111,18 @@ class Presenter(Generic[DetailsT_co]):
     @property
     def heading(self) -> Heading:
         """The first word, in the terminal and on the page."""
+        if self.result.verdict is Verdict.HOLDS and self.hazard_ids:
+            return Heading.HAZARD
+        if self.has_only_forbidden_hazards:
+            return Heading.FAILING_HAZARD
         return Heading[self.result.verdict.name]
+
+    def name_hazards(self) -> str:
+        """Return the remark by which the first line names the hazards, if they are the news."""
+        names = [*dict.fromkeys(self.hazard_ids)]
+        if not names or self.heading is not Heading.HAZARD:
+            return ""
+        return f"{'hazard' if len(names) == 1 else 'hazards'}: {', '.join(names)}"
 
     @property
     def title(self) -> str:
@@ -153,7 +174,7 @@ class Presenter(Generic[DetailsT_co]):
 
     def format_text(self) -> list[str]:
         """Return the lines for the terminal, with the marks of lines.py."""
-        return [*results.format_heading(self), *indent([*self.format_findings(), *self.format_unchecked()])]
+        return [*results.format_heading(self, self.name_hazards()), *indent([*self.format_findings(), *self.format_unchecked()])]
 
     def format_alone(self) -> list[str]:
         """Return what the terminal would print if this were the command's only result."""

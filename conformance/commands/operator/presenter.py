@@ -10,8 +10,6 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 
 from kubeproof.conformance.report.annotations import Annotation, annotate_violation
-from kubeproof.conformance.report.hazards import name_hazards
-from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.lines import INDENT, abridge, detail, indent, keep_first, keep_whole
 from kubeproof.conformance.report.opening import format_release
 from kubeproof.conformance.report.presenter import Presenter
@@ -42,15 +40,13 @@ class OperatorPresenter(Presenter[CampaignDetails]):
     is_of_component = False
 
     @property
-    def heading(self) -> Heading:
-        if self.result.verdict is Verdict.HOLDS and self.details.hazards:
-            return Heading.HAZARD
-        return super().heading
+    def hazard_ids(self) -> list[str]:
+        return [hazard.id for hazard in self.details.hazards]
 
     def format_text(self) -> list[str]:
         first = f"{format_verdict(self.heading)}  {_describe_campaign(self.result, self.details)}"
-        if self.heading is Heading.HAZARD:
-            first += f"  {make_printable(name_hazards(hazard.id for hazard in self.details.hazards))}"
+        if hazards := self.name_hazards():
+            first += f"  {make_printable(hazards)}"
         return [first, *indent(_format_campaign(self.result, self.details, self.advise()))]
 
     def advise_on_violation(self) -> str:

@@ -9,11 +9,9 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from functools import partial
 
-from kubeproof.conformance.report.hazards import name_hazards, tabulate_hazards
-from kubeproof.conformance.report.headings import Heading
+from kubeproof.conformance.report.hazards import tabulate_hazards
 from kubeproof.conformance.report.lines import INDENT, abridge, detail, indent, set_layout, wrap
 from kubeproof.conformance.report.presenter import Presenter
-from kubeproof.conformance.report.results import format_heading
 from kubeproof.conformance.report.tables import tabulate
 from kubeproof.conformance.run.details.apiserver import ApiServerDetails, Guarantee, LaneStep, ShrunkViolation
 from kubeproof.conformance.run.verdict import Verdict
@@ -28,21 +26,16 @@ class ApiServerPresenter(Presenter[ApiServerDetails]):
     template = "commands/conform/apiserver/section.html"
 
     @property
-    def heading(self) -> Heading:
-        if self.result.verdict is Verdict.HOLDS and self.details.hazards:
-            return Heading.HAZARD
-        if self._has_only_forbidden_hazards:
-            return Heading.FAILING_HAZARD
-        return super().heading
+    def hazard_ids(self) -> list[str]:
+        return [hazard.id for hazard in self.details.hazards]
 
     @property
-    def _has_only_forbidden_hazards(self) -> bool:
+    def has_only_forbidden_hazards(self) -> bool:
         violations = self.details.violations
         return bool(violations) and all(violation.effect for violation in violations)
 
     def format_text(self) -> list[str]:
-        hazards = name_hazards(hazard.id for hazard in self.details.hazards) if self.heading is Heading.HAZARD else ""
-        lines = [*format_heading(self, hazards), *indent([*self.format_findings(), *self.format_unchecked()])]
+        lines = super().format_text()
         if self.details.requests:
             lines += format_guarantees(self.details)
         return lines
@@ -61,7 +54,7 @@ class ApiServerPresenter(Presenter[ApiServerDetails]):
         return [*dict.fromkeys(step.client for step in steps if step.client), *sorted({step.server for step in steps})]
 
     def advise_on_violation(self) -> str:
-        if self._has_only_forbidden_hazards:
+        if self.has_only_forbidden_hazards:
             return "next: Kubernetes itself has this flaw; make your clients safe against it, or omit --forbid"
         return "next: report the example below to the maintainers of this API server, or of its store"
 

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from kubeproof.conformance.report.hazards import name_hazards, tabulate_hazards
+from kubeproof.conformance.report.hazards import tabulate_hazards
 from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.lines import abridge, detail, indent, keep_whole
 from kubeproof.conformance.report.presenter import Presenter
@@ -26,24 +26,19 @@ class ElectorPresenter(Presenter[ElectorDetails]):
     template = "commands/conform/elector/section.html"
 
     @property
-    def heading(self) -> Heading:
-        if self.result.verdict is Verdict.HOLDS and self.details.hazards:
-            return Heading.HAZARD
-        if self._has_only_forbidden_hazards:
-            return Heading.FAILING_HAZARD
-        return super().heading
+    def hazard_ids(self) -> list[str]:
+        return [hazard.id for hazard in self.details.hazards]
 
     @property
-    def _has_only_forbidden_hazards(self) -> bool:
+    def has_only_forbidden_hazards(self) -> bool:
         violations = self.details.violations
         return bool(violations) and not any(violation.fix for violation in violations)
 
     def format_text(self) -> list[str]:
         if not self.details.tests:
             return super().format_text()
-        hazards = name_hazards(hazard.id for hazard in self.details.hazards) if self.heading is Heading.HAZARD else ""
         opening = filter(None, (self.state_outcome(), self.advise()))
-        return [*format_heading(self, hazards), *indent(opening), *format_elector_findings(self.details)]
+        return [*format_heading(self, self.name_hazards()), *indent(opening), *format_elector_findings(self.details)]
 
     def state_opening(self) -> str:
         sentence = super().state_opening()
@@ -54,7 +49,7 @@ class ElectorPresenter(Presenter[ElectorDetails]):
         return _list_guarantees(self.details)
 
     def advise_on_violation(self) -> str:
-        if self._has_only_forbidden_hazards:
+        if self.has_only_forbidden_hazards:
             return "next: client-go allows this, too; make the leader's work safe against it, or omit --forbid"
         return "next: apply each fix below to the election library or to your use of it, or report it to its maintainers"
 
