@@ -21,6 +21,7 @@ from kubeproof.conformance.commands.explore.hazards import list_reachable_hazard
 from kubeproof.conformance.commands.explore.searches import format_notes, format_searches, list_rows
 from kubeproof.conformance.commands.requirements import decide_expectation
 from kubeproof.conformance.report.hazards import explain_hazard, tabulate_hazards
+from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.lines import abridge, detail, indent
 from kubeproof.conformance.report.opening import AFTER_RANDOM_WALKS, point_to_help
 from kubeproof.conformance.report.presenter import Presenter
@@ -68,6 +69,12 @@ class ExplorationPresenter(Presenter[ExplorationDetails]):
     @property
     def replay(self) -> str | None:
         return self.details.replay or None
+
+    @property
+    def heading(self) -> Heading:
+        if self.result.verdict is Verdict.HOLDS and not self.has_passed:
+            return Heading.MISSED
+        return super().heading
 
     def list_work(self, *, has_statistics: bool) -> Iterator[str]:
         if self.details.settings:

@@ -13,6 +13,7 @@ from kubeproof.conformance.commands.job import Job
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Result
 from kubeproof.conformance.scenarios.explore import explore
+from tests.commands import run
 
 pytestmark = pytest.mark.long
 
@@ -56,3 +57,12 @@ def test_an_unexpected_outcome_is_visible(
     answer = json.loads(capsys.readouterr().out)
     assert (answer["verdict"], answer["as_expected"]) == (verdict, as_expected)
     assert ("<failure" in junit.read_text()) is (code == 1)
+
+
+def test_a_missed_violation_does_not_reassure(tmp_path: Path) -> None:
+    (tmp_path / "missed.yaml").write_text(SOUND + "expected: violated\n")
+    (tmp_path / "sound.yaml").write_text(SOUND)
+    done = run(["explore", "missed.yaml", "sound.yaml", "--jobs", "1", "--report", "page.html"], tmp_path)
+    assert done.returncode == 1
+    assert [line.split()[0] for line in done.stdout.splitlines() if ".yaml" in line] == ["MISSED", "HOLDS"]
+    assert "1 of 2 results needs your attention." in (tmp_path / "page.html").read_text()
