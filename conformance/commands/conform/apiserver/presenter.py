@@ -108,17 +108,16 @@ def _format_example(example: ShrunkViolation) -> Iterator[str]:
 
 def draw_lanes(steps: Sequence[LaneStep]) -> Iterator[str]:
     """Yield a heading with the clients and then the servers, and a line for each step."""
-    clients = list(dict.fromkeys(step.client for step in steps if step.client))
-    servers = sorted({step.server for step in steps})
-    headings = [f"{name}  " for name in (*clients, *servers)]
+    lanes = ApiServerPresenter.list_lanes(steps)
+    headings = [f"{name}  " for name in lanes]
     idle = "".join("|".ljust(len(heading)) for heading in headings).rstrip()
     columns = [column for column, character in enumerate(idle) if character == "|"]
     yield f"{'ms':>8}  {''.join(headings)}".rstrip()
     for step in steps:
-        left = right = columns[len(clients) + servers.index(step.server)]
+        left = right = columns[lanes.index(step.server)]
         mark = "X"
         if step.client:
-            left = columns[clients.index(step.client)]
+            left = columns[lanes.index(step.client)]
             shaft = "-" * (right - left - 2)
             mark = f"o{shaft}>|" if step.kind == "request" else f"|<{shaft}o"
         lines = [f"{step.time_ms:8.0f}  {idle[:left]}{mark}{idle[right + 1 :]}  {step.what}"]
