@@ -45,6 +45,13 @@ def test_a_result_that_holds_has_at_most_six_lines(command):
     assert len(done.stdout.splitlines()) <= 6
 
 
+@pytest.mark.parametrize("columns", [None, 80])
+def test_a_result_with_hazards_fits_a_screen(columns):
+    done = run("explore failover --set fault=pause deletions=0 --jobs 1", columns)
+    assert (done.returncode, done.stdout.split()[0]) == (0, "HAZARD")
+    assert len(done.stdout.splitlines()) <= 24
+
+
 @pytest.mark.parametrize("columns", [80, 120])
 @pytest.mark.parametrize(
     "command",
