@@ -35,6 +35,8 @@ def read_settings(text: str) -> dict[str, str]:
 
 def name_faults(settings: Mapping[str, str]) -> str:
     """Return how many faults a run may have, and of which kinds."""
+    if not _has_faults(settings):
+        return "no fault"
     is_single = settings.get("faults", "1") == "1"
     if not _list_untried([settings]):
         return "all kinds of fault" if is_single else f"{settings['faults']} faults of all kinds"
@@ -68,7 +70,16 @@ def format_amounts(texts: Sequence[str], *, has_sizes: bool = True) -> Iterator[
     if searches := [read_settings(text) for text in texts if text]:
         if has_sizes:
             yield f"cluster: {_count(SIZES, searches)}"
-        yield f"bounds (--set changes them): {_count(BOUNDS, searches)}"
+        yield f"bounds (--set changes them): {_count(BOUNDS, [*map(_omit_unused_bound, searches)])}"
+
+
+def _has_faults(settings: Mapping[str, str]) -> bool:
+    return settings["fault"] != "none"
+
+
+def _omit_unused_bound(settings: Mapping[str, str]) -> Mapping[str, str]:
+    """With fault=none, no run has a fault, however many the bound allows."""
+    return settings if _has_faults(settings) else {name: value for name, value in settings.items() if name != "faults"}
 
 
 def _count(nouns: Mapping[str, tuple[str, str]], searches: Sequence[Mapping[str, str]]) -> str:
