@@ -76,14 +76,16 @@ class Limits:
         self._time_limit_s = time_limit_s
         self._deadline = None if time_limit_s is None else self._clock() + time_limit_s
         self._memory_limit_mb = memory_limit_mb
+        self._whole_s = time_limit_s
+        """The limit that the user has given, of which this may be a share."""
 
-    def __getstate__(self) -> tuple[float | None, float | None, float | None]:
+    def __getstate__(self) -> tuple[float | None, ...]:
         """Send the remaining seconds instead of the deadline, since another machine has another monotonic clock."""
         left = None if self._deadline is None else self._deadline - self._clock()
-        return self._time_limit_s, left, self._memory_limit_mb
+        return self._time_limit_s, left, self._memory_limit_mb, self._whole_s
 
-    def __setstate__(self, state: tuple[float | None, float | None, float | None]) -> None:
-        self._time_limit_s, left, self._memory_limit_mb = state
+    def __setstate__(self, state: tuple[float | None, ...]) -> None:
+        self._time_limit_s, left, self._memory_limit_mb, self._whole_s = state
         self._clock = time.monotonic
         self._deadline = None if left is None else self._clock() + left
 
@@ -105,13 +107,16 @@ class Limits:
         """Return the limits for a part of the work, which may use this fraction of the time that remains."""
         if self._deadline is None or (remaining_s := self._deadline - self._clock()) <= 0:
             return self
-        return Limits(float(f"{remaining_s * fraction:.3g}"), self._memory_limit_mb, clock=self._clock)
+        part = Limits(float(f"{remaining_s * fraction:.3g}"), self._memory_limit_mb, clock=self._clock)
+        part._whole_s = self._whole_s
+        return part
 
     def check_time(self) -> float:
         """Return the seconds that remain. Raises LimitReached."""
         remaining_s = inf if self._deadline is None else self._deadline - self._clock()
         if remaining_s < 0:
-            raise LimitReached(f"time limit of {self._time_limit_s:g} s reached")
+            share = "" if self._whole_s == self._time_limit_s else f" (its share of {self._whole_s:g} s)"
+            raise LimitReached(f"time limit of {self._time_limit_s:g} s{share} reached")
         return remaining_s
 
     def check(self) -> None:

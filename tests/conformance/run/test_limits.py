@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from kubeproof.conformance.run.limits import available_processors
+from kubeproof.conformance.run.limits import LimitReached, Limits, available_processors
 
 pytestmark = pytest.mark.fast
 
@@ -48,3 +48,13 @@ def test_a_quota_limits_the_processors(
 
 def test_this_machine_has_a_processor() -> None:
     assert 1 <= available_processors() <= (os.cpu_count() or 1)
+
+
+def test_a_share_of_the_time_names_the_limit_of_the_user() -> None:
+    now = [0.0]
+    whole = Limits(100, clock=lambda: now[0])
+    part = whole.share(0.5).share(0.5)
+    now[0] = 26
+    assert whole.check_time() == 74
+    with pytest.raises(LimitReached, match=r"^time limit of 25 s \(its share of 100 s\) reached$"):
+        part.check()
