@@ -45,7 +45,7 @@ def name_faults(settings: Mapping[str, str]) -> str:
 
 def format_bounds(details: ExplorationDetails) -> Iterator[str]:
     """Yield each bound of the searches, and what they have not tried. With files, a table has their sizes."""
-    texts = [search.settings for search in details.searches or ()] or [details.settings or ""]
+    texts = _list_settings(details)
     yield from format_amounts(texts, has_sizes=not details.searches)
     searches = [read_settings(text) for text in texts if text]
     if searches and (untried := _list_untried(searches)):
@@ -54,8 +54,9 @@ def format_bounds(details: ExplorationDetails) -> Iterator[str]:
 
 def advise_on_limit(details: ExplorationDetails) -> str:
     """Return how to finish searches that a limit has stopped, if they have several kinds of fault."""
-    texts = [search.settings for search in details.searches or ()] or [details.settings or ""]
-    faults = read_settings(max(texts, key=bool)).get("fault", "").split(",")
+    texts = _list_settings(details)
+    first = next(filter(None, texts), "")
+    faults = read_settings(first).get("fault", "").split(",")
     if details.complete or len(faults) == 1:
         return ""
     example = "pause" if "pause" in faults else faults[0]
@@ -71,6 +72,11 @@ def format_amounts(texts: Sequence[str], *, has_sizes: bool = True) -> Iterator[
         if has_sizes:
             yield f"cluster: {_count(SIZES, searches)}"
         yield f"bounds (--set changes them): {_count(BOUNDS, [*map(_omit_unused_bound, searches)])}"
+
+
+def _list_settings(details: ExplorationDetails) -> list[str]:
+    """Return the settings of each search. Those of an election are empty."""
+    return [search.settings for search in details.searches or ()] or [details.settings or ""]
 
 
 def _has_faults(settings: Mapping[str, str]) -> bool:
