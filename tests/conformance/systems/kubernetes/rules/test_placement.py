@@ -92,6 +92,15 @@ def test_only_the_scheduler_must_pass_the_filters_and_only_for_its_own_pods(clus
     assert cluster.place("lost", "d") == {"gone_nodes_get_no_pods": "expected a node that exists, got the deleted d"}
 
 
+def test_a_wrong_node_is_told_with_the_selector_or_the_affinity_that_it_fails(cluster):
+    broken = cluster.place("selecting", "a", nodeSelector={"disk": "ssd"})
+    assert "matches its nodeSelector disk=ssd, got a with the labels " in broken["nodes_are_selected"]
+    terms = [{"matchExpressions": [{"key": "disk", "operator": "In", "values": ["ssd", "nvme"]}]}]
+    affinity = {"nodeAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": {"nodeSelectorTerms": terms}}}
+    broken = cluster.place("attracted", "a", affinity=affinity)
+    assert "matches its required node affinity (disk In ssd,nvme), got a " in broken["nodes_are_selected"]
+
+
 def test_a_new_cordon_may_be_unknown(cluster):
     cluster.put("nodes", "a", None, "", spec={"unschedulable": True}, status={"allocatable": {"pods": "9"}})
     assert not cluster.place("early", "a")
