@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from contextlib import suppress
 
 from kubeproof.conformance.failover.failures import Failure
 from kubeproof.conformance.failover.plane import Plane
@@ -15,7 +16,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.cluster.api import Api
 from kubeproof.conformance.systems.kubernetes.model.failover import faults
 from kubeproof.conformance.systems.kubernetes.model.failover.properties import HAZARDS
 from kubeproof.conformance.systems.kubernetes.shrinking.discovery import discover_owners
-from kubeproof.conformance.systems.kubernetes.shrinking.survey import survey_hazards
+from kubeproof.conformance.systems.kubernetes.shrinking.survey import ReachedHazard, survey_hazards
 from kubeproof.impl.control_plane.cluster import API_SERVER
 
 FAULTS = (faults.CRASH, faults.PARTITION, faults.API_SERVER, faults.ETCD_LEADER, faults.NODE)
@@ -36,7 +37,10 @@ def find_hazards(
     owners = [owner for owner in owners if owner.ref not in spec.stand_ins]
     faults_by_row = [{*_translate_faults(spec.plane, failure)} for failure in failures]
     kinds = [kind for kind in FAULTS if any(kind in own for own in faults_by_row)]
-    findings = [*survey_hazards(owners, kinds, release, limits, has_standbys=len(spec.plane.list_running(API_SERVER)) > 1)]
+    has_standbys = len(spec.plane.list_running(API_SERVER)) > 1
+    findings: list[ReachedHazard] = []
+    with suppress(LimitReached):
+        findings.extend(survey_hazards(owners, kinds, release, limits, has_standbys=has_standbys))
     rows = []
     for own in faults_by_row:
         hazards: dict[tuple[str, str], FailoverHazard] = {}

@@ -8,6 +8,7 @@ from dataclasses import dataclass
 from kubeproof.conformance.commands.manifests.causes import Cause, Obstacle, Symptom, find_causes, find_obstacles, find_warnings
 from kubeproof.conformance.commands.manifests.text import (
     choose_heading,
+    explain_missing_hazards,
     format_closing_notes,
     format_manifests_result,
     format_patches,
@@ -62,6 +63,9 @@ class ManifestsPresenter(Presenter[Details]):
 
     def format_alone(self) -> list[str]:
         return [*format_manifests_result(self.result), *format_closing_notes([self.result]), *format_patches([self.result])]
+
+    def list_explanations(self) -> Sequence[str]:
+        return explain_missing_hazards(self.event) if self.event else ()
 
     def list_annotations(self) -> list[Annotation]:
         violations = self.violations

@@ -100,6 +100,13 @@ def _format_hazards(details: ManifestsDetails, held: Sequence[str]) -> Iterator[
         yield f"  {name}: {HAZARDS[name].sentence} ({_name_applications(workloads)})"
 
 
+def explain_missing_hazards(event: ManifestsDetails) -> list[str]:
+    """Return why a failover may have hazards that its result does not name."""
+    if not event.hazards_incomplete:
+        return []
+    return [f"the search for the hazards of a failover has stopped: {event.hazards_incomplete}; raise the limit to complete it"]
+
+
 def name_application(subject: str) -> str:
     """Return the name of an application in a line of text, where a single dot would look like a full stop."""
     return "this folder" if subject == "." else subject
@@ -192,6 +199,7 @@ def format_closing_notes(results: Sequence[Result], *, has_warnings: bool = True
     assumptions = _collect_remarks(results, lambda event: event.assumptions_made)
     return [
         *(_format_warnings(results) if has_warnings else ()),
+        *_format_remarks("Incomplete", _collect_remarks(results, explain_missing_hazards), "more limit"),
         *_format_remarks("Not checked", _collect_remarks(results, _explain_unchecked), "more unchecked property"),
         *_format_remarks("Notes", _collect_remarks(results, _list_plain_notes), "more note"),
         *_format_remarks("Assumptions", assumptions + releases, "more assumption"),

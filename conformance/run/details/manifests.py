@@ -153,6 +153,8 @@ class ManifestsDetails(EvidenceDetails):
     """Findings that are no violations."""
     hazards: dict[str, list[str]] | UnsetType = UNSET
     """For a failover, each hazard that a search with more kinds of fault reaches, with the workloads that have it."""
+    hazards_incomplete: str | UnsetType = UNSET
+    """The limit that has stopped that search, if one has. Then `hazards` may lack some, or be absent."""
     warnings: list[Place] = field(default_factory=list)
     """The notes that CI shows at their lines, such as what a change takes away. `what` is the text."""
     assumptions_made: list[str] = field(default_factory=list)

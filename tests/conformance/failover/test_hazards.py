@@ -4,14 +4,18 @@ import json
 import shlex
 
 import pytest
+from click.testing import CliRunner
 
+from kubeproof.conformance.cli.main import cli
 from kubeproof.conformance.failover.result import check_failover
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.systems.kubernetes.shrinking.survey import read_saved, search_briefly
+from kubeproof.conformance.systems.kubernetes.manifests import failover_hazards
+from kubeproof.conformance.systems.kubernetes.shrinking.survey import read_saved, search_briefly, survey_hazards
 from kubeproof.impl.release import DEFAULT_RELEASE, SUPPORTED, Behaviour, Release
 from tests import commands
 from tests.conformance.failover.search.files import make_workload, write_objects
 from tests.sampling import sample
+from tests.timing import expire_after
 from tools import surveys
 
 pytestmark = pytest.mark.long
@@ -57,6 +61,25 @@ def test_manifests_names_the_hazards_under_either_name_of_the_event(tmp_path):
     result = json.loads(commands.run(["manifests", path, "--event", "crash", "--json"]).stdout)
     assert (result["event"], result["verdict"]) == ("failover", "holds")
     assert any("deleted_replacement (StatefulSet db)" in note for note in result["notes"])
+    assert "hazards_incomplete" not in result
+
+
+@pytest.mark.parametrize("usual", [[], [make_workload("StatefulSet", "db", 1)]], ids=["none found", "some found"])
+def test_manifests_says_that_a_limit_has_stopped_the_search_for_hazards(usual, tmp_path, monkeypatch):
+    def survey_without_time(owners, faults, release, _limits):
+        return survey_hazards(sorted(owners, key=lambda owner: owner.ref.name), faults, release, expire_after(checks=0))
+
+    monkeypatch.setattr(failover_hazards, "survey_hazards", survey_without_time)
+    unusual = make_workload("Deployment", "web", 1, strategy={"rollingUpdate": {"maxSurge": 0, "maxUnavailable": 1}})
+    path = write_objects(tmp_path / "app.yaml", *usual, unusual)
+    page = tmp_path / "page.html"
+    arguments = ["manifests", path, "--event", "failover", "--jobs", "1"]
+    text = CliRunner().invoke(cli, [*arguments, "--report", str(page)]).stdout
+    assert text.startswith("HAZARD" if usual else "HOLDS")
+    for output in (text, page.read_text()):
+        assert "the search for the hazards of a failover has stopped: time limit of 0 s reached" in " ".join(output.split())
+    result = json.loads(CliRunner().invoke(cli, [*arguments, "--json"]).stdout)
+    assert (result["verdict"], result["hazards_incomplete"]) == ("holds", "time limit of 0 s reached")
 
 
 def test_the_usual_workloads_are_saved():

@@ -6,8 +6,7 @@ a write without a response, though for one workload at a time.
 
 from __future__ import annotations
 
-from collections.abc import Sequence
-from contextlib import suppress
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
 import msgspec
@@ -21,36 +20,40 @@ from kubeproof.conformance.systems.kubernetes.manifests.reading import Inputs
 from kubeproof.conformance.systems.kubernetes.model.failover import faults
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count, join_with_and
 from kubeproof.conformance.systems.kubernetes.shrinking.discovery import discover_owners
-from kubeproof.conformance.systems.kubernetes.shrinking.survey import survey_hazards
+from kubeproof.conformance.systems.kubernetes.shrinking.survey import ReachedHazard, survey_hazards
 from kubeproof.impl.release import Release
 
 FAULTS = (faults.CRASH, faults.PAUSE, faults.ETCD_LEADER)
 
 
 def add_hazards(results: Sequence[Result], inputs: Inputs, release: Release, limits: Limits) -> list[Result]:
-    """Return the results, of which those of a failover have the hazards."""
-    hazards: dict[str, list[str]] = {}
-    with suppress(LimitReached):
-        hazards = _find_hazards(inputs, release, limits)
+    """Return the results, of which those of a failover have the hazards, and the limit if one has stopped the search."""
+    workloads: dict[str, dict[str, None]] = {}
+    stop: str | msgspec.UnsetType = msgspec.UNSET
+    try:
+        for finding in _find_hazards(inputs, release, limits):
+            workloads.setdefault(finding.hazard, {})[str(finding.owner.ref)] = None
+    except LimitReached as limit:
+        stop = str(limit)
+    hazards = {hazard: [*names] for hazard, names in workloads.items()}
     changed = []
     for result in results:
         details = result.details
-        if hazards and isinstance(details, ManifestsDetails) and "failover" in list_event_names(details.event):
-            notes = [_describe_hazards(hazards), *details.notes]  # The warnings must stay the last notes.
-            result = replace(result, details=msgspec.structs.replace(details, notes=notes, hazards=hazards))
+        if isinstance(details, ManifestsDetails) and "failover" in list_event_names(details.event):
+            if hazards:
+                notes = [_describe_hazards(hazards), *details.notes]  # The warnings must stay the last notes.
+                details = msgspec.structs.replace(details, notes=notes, hazards=hazards)
+            result = replace(result, details=msgspec.structs.replace(details, hazards_incomplete=stop))
         changed.append(result)
     return changed
 
 
-def _find_hazards(inputs: Inputs, release: Release, limits: Limits) -> dict[str, list[str]]:
-    """Return the workloads that have each hazard."""
+def _find_hazards(inputs: Inputs, release: Release, limits: Limits) -> Iterator[ReachedHazard]:
+    """Yield the hazards of the user's own workloads. Raises LimitReached."""
     stand_ins = {stand_in.ref for stand_in in inputs.stand_ins}
     owners = discover_owners(inputs.objects, Api(inputs.objects, limits, release).admit).owners
     owners = [owner for owner in owners if owner.ref not in stand_ins]
-    workloads: dict[str, dict[str, None]] = {}
-    for finding in survey_hazards(owners, FAULTS, release, limits):
-        workloads.setdefault(finding.hazard, {})[str(finding.owner.ref)] = None
-    return {hazard: [*names] for hazard, names in workloads.items()}
+    yield from survey_hazards(owners, FAULTS, release, limits)
 
 
 def _describe_hazards(hazards: dict[str, list[str]]) -> str:

@@ -17,7 +17,7 @@ from typing import Any, NamedTuple
 
 import msgspec
 
-from kubeproof.conformance.run.limits import LimitReached, Limits
+from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.kubernetes.model.failover import model
 from kubeproof.conformance.systems.kubernetes.model.failover.faults import PAUSE, read_faults
 from kubeproof.conformance.systems.kubernetes.model.failover.given import Activity
@@ -56,7 +56,7 @@ class _Stopped(Exception):
 def survey_hazards(
     owners: Sequence[UserWorkload], faults: Sequence[str], release: Release, limits: Limits, *, has_standbys: bool = True
 ) -> Iterator[ReachedHazard]:
-    """Yield the hazards of workloads with each of some faults, none of which may take etcd's quorum. A limit ends it early."""
+    """Yield the hazards of workloads with each of some faults, none of which may take etcd's quorum. Raises LimitReached."""
     searches = [
         (ReachedHazard("", owner, activity, arguments["replicas"], fault), encode_arguments(arguments, has_standbys=has_standbys))
         for owner in owners
@@ -66,14 +66,13 @@ def survey_hazards(
     saved = read_saved()
     unknown = {(text, found.fault) for found, text in searches if found.fault not in saved.get(text, {}).get(release, {})}
     most = max(STATES_MIN, min(STATES_MAX, SHARED_STATES // max(1, len(unknown))))
-    with suppress(LimitReached):
-        for found, text in searches:
-            if (text, found.fault) in unknown:
-                limits.check()
-                hazards = search_briefly(text, found.fault, release, most)
-            else:
-                hazards = saved[text][release][found.fault]
-            yield from (found._replace(hazard=hazard) for hazard in hazards)
+    for found, text in searches:
+        if (text, found.fault) in unknown:
+            limits.check()
+            hazards = search_briefly(text, found.fault, release, most)
+        else:
+            hazards = saved[text][release][found.fault]
+        yield from (found._replace(hazard=hazard) for hazard in hazards)
 
 
 def list_models(owner: UserWorkload) -> Iterator[tuple[Activity, dict[str, Any]]]:
