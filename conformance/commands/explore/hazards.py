@@ -27,8 +27,11 @@ def summarize_hazards(result: Result) -> str:
     names = [hazard.id for hazard in list_reachable_hazards(result)]
     count = f"{len(names)} of {total} hazard{'' if total == 1 else 's'}"
     # Only a complete search shows that the others are not reachable.
-    summary = f"{count} reachable" if result.verdict is Verdict.HOLDS else f"{count} found before the search stopped"
-    if OUTAGE in names and may_stop_by_lost_nodes(result.get_details(ExplorationDetails)):
+    summary = f"{count} reachable" if result.verdict is Verdict.HOLDS else f"{count} found"
+    details = result.get_details(ExplorationDetails)
+    if result.verdict is not Verdict.HOLDS and not details.complete:
+        summary += " before the search stopped"
+    if OUTAGE in names and may_stop_by_lost_nodes(details):
         summary = f"lost control-plane nodes stop the cluster; {summary}"
     return f"{summary}: {', '.join(names)}" if names else summary
 

@@ -362,3 +362,9 @@ def test_a_stopped_search_calls_no_hazard_unreachable():
     assert done.returncode == 2
     heading = done.stdout.splitlines()[0]
     assert heading.endswith("hazards found before the search stopped")
+
+
+def test_a_complete_search_is_not_said_to_have_stopped():
+    done = run("explore", "failover", "--set", "workload=job", "fault=none", "deletions=0", "--require", "nothing")
+    assert done.returncode == 2
+    assert done.stdout.splitlines()[0].endswith("0 of 5 hazards found")
