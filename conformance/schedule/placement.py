@@ -268,7 +268,7 @@ def _describe_attempt(attempt: Attempt) -> str:
         text = f"{_name_pod(attempt)} goes to {' or '.join(named)}{f' or one of {others} others' if others > 0 else ''}"
     elif preemption:
         victims = ", ".join("/".join(victim.key) for victim in preemption.victims)
-        text += f" Evicting {victims} lets it run on {preemption.node}."
+        text += f" The scheduler evicts {victims} for it on {preemption.node}."
     return text
 
 

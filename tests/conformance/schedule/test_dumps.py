@@ -56,8 +56,8 @@ URGENT = new("PriorityClass", "urgent", "scheduling.k8s.io/v1", value=5)
         (LIMITS | {"metadata": {"name": "limits", "namespace": "other"}}, workload(spec=PLAIN), "goes to only"),
         (SANDBOX, pod("web", runtimeClassName="sandbox"), "Insufficient cpu"),
         (SANDBOX | {"metadata": {"name": "sandbox", "namespace": "x"}}, pod("web", runtimeClassName="sandbox"), "Insufficient"),
-        (URGENT, pod("web", "2", priorityClassName="urgent"), "Evicting default/old"),
-        (URGENT | {"globalDefault": True}, pod("web", "2"), "Evicting default/old"),
+        (URGENT, pod("web", "2", priorityClassName="urgent"), "The scheduler evicts default/old"),
+        (URGENT | {"globalDefault": True}, pod("web", "2"), "The scheduler evicts default/old"),
         (new("Namespace", "shop"), pod("web") | {"metadata": {"name": "web", "namespace": "shop"}}, "shop/web goes to only"),
     ],
 )

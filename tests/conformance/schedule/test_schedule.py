@@ -84,7 +84,7 @@ def test_a_manifest_gets_defaults_and_its_priority(tmp_path):
     (tmp_path / "pod").write_text(yaml.safe_dump_all([important, pod("new", "8", priorityClassName="important")]))
     result = placed(tmp_path, json.dumps([node("only", "8"), pod("old", "2", nodeName="only")]), tmp_path / "pod")
     assert (result.verdict, result.property) == (Verdict.VIOLATED, "schedulable")
-    assert result.message.endswith("Evicting default/old lets it run on only.")
+    assert result.message.endswith("The scheduler evicts default/old for it on only.")
     assert result.details["preemption"] == {
         "node": "only",
         "best": ["only"],
