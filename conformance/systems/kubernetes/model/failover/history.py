@@ -74,5 +74,9 @@ def is_recorded(name: str, task: Task) -> bool:
 
 def _lacks_healthy_pods(items: Items) -> bool:
     (budget,) = select_collection(items, BUDGETS)
-    healthy = [pod for pod in select_collection(items, "pods") if is_ready(pod.value) and not is_deleted(pod.value)]
-    return bool(len(healthy) < budget.value["spec"]["minAvailable"])
+    return bool(count_healthy_pods(items) < budget.value["spec"]["minAvailable"])
+
+
+def count_healthy_pods(items: Items) -> int:
+    """Return how many pods a disruption budget should count."""
+    return sum(is_ready(pod.value) and not is_deleted(pod.value) for pod in select_collection(items, "pods"))

@@ -14,6 +14,7 @@ from kubeproof.conformance.explore.system import Action, Event, Local, Narrated
 from kubeproof.conformance.systems.kubernetes.model.failover import faults, steps, work_queue
 from kubeproof.conformance.systems.kubernetes.model.failover.controllers import CLAIM_PROTECTION, COLLECTORS
 from kubeproof.conformance.systems.kubernetes.model.failover.effects import Change, Effect, Exchange
+from kubeproof.conformance.systems.kubernetes.model.failover.history import BUDGET_EXCEEDED, count_healthy_pods
 from kubeproof.conformance.systems.kubernetes.model.failover.items import BUDGETS, CLAIMS, Items
 from kubeproof.conformance.systems.kubernetes.model.failover.maintenance import describe_change
 from kubeproof.conformance.systems.kubernetes.model.failover.names import TAKEOVERS, Names
@@ -32,7 +33,7 @@ from kubeproof.conformance.systems.kubernetes.model.failover.syncs import (
     Task,
 )
 from kubeproof.conformance.systems.kubernetes.model.failover.transcript import transcribe_move
-from kubeproof.conformance.systems.kubernetes.model.failover.workloads import list_running_containers
+from kubeproof.conformance.systems.kubernetes.model.failover.workloads import list_running_containers, select_collection
 from kubeproof.conformance.systems.kubernetes.objects import sentences
 from kubeproof.conformance.systems.kubernetes.objects.sentences import Clause, compose_sentence
 from kubeproof.impl.client.requests import Object
@@ -76,6 +77,8 @@ def narrate_move(names: Names, state: State, move: Move) -> Narrated:
     """Describe one move, given the names in the state before it."""
     during = names.include(state, move)
     actor, text = _describe_move(during, state, move)
+    if BUDGET_EXCEEDED in move.after.marks:
+        text += f"; {_explain_eviction(state)}"
     if move.begun is not None and not move.begun.is_in_flight:
         text += f"; {_describe_lag(during, move.begun)}"
     if (idle := move.after.past.idle) and not state.past.idle:
@@ -190,6 +193,19 @@ def _describe_lost_response(names: Names, move: Move, action: str, state: State)
     if move.begun is not None and move.begun.is_in_flight:
         clauses.append("that request is still in flight")
     return actor, "; ".join(clauses)
+
+
+def _explain_eviction(state: State) -> str:
+    """Return why the API server allows an eviction that exceeds the budget: it reads the budget's status, and counts no pods."""
+    (budget,) = select_collection(state.items, BUDGETS)
+    status = budget.value["status"]
+    believed = f"currentHealthy: {status['currentHealthy']}, disruptionsAllowed: {status['disruptionsAllowed']}"
+    healthy = count_healthy_pods(state.items) - 1
+    return (
+        f"the API server allows that, since the status of PodDisruptionBudget {budget.name} is outdated ({believed}); "
+        f"the eviction leaves {sentences.format_count(healthy, 'healthy pod')}, "
+        f"and the budget requires {budget.value['spec']['minAvailable']}"
+    )
 
 
 def _describe_lag(names: Names, delay: Delay) -> str:

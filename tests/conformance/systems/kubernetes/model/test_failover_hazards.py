@@ -46,6 +46,17 @@ def test_a_scenario_reaches_the_hazard_and_its_control_does_not(hazard):
     assert (control.verdict, control.details["properties"][hazard]) == (Verdict.HOLDS, "holds")
 
 
+@pytest.mark.long
+def test_the_steps_say_why_a_budget_allows_an_eviction():
+    result = explore("failover-exceeded-budget", [], Limits())
+    first, *_, last = [each["what"] for each in result.details["evidence"]]
+    assert "the API server allows" not in first
+    assert last.endswith(
+        "evicts pod web-2; the API server allows that, since the status of PodDisruptionBudget web is outdated "
+        "(currentHealthy: 2, disruptionsAllowed: 1); the eviction leaves 0 healthy pods, and the budget requires 1"
+    )
+
+
 def test_a_controller_skips_a_job_that_it_has_finished_itself():
     assert not explored(workload="job", fault="none", deletions=0).witnessed
 
