@@ -37,8 +37,14 @@ class ExploringCommand(Command):
     def format_epilog(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
         for scenario in manual.list_scenarios():
             if scenario.ids[0] in self.list_scenarios(ctx.meta.get(__name__, ())):
+                self.introduce(scenario, formatter)
                 write_settings(scenario, formatter)
         super().format_epilog(ctx, formatter)
+
+    def introduce(self, scenario: Entry, /, formatter: click.HelpFormatter) -> None:
+        """Write what a scenario searches."""
+        with formatter.section(f"The scenario {scenario.ids[0]}"):
+            formatter.write_text(_describe(scenario)["description"])
 
 
 def print_scenarios(words: Sequence[str], group: str | None, report: Report) -> None:
@@ -75,10 +81,8 @@ def _print_overview(rows: Iterable[dict[str, str]]) -> None:
 
 
 def write_settings(scenario: Entry, formatter: click.HelpFormatter) -> None:
-    """Write a scenario's description, its settings, and its faults and workloads if it has a choice of them."""
+    """Write a scenario's settings, and its faults and workloads if it has a choice of them."""
     explained = _list_explained(scenario.section)
-    with formatter.section(f"The scenario {scenario.ids[0]}"):
-        formatter.write_text(_describe(scenario)["description"])
     with formatter.section("Settings (--set KEY=VALUE)"):
         meanings = explain_settings(scenario.section)
         by_meaning = defaultdict(list)

@@ -14,6 +14,7 @@ import click
 from msgspec import structs
 
 from kubeproof.conformance.cli.interactive import interactive_option, list_given_options, reject_other_options
+from kubeproof.conformance.cli.manual import Entry
 from kubeproof.conformance.cli.options import (
     OptionsT,
     add_engine_options,
@@ -51,6 +52,15 @@ class _Failover(ExploringCommand):
 
     def list_scenarios(self, arguments: Sequence[str]) -> Sequence[str]:
         return ["failover"] if "--search" in arguments or "--interactive" in arguments else []
+
+    def introduce(self, _scenario: Entry, /, formatter: click.HelpFormatter) -> None:
+        with formatter.section("The search"):
+            formatter.write_text(
+                "It runs your workloads, or else a ReplicaSet, on a model of a small cluster, and tries each kind of fault below "
+                "at every moment. It checks what Kubernetes guarantees, such as that a pod is bound once. It also lists the "
+                "hazards that it reaches: bad states that Kubernetes allows, such as two active leaders. A hazard fails the "
+                "check only if you --forbid it."
+            )
 
 
 @click.command(cls=_Failover, manual="failover.md")

@@ -87,3 +87,9 @@ def test_a_search_names_its_news_its_bounds_and_the_faults_that_it_has_not_tried
         "outages=0",
     ]:
         assert f"({bound})" in done.stdout
+
+
+def test_the_help_of_the_search_describes_all_its_faults_and_not_one_scenario():
+    text = " ".join(CliRunner().invoke(cli, ["failover", "--search", "--help"]).stdout.split())
+    assert "tries each kind of fault below at every moment" in text
+    assert "The scenario" not in text
