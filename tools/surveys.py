@@ -22,15 +22,13 @@ from kubeproof.conformance.systems.kubernetes.objects.references import Json
 from kubeproof.conformance.systems.kubernetes.shrinking.discovery import discover_owners
 from kubeproof.conformance.systems.kubernetes.shrinking.survey import (
     SAVED,
-    STATES_MAX,
+    choose_states_max,
     encode_arguments,
     list_models,
     search_briefly,
 )
 from kubeproof.impl.release import DEFAULT_RELEASE, MIXED, SUPPORTED
 
-JOB_STATES_MAX = 4_500
-"""A Job repeats its work only after its last completion, which takes many steps."""
 SELECTOR = {"matchLabels": {"app": "app"}}
 APART = {"podAntiAffinity": {fields.REQUIRED: [{"topologyKey": fields.HOSTNAME, "labelSelector": SELECTOR}]}}
 
@@ -75,11 +73,6 @@ def list_usual_models() -> list[str]:
         (owner,) = discover_owners(objects, Api(objects).admit).owners
         models += [encode_arguments(arguments) for _, arguments in list_models(owner)]
     return [*dict.fromkeys(models)]
-
-
-def choose_states_max(model: str) -> int:
-    """Return after how many states the search of a model stops."""
-    return JOB_STATES_MAX if "job" in json.loads(model)["given"] else STATES_MAX
 
 
 def main() -> None:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from contextlib import suppress
 
 from kubeproof.conformance.failover.failures import Failure
 from kubeproof.conformance.failover.plane import Plane
@@ -16,40 +15,38 @@ from kubeproof.conformance.systems.kubernetes.manifests.cluster.api import Api
 from kubeproof.conformance.systems.kubernetes.model.failover import faults
 from kubeproof.conformance.systems.kubernetes.model.failover.properties import HAZARDS
 from kubeproof.conformance.systems.kubernetes.shrinking.discovery import discover_owners
-from kubeproof.conformance.systems.kubernetes.shrinking.survey import ReachedHazard, survey_hazards
+from kubeproof.conformance.systems.kubernetes.shrinking.survey import Survey, survey_hazards
 from kubeproof.impl.control_plane.cluster import API_SERVER
 
 FAULTS = (faults.CRASH, faults.PARTITION, faults.API_SERVER, faults.ETCD_LEADER, faults.NODE)
 """The faults of the search that failures can include."""
 
 
-def find_hazards(
-    spec: ClusterSpec, failures: Sequence[Failure], files: Sequence[str], limits: Limits
-) -> list[list[FailoverHazard]]:
-    """Return the hazards of each failure, each once for a kind of workload. After a limit, there are fewer."""
+def survey_workloads(spec: ClusterSpec, failures: Sequence[Failure], limits: Limits) -> Survey:
+    """Search the user's own workloads for hazards, with each fault that some failure includes."""
     assert spec.workloads is not None
     release = spec.plane.release
     objects = spec.workloads.problem.objects
     try:
         owners = discover_owners(objects, Api(objects, limits, release).admit).owners
-    except LimitReached:
-        return [[] for _ in failures]
+    except LimitReached as limit:
+        return Survey(stop=str(limit))
     owners = [owner for owner in owners if owner.ref not in spec.stand_ins]
-    faults_by_row = [{*_translate_faults(spec.plane, failure)} for failure in failures]
-    kinds = [kind for kind in FAULTS if any(kind in own for own in faults_by_row)]
+    included = {fault for failure in failures for fault in _translate_faults(spec.plane, failure)}
+    kinds = [kind for kind in FAULTS if kind in included]
     has_standbys = len(spec.plane.list_running(API_SERVER)) > 1
-    findings: list[ReachedHazard] = []
-    with suppress(LimitReached):
-        findings.extend(survey_hazards(owners, kinds, release, limits, has_standbys=has_standbys))
-    rows = []
-    for own in faults_by_row:
-        hazards: dict[tuple[str, str], FailoverHazard] = {}
-        for finding in findings:
-            key = finding.hazard, finding.owner.ref.kind
-            if finding.fault in own and key not in hazards:
-                hazards[key] = FailoverHazard(*key, *HAZARDS[finding.hazard], finding.format_command(files, release))
-        rows.append([*hazards.values()])
-    return rows
+    return survey_hazards(owners, kinds, release, limits, has_standbys=has_standbys)
+
+
+def select_hazards(survey: Survey, plane: Plane, failure: Failure, files: Sequence[str]) -> list[FailoverHazard]:
+    """Return the hazards of one failure, each once for a kind of workload."""
+    included = {*_translate_faults(plane, failure)}
+    hazards: dict[tuple[str, str], FailoverHazard] = {}
+    for finding in survey.hazards:
+        key = finding.hazard, finding.owner.ref.kind
+        if finding.fault in included and key not in hazards:
+            hazards[key] = FailoverHazard(*key, *HAZARDS[finding.hazard], finding.format_command(files, plane.release))
+    return [*hazards.values()]
 
 
 def _translate_faults(plane: Plane, failure: Failure) -> Iterator[str]:

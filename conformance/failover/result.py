@@ -120,6 +120,8 @@ def check_failover(
             results.append(checker.check(subject, failure, with_layout=not results))
     except LimitReached as limit:
         gap = Gap(GapKind.LIMIT, f"{limit} after {format_count(len(results), 'failure')}")
+        if results and spec.workloads:
+            results = [_amend(result, hazards_incomplete=str(limit)) for result in results]
         return [*results, report_gap(subject, KIND, gap)]
     if spec.workloads:
         results = _add_hazards(results, spec, failures, paths, limits)
@@ -134,14 +136,20 @@ def _add_hazards(
     results: Sequence[Result], spec: ClusterSpec, failures: Sequence[Failure], paths: Sequence[str], limits: Limits
 ) -> list[Result]:
     """Add the hazards to each row. They change no verdict, so they get only the time that is left."""
-    from kubeproof.conformance.failover.hazards import find_hazards  # The model of failover takes a while to import.
+    # The model of failover takes a while to import.
+    from kubeproof.conformance.failover.hazards import select_hazards, survey_workloads
 
     show_progress("hazards of the workloads")
+    survey = survey_workloads(spec, failures, limits)
     extended = []
-    for result, own in zip(results, find_hazards(spec, failures, paths, limits), strict=True):
-        details = result.get_details(FailoverDetails)
-        extended.append(replace(result, details=structs.replace(details, hazards=[*details.hazards, *own])))
+    for result, failure in zip(results, failures, strict=True):
+        hazards = [*result.get_details(FailoverDetails).hazards, *select_hazards(survey, spec.plane, failure, paths)]
+        extended.append(_amend(result, hazards=hazards, hazards_incomplete=survey.stop, hazards_states_max=survey.states_max))
     return extended
+
+
+def _amend(result: Result, **fields: object) -> Result:
+    return replace(result, details=structs.replace(result.get_details(FailoverDetails), **fields))
 
 
 class Checker:

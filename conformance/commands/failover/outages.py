@@ -210,6 +210,7 @@ def format_remarks(rows: Sequence[FailoverDetails], *, verbose: bool = True, hol
             notes.setdefault(note, []).append(row.failure)
     yield from detail([f"note: {note} ({_name_some(failures, NAMED_MAX)})" for note, failures in notes.items()], "note")
     yield from _format_hazards(rows)
+    yield from _explain_missing_hazards(rows)
     omitted = [f"not modelled: {text}" for text in rows[0].not_modelled]
     is_undecided = any(row.not_judged for row in rows)
     yield from omitted if is_undecided else keep_first(omitted, 1, "more unmodelled part")
@@ -224,9 +225,17 @@ def _format_hazards(rows: Sequence[FailoverDetails]) -> list[str]:
     for hazard in hazards:
         lines.append(f"hazard {hazard.id} of a {hazard.workload}: {hazard.sentence}")
         lines.append(keep_whole(f"  steps and prevention: {hazard.command}"))
-    names = ", ".join(dict.fromkeys(hazard.id for hazard in hazards))
-    brief = f"outside this verdict, Kubernetes allows these hazards: {names}; --search explains them, and looks for more"
-    return abridge(lines, [brief])
+    sentences = {hazard.id: hazard.sentence for hazard in hazards}
+    brief = [f"  {id_}: {sentence}" for id_, sentence in sentences.items()]
+    return abridge(lines, ["during these failures Kubernetes also allows the following hazards, which fail no check:", *brief])
+
+
+def _explain_missing_hazards(rows: Sequence[FailoverDetails]) -> Iterator[str]:
+    """Yield the limit of the search for hazards, so that nobody takes one that is not named for impossible."""
+    if stop := rows[0].hazards_incomplete:
+        yield f"the search for hazards has stopped, so some may be missing: {stop}; raise the limit, or use --search"
+    elif most := rows[0].hazards_states_max:
+        yield f"the search for hazards stops after {most:,} states, and can miss some; --search goes further, and explains them"
 
 
 def _group_explanations(

@@ -102,9 +102,12 @@ def _format_hazards(details: ManifestsDetails, held: Sequence[str]) -> Iterator[
 
 def explain_missing_hazards(event: ManifestsDetails) -> list[str]:
     """Return why a failover may have hazards that its result does not name."""
-    if not event.hazards_incomplete:
-        return []
-    return [f"the search for the hazards of a failover has stopped: {event.hazards_incomplete}; raise the limit to complete it"]
+    if event.hazards_incomplete:
+        return [f"the search for the hazards of a failover has stopped: {event.hazards_incomplete}; raise the limit"]
+    if event.hazards_states_max:
+        most = f"{event.hazards_states_max:,} states"
+        return [f"the search for hazards stops after {most}, and can miss some; `kubeproof failover FILE --search` goes further"]
+    return []
 
 
 def name_application(subject: str) -> str:

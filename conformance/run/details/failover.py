@@ -203,3 +203,7 @@ class FailoverDetails(Details):
     """The control plane, in the first result of each cluster."""
     versions: list[str] = field(default_factory=list)
     """The minor versions that its processes are known to run, the oldest first."""
+    hazards_incomplete: str | None = None
+    """The limit of time or memory that has stopped the search for `hazards`, if one has."""
+    hazards_states_max: int | None = None
+    """The fewest states that this search was allowed for a workload and a fault; null if there was no search."""

@@ -155,6 +155,8 @@ class ManifestsDetails(EvidenceDetails):
     """For a failover, each hazard that a search with more kinds of fault reaches, with the workloads that have it."""
     hazards_incomplete: str | UnsetType = UNSET
     """The limit that has stopped that search, if one has. Then `hazards` may lack some, or be absent."""
+    hazards_states_max: int | UnsetType = UNSET
+    """The fewest states that this search was allowed for a workload and a fault. It can miss a hazard beyond them."""
     warnings: list[Place] = field(default_factory=list)
     """The notes that CI shows at their lines, such as what a change takes away. `what` is the text."""
     assumptions_made: list[str] = field(default_factory=list)

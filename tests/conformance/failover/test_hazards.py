@@ -7,10 +7,16 @@ import pytest
 from click.testing import CliRunner
 
 from kubeproof.conformance.cli.main import cli
+from kubeproof.conformance.failover import hazards as of_table
 from kubeproof.conformance.failover.result import check_failover
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.kubernetes.manifests import failover_hazards
-from kubeproof.conformance.systems.kubernetes.shrinking.survey import read_saved, search_briefly, survey_hazards
+from kubeproof.conformance.systems.kubernetes.shrinking.survey import (
+    choose_states_max,
+    read_saved,
+    search_briefly,
+    survey_hazards,
+)
 from kubeproof.impl.release import DEFAULT_RELEASE, SUPPORTED, Behaviour, Release
 from tests import commands
 from tests.conformance.failover.search.files import make_workload, write_objects
@@ -62,6 +68,31 @@ def test_manifests_names_the_hazards_under_either_name_of_the_event(tmp_path):
     assert (result["event"], result["verdict"]) == ("failover", "holds")
     assert any("deleted_replacement (StatefulSet db)" in note for note in result["notes"])
     assert "hazards_incomplete" not in result
+    assert result["hazards_states_max"] == 1200
+
+
+def test_a_result_without_hazards_names_the_states_after_which_their_search_stops(tmp_path):
+    cluster = write_cluster(tmp_path, "node", make_workload("Deployment", "web", 1, strategy={"type": "Recreate"}))
+    for arguments in (["failover", cluster, "--seeds", "0"], ["manifests", str(tmp_path / "app.yaml"), "--event", "failover"]):
+        text = CliRunner().invoke(cli, [*arguments, "--jobs", "1"]).stdout
+        assert "the search for hazards stops after 1,200 states, and can miss some" in text
+
+
+def test_the_table_names_a_limit_that_has_stopped_the_search_and_keeps_the_saved_hazards(tmp_path, monkeypatch):
+    def survey_without_time(owners, faults, release, _limits, **options):
+        return survey_hazards(owners, faults, release, expire_after(checks=0), **options)
+
+    monkeypatch.setattr(of_table, "survey_hazards", survey_without_time)
+    unusual = make_workload("Deployment", "a", 1, strategy={"rollingUpdate": {"maxSurge": 0, "maxUnavailable": 1}})
+    cluster = write_cluster(tmp_path, "crash", unusual, make_workload("StatefulSet", "db", 1))
+    page = tmp_path / "page.html"
+    text = CliRunner().invoke(cli, ["failover", cluster, "--seeds", "0", "--report", str(page)]).stdout
+    for output in (text, page.read_text()):
+        assert "the search for hazards has stopped, so some may be missing: time limit of 0 s reached" in output
+        assert "deleted_replacement" in output
+    assert {result.details.hazards_incomplete for result in check_failover([cluster], Limits(), seeds=0)} == {
+        "time limit of 0 s reached"
+    }
 
 
 @pytest.mark.parametrize("usual", [[], [make_workload("StatefulSet", "db", 1)]], ids=["none found", "some found"])
@@ -98,7 +129,7 @@ SAVED = [
 def test_saved_hazards_are_those_of_the_search(cell):
     number, release, fault = cell.split()
     model, hazards = [*read_saved().items()][int(number)]
-    assert [*search_briefly(model, fault, Release(release), surveys.choose_states_max(model))] == hazards[release][fault]
+    assert [*search_briefly(model, fault, Release(release), choose_states_max(model))] == hazards[release][fault]
 
 
 LATE_WRITES = {"partition", "apiserver", "etcd-leader"}

@@ -6,7 +6,7 @@ a write without a response, though for one workload at a time.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from dataclasses import replace
 
 import msgspec
@@ -20,21 +20,18 @@ from kubeproof.conformance.systems.kubernetes.manifests.reading import Inputs
 from kubeproof.conformance.systems.kubernetes.model.failover import faults
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count, join_with_and
 from kubeproof.conformance.systems.kubernetes.shrinking.discovery import discover_owners
-from kubeproof.conformance.systems.kubernetes.shrinking.survey import ReachedHazard, survey_hazards
+from kubeproof.conformance.systems.kubernetes.shrinking.survey import Survey, survey_hazards
 from kubeproof.impl.release import Release
 
 FAULTS = (faults.CRASH, faults.PAUSE, faults.ETCD_LEADER)
 
 
 def add_hazards(results: Sequence[Result], inputs: Inputs, release: Release, limits: Limits) -> list[Result]:
-    """Return the results, of which those of a failover have the hazards, and the limit if one has stopped the search."""
+    """Return the results, of which those of a failover have the hazards, and the limits of the search for them."""
     workloads: dict[str, dict[str, None]] = {}
-    stop: str | msgspec.UnsetType = msgspec.UNSET
-    try:
-        for finding in _find_hazards(inputs, release, limits):
-            workloads.setdefault(finding.hazard, {})[str(finding.owner.ref)] = None
-    except LimitReached as limit:
-        stop = str(limit)
+    survey = _survey_workloads(inputs, release, limits)
+    for finding in survey.hazards:
+        workloads.setdefault(finding.hazard, {})[str(finding.owner.ref)] = None
     hazards = {hazard: [*names] for hazard, names in workloads.items()}
     changed = []
     for result in results:
@@ -43,17 +40,23 @@ def add_hazards(results: Sequence[Result], inputs: Inputs, release: Release, lim
             if hazards:
                 notes = [_describe_hazards(hazards), *details.notes]  # The warnings must stay the last notes.
                 details = msgspec.structs.replace(details, notes=notes, hazards=hazards)
-            result = replace(result, details=msgspec.structs.replace(details, hazards_incomplete=stop))
+            details = msgspec.structs.replace(
+                details, hazards_incomplete=survey.stop or msgspec.UNSET, hazards_states_max=survey.states_max or msgspec.UNSET
+            )
+            result = replace(result, details=details)
         changed.append(result)
     return changed
 
 
-def _find_hazards(inputs: Inputs, release: Release, limits: Limits) -> Iterator[ReachedHazard]:
-    """Yield the hazards of the user's own workloads. Raises LimitReached."""
+def _survey_workloads(inputs: Inputs, release: Release, limits: Limits) -> Survey:
+    """Return the hazards of the user's own workloads."""
     stand_ins = {stand_in.ref for stand_in in inputs.stand_ins}
-    owners = discover_owners(inputs.objects, Api(inputs.objects, limits, release).admit).owners
+    try:
+        owners = discover_owners(inputs.objects, Api(inputs.objects, limits, release).admit).owners
+    except LimitReached as limit:
+        return Survey(stop=str(limit))
     owners = [owner for owner in owners if owner.ref not in stand_ins]
-    yield from survey_hazards(owners, FAULTS, release, limits)
+    return survey_hazards(owners, FAULTS, release, limits)
 
 
 def _describe_hazards(hazards: dict[str, list[str]]) -> str:

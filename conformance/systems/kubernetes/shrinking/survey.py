@@ -17,7 +17,7 @@ from typing import Any, NamedTuple
 
 import msgspec
 
-from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.systems.kubernetes.model.failover import model
 from kubeproof.conformance.systems.kubernetes.model.failover.faults import PAUSE, read_faults
 from kubeproof.conformance.systems.kubernetes.model.failover.given import Activity
@@ -25,6 +25,8 @@ from kubeproof.conformance.systems.kubernetes.shrinking.owners import UserWorklo
 from kubeproof.impl.release import DEFAULT_RELEASE, Release
 
 STATES_MAX = 1_200
+JOB_STATES_MAX = 4_500
+"""A Job repeats its work only after its last completion, which takes many steps. Only the saved searches go so far."""
 SHARED_STATES = 24_000
 """With many unusual workloads, each search gets fewer states."""
 STATES_MIN = 500
@@ -49,14 +51,24 @@ class ReachedHazard(NamedTuple):
         return shlex.join(["kubeproof", "failover", *files, "--search", "-v", *options, "--set", *settings])
 
 
+class Survey(NamedTuple):
+    """The hazards that were reached, and why there may be more."""
+
+    hazards: Sequence[ReachedHazard] = ()
+    states_max: int | None = None
+    """The fewest states that one of its searches was allowed; None if it has none."""
+    stop: str | None = None
+    """The limit of time or memory because of which searches were omitted."""
+
+
 class _Stopped(Exception):
     """A search has used up its states, or has found all hazards."""
 
 
 def survey_hazards(
     owners: Sequence[UserWorkload], faults: Sequence[str], release: Release, limits: Limits, *, has_standbys: bool = True
-) -> Iterator[ReachedHazard]:
-    """Yield the hazards of workloads with each of some faults, none of which may take etcd's quorum. Raises LimitReached."""
+) -> Survey:
+    """Return the hazards of workloads with each of some faults, none of which may take etcd's quorum."""
     searches = [
         (ReachedHazard("", owner, activity, arguments["replicas"], fault), encode_arguments(arguments, has_standbys=has_standbys))
         for owner in owners
@@ -66,13 +78,28 @@ def survey_hazards(
     saved = read_saved()
     unknown = {(text, found.fault) for found, text in searches if found.fault not in saved.get(text, {}).get(release, {})}
     most = max(STATES_MIN, min(STATES_MAX, SHARED_STATES // max(1, len(unknown))))
+    reached = []
+    allowed = []
+    stop = None
     for found, text in searches:
         if (text, found.fault) in unknown:
-            limits.check()
+            try:
+                limits.check()
+            except LimitReached as limit:  # The saved searches cost nothing, so the loop continues.
+                stop = str(limit)
+                continue
             hazards = search_briefly(text, found.fault, release, most)
+            allowed.append(most)
         else:
             hazards = saved[text][release][found.fault]
-        yield from (found._replace(hazard=hazard) for hazard in hazards)
+            allowed.append(choose_states_max(text))
+        reached += [found._replace(hazard=hazard) for hazard in hazards]
+    return Survey(reached, min(allowed, default=None), stop)
+
+
+def choose_states_max(arguments: str) -> int:
+    """Return after how many states the saved search of a model stops."""
+    return JOB_STATES_MAX if "job" in json.loads(arguments)["given"] else STATES_MAX
 
 
 def list_models(owner: UserWorkload) -> Iterator[tuple[Activity, dict[str, Any]]]:
