@@ -46,11 +46,12 @@ STATES_MAX = 150_000
 SHARED_STATES = 120_000
 """The larger sizes of all searches share so many states."""
 TIME_SHARE = 0.5
-"""Under a time limit, a search leaves the rest of the remaining time to those after it."""
+"""Under a time limit, a search leaves the rest of the remaining time to those after it. It then gets what they have left."""
 GROWTH = 8
 """One more replica multiplies the states by about so much."""
 STEPPED_REPLICAS_MAX = 3
 """With more replicas, a state has too many moves to choose from by hand."""
+ALL_HAZARDS = (*HAZARDS, *ELECTION_HAZARDS)
 ASSUMED = (
     "users delete pods only in the searches that need it (--set deletions=1 adds that to all)",
     "containers never fail; the steps call the old and the new image app:1 and app:2",
@@ -95,7 +96,7 @@ def read_plan(
     own = read_invariants(scenario.invariants, name, has_tables=True)
     invariants = [*dict.fromkeys(applying), *[invariant.resolve(READABLE) for invariant in (*own, *expected.given)]]
     cluster = read_cluster(scenario.files, invariants, expected.accepted, scenario.release, limits)
-    taken = {*GUARANTEES, *HAZARDS, *ELECTION_HAZARDS}
+    taken = {*GUARANTEES, *ALL_HAZARDS}
     for invariant in cluster.invariants:
         if invariant.name in taken:
             raise invariant.make_error("expected another name: a property or another invariant has this one")
@@ -127,7 +128,7 @@ def explore_files(
     started = time.perf_counter()
     subject = name if Path(name).suffix else " ".join([name, *scenario.files])
     forbidden = [*scenario.forbid, *how.forbids]
-    require_known("forbid", forbidden, [*HAZARDS, *ELECTION_HAZARDS])
+    require_known("forbid", forbidden, ALL_HAZARDS)
     if how.refines or scenario.refines or how.checkpoint or how.cluster:
         raise InvalidInput(subject, None, "expected no --refines, --checkpoint or --ray with files or a coordinated election")
     try:
@@ -182,9 +183,8 @@ class _Searcher:
     def run_all(self, searches: Sequence[Search], most: int | None) -> list[SearchResult]:
         """Run each distinct search once. All get their smallest size first, so that a time limit leaves none without a result."""
         distinct = {search.key: search for search in reversed(searches)}
-        results = [*self._run_smallest([search for search in searches if distinct[search.key] is search], most)]
-        is_out_of_time = self.limits.has_time_limit and any(last.result.verdict is Verdict.UNKNOWN for last in results[-1:])
-        if not is_out_of_time:
+        results = self._run_smallest([search for search in searches if distinct[search.key] is search], most)
+        if not any(_has_run_out_of_time(first, self.limits) for first in results):
             results = [self._grow(first, SHARED_STATES // len(results)) for first in results]
         by_key = {searched.search.key: searched for searched in results}
         done = []
@@ -199,11 +199,26 @@ class _Searcher:
                 done.append(equal._replace(search=search, same_as=equal.search.workload))
         return done
 
-    def _run_smallest(self, searches: Sequence[Search], most: int | None) -> Iterator[SearchResult]:
-        """Run each search at its smallest size. Only the last one may use all the time that remains."""
-        for search in searches:
-            limits = self.limits if search is searches[-1] else self.limits.share(TIME_SHARE)
-            yield replace(self, limits=limits)._run_size(search, search.scenarios[0], most)
+    def _run_smallest(self, searches: Sequence[Search], most: int | None) -> list[SearchResult]:
+        """Run each search at its smallest size. Only the last one that waits may use all the time that remains.
+
+        One that has used up its share starts again after the others, and is then faster for the steps that it has memoized.
+        """
+        results: dict[int, SearchResult] = {}
+        waiting = [*range(len(searches))]
+        while waiting:
+            stopped = []
+            for index in waiting:
+                if index in results and _is_expired(self.limits):
+                    continue
+                search = searches[index]
+                limits = self.limits if index == waiting[-1] else self.limits.share(TIME_SHARE)
+                searched = replace(self, limits=limits)._run_size(search, search.scenarios[0], most)
+                results[index] = _keep_hazards(searched, results[index]) if index in results else searched
+                if _has_run_out_of_time(searched, limits):
+                    stopped.append(index)
+            waiting = stopped
+        return [*results.values()]
 
     def _grow(self, last: SearchResult, share: int) -> SearchResult:
         """Repeat a search at larger sizes. Return the first that does not hold, or else the largest within its share."""
@@ -242,6 +257,18 @@ class _Searcher:
             forbid = [hazard for hazard in self.forbidden if hazard in known]
         scenario = msgspec.structs.replace(scenario, expected=Verdict.HOLDS, property=None, forbid=forbid)
         return SearchResult(search, scenario, explore_scenario(self.name, scenario, self.limits, _limit_states(self.how, most)))
+
+
+def _has_run_out_of_time(searched: SearchResult, limits: Limits) -> bool:
+    return searched.result.verdict is Verdict.UNKNOWN and _is_expired(limits)
+
+
+def _is_expired(limits: Limits) -> bool:
+    try:
+        limits.check_time()
+    except LimitReached:
+        return True
+    return False
 
 
 def _limit_states(how: How, most: int | None) -> How:
