@@ -6,6 +6,7 @@ from collections.abc import Sequence
 
 from kubeproof.conformance.commands.explore.failover_bounds import may_stop_by_lost_nodes
 from kubeproof.conformance.run.details.exploration import ExplorationDetails, ExploredHazard
+from kubeproof.conformance.run.properties import list_violated
 from kubeproof.conformance.run.verdict import Result, Verdict
 
 OUTAGE = "outage"
@@ -15,6 +16,19 @@ OUTAGE = "outage"
 def list_reachable_hazards(result: Result) -> list[ExploredHazard]:
     """Return the hazards that are reachable."""
     return [hazard for hazard in _get_all_hazards(result) if hazard.steps is not None]
+
+
+def list_forbidden_hazards(result: Result) -> list[str]:
+    """Return the violated properties if each is a hazard that the user has forbidden, and otherwise none."""
+    if not (isinstance(result.details, ExplorationDetails) and result.details.prevention):
+        return []
+    violated = list_violated(result)
+    if others := {*violated} - {result.property}:  # Each search of a user's files has its own violation.
+        from kubeproof.conformance.failover.search.result import ALL_HAZARDS
+
+        if not others.issubset(ALL_HAZARDS):
+            return []
+    return violated
 
 
 def summarize_hazards(result: Result) -> str:

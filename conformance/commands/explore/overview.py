@@ -11,6 +11,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 
 from kubeproof.conformance.commands.explore.failover_bounds import format_amounts
 from kubeproof.conformance.commands.explore.failover_table import describe_hazards, make_pair_rows, make_rows
+from kubeproof.conformance.commands.explore.hazards import list_forbidden_hazards, list_reachable_hazards
 from kubeproof.conformance.commands.explore.inputs import FAILOVER
 from kubeproof.conformance.commands.table import present
 from kubeproof.conformance.failover.caveats import name_some
@@ -22,7 +23,7 @@ from kubeproof.conformance.report.tables import tabulate
 from kubeproof.conformance.run.details.exploration import ExplorationDetails
 from kubeproof.conformance.run.verdict import SEVERITY, Result, Verdict
 from kubeproof.conformance.scenarios.failover_table import Cell, Table
-from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
+from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count, join_with_and
 
 
 def format_overview(table: Table, results: Sequence[Result]) -> list[str]:
@@ -30,16 +31,17 @@ def format_overview(table: Table, results: Sequence[Result]) -> list[str]:
     cells = dict(zip(table.cells.values(), results, strict=True))
     singles = {(cell.workload, cell.fault): result for cell, result in cells.items() if not cell.pair}
     hazards = describe_hazards(results)
-    worst = max((result.verdict for result in results), key=SEVERITY.__getitem__)
-    news = Heading.HAZARD if worst is Verdict.HOLDS and hazards else worst
     figures = f"{format_count(len(results), 'exploration')}, Kubernetes {table.release.label.partition(':')[0]}"
-    summary = f"{format_count(len(hazards), 'hazard')} reached"
+    forbidden = dict.fromkeys(hazard for result in results for hazard in list_forbidden_hazards(result))
+    summary = f"{format_count(len({*dict(hazards), *forbidden}), 'hazard')} reached"
+    if forbidden:
+        summary += f", of which you forbid {join_with_and([*forbidden])}"
     shared = [setting for setting in table.settings if not setting.startswith(("workload=", "fault="))]
     search = "kubeproof failover --search" if table.name == FAILOVER else f"kubeproof explore {table.name}"
     command = " ".join((search, "-v --set", *shared, *Cell("WORKLOAD", "FAULT").settings))
     rows = make_rows(singles)
     return [
-        f"{format_verdict(news)}  {make_printable(table.name)}  ({figures})  {summary}",
+        f"{format_verdict(_choose_heading(results))}  {make_printable(table.name)}  ({figures})  {summary}",
         *(tabulate([("hazard", "workloads", "after any of these faults"), *rows], heads=1) if rows else ()),
         *_format_pairs(cells),
         *(("", *tabulate_hazards(hazards), "") if hazards else ()),
@@ -47,6 +49,15 @@ def format_overview(table: Table, results: Sequence[Result]) -> list[str]:
         f"next: `{make_printable(command)}` prints the bounds of one search, the steps to its hazards, and what prevents them",
         *abridge([line for result in results for line in present(result).format_text()], _format_failures(results)),
     ]
+
+
+def _choose_heading(results: Sequence[Result]) -> Heading:
+    worst = max((result.verdict for result in results), key=SEVERITY.__getitem__)
+    if worst is Verdict.HOLDS and any(map(list_reachable_hazards, results)):
+        return Heading.HAZARD
+    if worst is Verdict.VIOLATED and all(list_forbidden_hazards(result) for result in results if result.verdict is worst):
+        return Heading.FAILING_HAZARD
+    return Heading[worst.name]
 
 
 def _format_pairs(cells: Mapping[Cell, Result]) -> Iterator[str]:

@@ -17,7 +17,7 @@ from kubeproof.conformance.commands.explore.failover_bounds import (
     name_faults,
     read_settings,
 )
-from kubeproof.conformance.commands.explore.hazards import list_reachable_hazards, summarize_hazards
+from kubeproof.conformance.commands.explore.hazards import list_forbidden_hazards, list_reachable_hazards, summarize_hazards
 from kubeproof.conformance.commands.explore.searches import format_notes, format_searches, list_rows
 from kubeproof.conformance.commands.requirements import decide_expectation
 from kubeproof.conformance.report.hazards import explain_hazard, tabulate_hazards
@@ -61,6 +61,10 @@ class ExplorationPresenter(Presenter[ExplorationDetails]):
     @property
     def hazards(self) -> Sequence[ExploredHazard]:
         return list_reachable_hazards(self.result)
+
+    @property
+    def has_only_forbidden_hazards(self) -> bool:
+        return bool(list_forbidden_hazards(self.result))
 
     @property
     def counterexample(self) -> str | None:

@@ -57,7 +57,9 @@ def _format_size(size: int, real: int | None) -> str:
 
 def _list_outcomes(search: WorkloadSearch) -> Iterator[str]:
     if search.property:
-        yield f"violates {search.property}"
+        from kubeproof.conformance.failover.search.result import ALL_HAZARDS
+
+        yield f"forbidden hazard: {search.property}" if search.property in ALL_HAZARDS else f"violates {search.property}"
     elif search.verdict is not Verdict.HOLDS:
         yield search.verdict.value
     elif not search.hazards:

@@ -62,6 +62,14 @@ def test_json_has_a_result_for_each_cell_and_forbids_a_hazard_where_it_exists(tm
     )
 
 
+@pytest.mark.long
+def test_a_forbidden_hazard_is_called_a_hazard(tmp_path):
+    done = explore_all(tmp_path, *SMALL, "fault=pause", "--forbid", "two_leaders")
+    assert (done.returncode, done.stdout.split()[0]) == (1, "HAZARD")
+    assert "1 hazard reached, of which you forbid two_leaders" in done.stdout
+    assert "VIOLATED" not in done.stdout
+
+
 def test_a_cell_that_reaches_a_limit_is_unknown(tmp_path):
     done = explore_all(tmp_path, *SMALL, "fault=pause", "--time-limit", "0")
     assert done.returncode == 2

@@ -90,6 +90,15 @@ def test_equal_workloads_share_a_search_and_a_forbidden_hazard_applies_where_it_
     assert [search.same_as for search in shared.searches] == [None, None, "StatefulSet prod/a"]
     found = explore(*objects, fault="partition", replicas=1, forbid="deleted_replacement")
     assert [search.property for search in found.searches] == [None, "deleted_replacement", "deleted_replacement"]
+    assert found.text.startswith("HAZARD")
+    assert "forbidden hazard: deleted_replacement" in found.text
+
+
+def test_a_forbidden_hazard_does_not_head_a_result_that_also_violates_a_guarantee():
+    hasty = make_workload("StatefulSet", "b", 1, {"terminationGracePeriodSeconds": 0})
+    found = explore(make_workload("StatefulSet", "a", 1), hasty, fault="node", replicas=1, forbid="deleted_replacement")
+    assert [search.property for search in found.searches] == ["deleted_replacement", "one_pod_per_ordinal"]
+    assert found.text.startswith("VIOLATED")
 
 
 def test_a_search_that_exceeds_its_states_does_not_hold(monkeypatch):
@@ -99,14 +108,18 @@ def test_a_search_that_exceeds_its_states_does_not_hold(monkeypatch):
     assert "next: search fewer kinds of fault at a time, as with --set fault=pause" in found.text
 
 
-@pytest.mark.parametrize("endless", [0, 1])
-def test_a_search_that_uses_up_its_time_starves_no_other(monkeypatch, endless):
+@pytest.mark.parametrize(
+    ("endless", "seconds", "unknown"),
+    [([0], [50, 49, 49], [False, False]), ([1], [50, 100], [False, True]), ([0, 2], [50, 49, 49], [True, False])],
+    ids=["the first finishes in the time that is left", "the last uses all", "the first uses all"],
+)
+def test_a_search_that_uses_up_its_time_starves_no_other_and_gets_what_they_leave(monkeypatch, endless, seconds, unknown):
     now = [0.0]
     allowed = []
 
     def explore_scenario(name, scenario, limits, how):
         allowed.append(limits.check_time())
-        if len(allowed) - 1 == endless:
+        if len(allowed) - 1 in endless:
             now[0] += allowed[-1] + 1
         return original(name, scenario, limits, how)
 
@@ -116,8 +129,9 @@ def test_a_search_that_uses_up_its_time_starves_no_other(monkeypatch, endless):
     monkeypatch.setattr(of_result, "explore_scenario", explore_scenario)
     monkeypatch.setattr(of_result, "_Searcher", lambda name, forbidden, _, how: searcher(name, forbidden, limits, how))
     found = explore(make_workload("StatefulSet", "db", 2), make_workload("DaemonSet", "agent"), fault="crash")
-    assert allowed[:2] == [50, 100 if endless else 49]
-    assert [search.verdict == "unknown" for search in found.searches] == [not endless, bool(endless)]
+    assert allowed[: len(seconds)] == seconds
+    assert [search.verdict == "unknown" for search in found.searches] == unknown
+    assert ("time limit of 100 s reached" in found.text) == any(unknown)
 
 
 def test_a_larger_size_that_exceeds_its_share_gives_way_to_the_smaller(monkeypatch):
