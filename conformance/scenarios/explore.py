@@ -561,7 +561,7 @@ def make_finding(model: Model, violation: Counterexample) -> AnyFinding:
     """Return what should hold, after how many steps it does not, and for which objects if the model names them."""
     narration = recorded.narrate_path(model, violation.way)
     conflict = f": {narration[-1].conflict}" if narration and narration[-1].conflict else ""
-    outcome = "This happens" if violation.property in model.preventions else "Violated"  # Only a hazard has a prevention.
+    outcome = "The hazard is reached" if violation.property in model.preventions else "Violated"
     message = f"{violation.sentence} {outcome} after {format_step_count(len(violation.way))}{conflict}."
     return Finding(violation.property, message, step=len(violation.way))
 

@@ -225,7 +225,9 @@ def forbid_hazards(model: Model, hazards: Sequence[str]) -> Model:
             raise InvalidInput("forbid", None, problem)
     forbidden = tuple([hazard for hazard in model.observable if hazard.id in hazards])
     allowed = tuple([hazard for hazard in model.observable if hazard.id not in hazards])
-    return replace(model, always=(*model.always, *forbidden), observable=allowed)
+    # A result tells a forbidden hazard from a guarantee by its prevention, so each needs one.
+    preventions = {**{hazard.id: "no setting that kubeproof knows of" for hazard in forbidden}, **model.preventions}
+    return replace(model, always=(*model.always, *forbidden), observable=allowed, preventions=preventions)
 
 
 def list_shipped(group: str = QUICK) -> list[Path]:
