@@ -88,7 +88,7 @@ def test_the_command_of_each_hazard_reproduces_it(tmp_path):
     [result] = check(tmp_path, flags=FLAGS, story=[CRASH])
     assert {hazard.workload for hazard in result.details.hazards} == {SCHEDULER}
     for hazard in result.details.hazards:
-        assert f"{hazard.id}: {hazard.sentence} Violated" in run(hazard.command.split()[1:]).stdout
+        assert f"{hazard.id}: {hazard.sentence} The hazard is reached" in run(hazard.command.split()[1:]).stdout
 
 
 def test_an_older_candidate_deposes_the_leader_when_it_returns(tmp_path):
