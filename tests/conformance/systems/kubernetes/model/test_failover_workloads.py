@@ -5,6 +5,9 @@ from __future__ import annotations
 import io
 import json
 import re
+import sys
+from collections.abc import Iterator
+from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 
@@ -17,13 +20,15 @@ from kubeproof.conformance.explore.explorer import Broken, Exploration
 from kubeproof.conformance.explore.graph import Way
 from kubeproof.conformance.explore.plain import generate_successors, make_initial_state
 from kubeproof.conformance.explore.whole import WholeExploration
+from kubeproof.conformance.interactive.documented import list_hazards
+from kubeproof.conformance.interactive.stepper import Stepper
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput, Verdict
 from kubeproof.conformance.scenarios.explore import How, explore
 from kubeproof.conformance.scenarios.recorded import describe_steps
 from kubeproof.conformance.scenarios.replay import replay
 from kubeproof.conformance.scenarios.scenario import load
-from kubeproof.conformance.systems.kubernetes.model.failover import model, reductions, scopes, server, syncs, system
+from kubeproof.conformance.systems.kubernetes.model.failover import effects, model, reductions, scopes, system
 from kubeproof.conformance.systems.kubernetes.model.failover.items import Item
 from kubeproof.conformance.systems.kubernetes.model.failover.state import State
 from kubeproof.impl.controllers.job import is_finished
@@ -37,6 +42,35 @@ def explored(**settings: Any) -> WholeExploration:
     exploration = WholeExploration(model(**{"workload": "replicaset"} | settings), Limits())
     exploration.run()
     return exploration
+
+
+def clear_memos() -> None:
+    """Clear the memos that all failover models of a process share. That of effects stays, since they are compared by identity."""
+    modules = [module for name, module in sys.modules.items() if name.startswith(model.__module__.rpartition(".")[0])]
+    for function in [value for module in modules for value in vars(module).values()]:
+        if hasattr(function, "cache_clear") and function is not effects.compute_effect:
+            function.cache_clear()
+
+
+@contextmanager
+def patch_model() -> Iterator[pytest.MonkeyPatch]:
+    """Patch functions that memoized ones call. Their results would otherwise hide the patch, or outlast it."""
+    clear_memos()
+    try:
+        with pytest.MonkeyPatch.context() as patch:
+            yield patch
+    finally:
+        clear_memos()
+
+
+def test_a_patched_reduction_renumbers_moves_only_while_it_lasts() -> None:
+    (hazard,) = [hazard for hazard in list_hazards() if hazard.id == "overcommitted_node"]
+    scenario = load(hazard.scenario, hazard.settings)
+    with patch_model() as patched:
+        patched.setattr(reductions, "matters_in_a_cache", lambda _: True)
+        with pytest.raises(InvalidInput):
+            Stepper(scenario).open(hazard.address)
+    assert Stepper(scenario).open(hazard.address).address == hazard.address
 
 
 @pytest.mark.parametrize(
@@ -107,14 +141,12 @@ def test_reductions_lose_no_state_of_the_objects(settings: dict[str, Any], monke
     monkeypatch.setattr(system, "WITH_SHORTCUTS", ())
 
     def outcome() -> tuple[object, set[object], int]:
-        server._intern_request.cache_clear()
-        syncs.select_relevant.cache_clear()
         found = explored(**settings, lag=9)
         states = {step.state for _, _, _, step in found.taken_steps() if isinstance(step.state, State)}
         shapes = {tuple(sorted(without_availability(item).shape for item in without_counted([*each.items]))) for each in states}
         return found.witnessed, {*shapes}, len(states)
 
-    with monkeypatch.context() as patched:
+    with patch_model() as patched:
         patched.setattr(reductions, "drop_counted_pods", lambda items: items)
         patched.setattr(reductions, "matters_in_a_cache", lambda _: True)
         patched.setattr(reductions, "drop_unread_counts", lambda body: body)
