@@ -55,6 +55,8 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
 
 def pytest_runtest_setup(item: pytest.Item) -> None:
     """Collect garbage whenever the worker has grown much. Python rarely does that here, and a large process forks slowly."""
+    # A failover search leaves all objects of the worker frozen. Each later search would count them, or collect them all.
+    gc.unfreeze()
     if resident_mb() > item.config.stash.setdefault(COLLECTED_AT_MB, resident_mb()) + GROWTH_MB:
         with warnings.catch_warnings(action="ignore", category=ResourceWarning):  # It would be blamed on the wrong test.
             gc.collect()
