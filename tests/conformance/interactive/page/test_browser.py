@@ -61,7 +61,13 @@ def page(tab):
 
 
 def expect_step(page, number):
-    expect(page.locator(".last-step b")).to_have_text(f"After step {number}:" if number else "The initial state.")
+    """Wait for a step, but fail at once if the page shows its alert instead."""
+    alert = page.locator("#error:visible")
+    step = page.locator(".last-step b:visible").get_by_text(
+        f"After step {number}:" if number else "The initial state.", exact=True
+    )
+    expect(step.or_(alert).first).to_be_visible()
+    assert alert.all_inner_texts() == []
 
 
 def take(page, words, actor=""):
@@ -175,6 +181,7 @@ def test_the_keyboard_is_enough(page, failover):
 
 def test_a_search_says_why_it_finds_nothing_and_takes_other_bounds(page, failover):
     page.goto(f"{failover}#path=")
+    expect_step(page, 0)
     page.select_option("#goal", "")
     page.fill("#condition", "1 ==")
     page.click("#find")
@@ -204,6 +211,7 @@ def test_a_search_shows_its_progress_until_it_is_cancelled(page, failover, monke
 
     monkeypatch.setattr(Site, "search", search_forever)
     page.goto(f"{failover}#path=")
+    expect_step(page, 0)
     page.click("#find")
     expect(page.locator("#outcome")).to_have_text("Searching: 1,234 states, none within 5 steps")
     page.click("#cancel")
@@ -221,6 +229,8 @@ def test_a_bad_address_is_explained(page, failover):
         page.goto(f"{failover}#{place}")
         expect(page.locator("#error")).to_contain_text(message)
         assert not page.is_visible("#stepping")
+    with pytest.raises(AssertionError, match="This address cannot be shown"):
+        expect_step(page, 0)
     page.click("#error a")
     expect(page.locator("#hazards")).to_be_visible()
 
@@ -246,6 +256,7 @@ def test_a_workload_from_files_is_named_and_drawn(page):
         assert page.locator("[name=workload]").count() == 0
         page.uncheck("#settings [value=crash]")
         page.click("text=Start stepping")
+        expect_step(page, 0)
         expect(page.locator(".pod-box b")).to_have_text(["shop-1", "shop-2", "shop-3"])
 
 
@@ -277,6 +288,7 @@ def test_the_page_follows_the_scheme_and_fits_the_window(page, failover, scheme,
         assert page.evaluate("document.documentElement.scrollWidth <= innerWidth")
         page.click(link)
         if link != "#home":
+            expect_step(page, 9)
             expect(page.locator(".view")).to_be_visible()
     page.set_viewport_size({"width": 1280, "height": 800})
 
