@@ -26,7 +26,6 @@ from kubeproof.conformance.conform.tester import PROPERTIES, ComponentTester
 from kubeproof.conformance.conform.versions import Unsupported, read_minor, require_features
 from kubeproof.conformance.operators.campaign import Campaign, is_starved
 from kubeproof.conformance.operators.effects import Effect, identify
-from kubeproof.conformance.operators.harness.faults import describe
 from kubeproof.conformance.operators.harness.inputs import ORDERS, Operator
 from kubeproof.conformance.operators.harness.record import Record, find_witness
 from kubeproof.conformance.operators.harness.replacement import NODE_LIFECYCLE, TAINT_EVICTION
@@ -105,7 +104,6 @@ class ComponentCampaign(Campaign):
 
     def list_hazards(self) -> Iterator[KnownHazard]:
         """Yield the known hazards that have occurred, each with its simplest test."""
-        kinds = self.samples[0].kinds if self.samples else {}
         for name, hazard in (self.hazards | self.expected).items():
             if cases := self._list_cases_with_hazard(name):
                 yield KnownHazard(
@@ -113,7 +111,7 @@ class ComponentCampaign(Campaign):
                     effect=hazard.effect,
                     when=list_conditions(hazard) if isinstance(hazard, Excuse) else sorted(hazard.when),
                     see=hazard.see,
-                    fault=", then ".join(describe(fault, kinds, self.operator.title) for fault in cases[0].faults) or None,
+                    fault=self.describe_faults(cases[0]) or None,
                     faults=[*map(str, cases)],
                     replay=shlex.join(self.build_replay_command(cases[0], name)),
                 )

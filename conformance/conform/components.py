@@ -72,7 +72,8 @@ class Component(NamedTuple):
         if words[0] == self.executable and not shutil.which(self.executable):
             raise InvalidInput(self.executable, None, f"not on the PATH: {HOW_TO_GET}, or name a command after --")
         if not shutil.which(words[0]):
-            raise InvalidInput(words[0], None, f"expected an executable that starts the {self.name.replace('-', ' ')}")
+            expected = f"expected an executable that starts the {self.name.replace('-', ' ')}"
+            raise InvalidInput(words[0], None, f"{expected}, but found no program of this name")
         for flag in sorted(_find_flags(words) & REJECTED.keys()):
             if has_own_flags and flag == "--controllers":
                 continue

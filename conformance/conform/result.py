@@ -105,7 +105,7 @@ def _list_differences(campaign: ComponentCampaign) -> list[ReferenceDifference]:
 
 def describe_difference(sentence: str, tests: list[str]) -> ReferenceDifference:
     """Return a difference from the reference with the tests that show it."""
-    return ReferenceDifference(f"{sentence} ({format_count(len(tests), 'test')}, such as `{tests[0]}`)", tests)
+    return ReferenceDifference(f"{sentence} ({format_count(len(tests), 'test')}, such as the test `{tests[0]}`)", tests)
 
 
 def _tabulate(campaign: ComponentCampaign) -> list[FaultRow]:

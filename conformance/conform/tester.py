@@ -31,6 +31,7 @@ from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 from kubeproof.impl.apiserver.strategy import Object
 from kubeproof.impl.release import Release
 
+TWIN = "kubeproof's reference implementation"
 STEPS_ACCEPTED = "steps_accepted"
 PROPERTIES = (properties.NO_EXIT, properties.CONVERGES, STEPS_ACCEPTED)
 """What every plan checks, whatever its invariants and the rules are about."""
@@ -87,8 +88,9 @@ class ComponentTester(Tester):
             return Comparison(None, differences)
         violated = {finding.property for finding in real.findings}
         twin_violated = {finding.property for finding in (*twin.findings, *list_findings(twin.record))}
-        found = [f"only the component violates {name}" for name in sorted(violated - twin_violated - {EXPLAINED})]
-        found += [f"only the reference violates {name}" for name in sorted(twin_violated - violated)]
+        title = real.record.title
+        found = [f"{title} violates {name}, but {TWIN} does not" for name in sorted(violated - twin_violated - {EXPLAINED})]
+        found += [f"{TWIN} violates {name}, but {title} does not" for name in sorted(twin_violated - violated)]
         found += differences
         return Comparison(bool(violated) == bool(twin_violated), found)
 

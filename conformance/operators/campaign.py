@@ -146,7 +146,7 @@ class Campaign(ABC):
         if any(map(self._spoils_tests, findings)):
             self.stopped_by = "the plan fails without a fault"
         elif not any(write.point and write.step for record in self.samples for write in record.writes):
-            self.stopped_by = f"{self.operator.title} writes nothing in these steps"
+            self.stopped_by = f"{self.operator.title} writes nothing in these steps: add one that it acts on"
         elif not (self.options.replay or "").startswith(NO_FAULT):
             self._test(self._list_cases(by_order))
             if self.options.has_pairs:
@@ -164,6 +164,12 @@ class Campaign(ABC):
     @abstractmethod
     def list_hazards(self) -> Iterator[KnownHazard]:
         """Yield the known hazards that have occurred, each with its simplest test."""
+
+    def describe_faults(self, case: Case) -> str:
+        """Return what happens in a test, as a clause."""
+        from kubeproof.conformance.operators.harness.faults import describe_all
+
+        return describe_all(case.faults, self.samples[0].kinds if self.samples else {}, self.operator.title)
 
     def _list_cases_with_hazard(self, name: str) -> list[Case]:
         return [entry.case for entry in self.ledger.entries.values() if entry.passed and name in entry.passed.hazards]

@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+import shlex
 from collections.abc import Iterator
 
 from kubeproof.conformance.operators.campaign import Campaign
 from kubeproof.conformance.operators.effects import identify
+from kubeproof.conformance.operators.harness.faults import describe_write_at
 from kubeproof.conformance.operators.harness.inputs import ANY_NAME, AT_REQUESTS, AT_WRITES, CUTS, Point
-from kubeproof.conformance.operators.ledger import DECIDED, REPLAYS, Entry, Status
+from kubeproof.conformance.operators.ledger import DECIDED, REPLAYS, TRIES, Entry, Status
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import LimitReached
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
@@ -23,8 +25,8 @@ def list_gaps(campaign: Campaign, interruption: LimitReached | WorkerLost | None
     yield from _list_unaccepted_doubts(campaign)
     yield from _find_slow_retry(campaign)
     if unconfirmed:
-        reason = "without being replayed" if interruption else f"and passed {REPLAYS} replays"
-        yield Gap(GapKind.UNSETTLED, f"{format_count(unconfirmed, 'group')} of tests failed {reason}")
+        reason = "could not be replayed before that" if interruption else f"did not recur in {REPLAYS} replays"
+        yield Gap(GapKind.UNSETTLED, f"{format_count(unconfirmed, 'failure')} {reason}")
     yield from _find_missed_faults(campaign)
     yield from _find_untested_write(campaign)
     yield from campaign.gaps.values()
@@ -36,7 +38,9 @@ def _explain_interruption(campaign: Campaign, interruption: LimitReached | Worke
     if not ledger.entries:
         return Gap(kind, f"{interruption} before the fault-free runs had finished")
     done = len(ledger.list_with_status(*DECIDED))
-    return Gap(kind, f"{interruption} after {done:,} of {format_count(len(ledger.entries), 'test')}; --resume continues")
+    return Gap(
+        kind, f"{interruption} after {done:,} of {format_count(len(ledger.entries), 'test')}; add --resume to run the rest"
+    )
 
 
 def _list_unaccepted_doubts(campaign: Campaign) -> Iterator[Gap]:
@@ -52,7 +56,8 @@ def _find_slow_retry(campaign: Campaign) -> Iterator[Gap]:
     entries = campaign.ledger.entries.values()
     if delays := {entry.passed.retry_s: entry.case for entry in entries if entry.passed and entry.passed.retry_s}:
         slowest_s = max(delays)
-        problem = f"after `{delays[slowest_s]}` a retry takes {slowest_s:.0f} s, so other tests may have ended too early"
+        fault = campaign.describe_faults(delays[slowest_s])
+        problem = f"if {fault}, its retry takes {slowest_s:.0f} s, so other tests may have ended too early"
         yield Gap(GapKind.LIMIT, f"{problem}: use --patience {1.5 * slowest_s:.0f}")
 
 
@@ -62,10 +67,14 @@ def _find_missed_faults(campaign: Campaign) -> Iterator[Gap]:
     # A cut that a busy machine has spoilt concerns one property, and leadership.py reports it.
     if missed := [entry for entry in missed if not (entry.was_starved and entry.case.kinds in CUTS)]:
         tests = format_count(len(missed), "test")
-        yield Gap(GapKind.FAILED_WORK, f"the faults of {tests} never reached their points, such as `{missed[0].case}`")
+        first = missed[0]
+        problem = f"the fault of {tests} could not be injected in {TRIES} tries"
+        cause = ", since the leader lost its Lease on a busy machine" if first.was_starved else ""
+        yield Gap(GapKind.FAILED_WORK, f"{problem}{cause}: try one alone, with --replay {shlex.quote(str(first.case))}")
     selected = [entry for entry in ledger.entries.values() if entry.case.faults]
     if selected and all(entry.passed and entry.passed.is_event_refused for entry in selected):
-        yield Gap(GapKind.FAILED_WORK, f"no fault was tried, since the cluster does not allow `{selected[0].case}`")
+        fault = campaign.describe_faults(selected[0].case)
+        yield Gap(GapKind.FAILED_WORK, f"no fault was tried, since the cluster does not allow that {fault}: select other tests")
 
 
 def _find_untested_write(campaign: Campaign) -> Iterator[Gap]:
@@ -75,10 +84,11 @@ def _find_untested_write(campaign: Campaign) -> Iterator[Gap]:
     for record in campaign.samples:
         points = [write.point for write in record.writes if write.point and not write.point.resource.endswith("/status")]
         if untested := [point for point in points if not any(_is_alike(point, other) for other in tested)]:
-            reason = "occurs only in some runs"
+            reason = "occurs only in some runs: add a step that always causes it"
             if record.longest_silence_s > campaign.patience_s:
                 reason = f"follows a slow timer: use --patience {2 * record.longest_silence_s:.0f}"
-            yield Gap(GapKind.FAILED_WORK, f"no fault was tried at `{untested[0]}`, which {reason}")
+            write = describe_write_at(untested[0], record.kinds)
+            yield Gap(GapKind.FAILED_WORK, f"no fault was tried at the request to {write}, which {reason}")
             return
 
 

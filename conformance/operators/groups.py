@@ -16,7 +16,7 @@ from itertools import groupby
 from msgspec import UNSET
 
 from kubeproof.conformance.operators.effects import Effect, identify, list_differences, read_signature
-from kubeproof.conformance.operators.harness.faults import describe
+from kubeproof.conformance.operators.harness.faults import describe_all
 from kubeproof.conformance.operators.harness.inputs import NEEDING_REPAIR, Fault
 from kubeproof.conformance.operators.harness.record import OPERATOR, OTHER_PARTY, USER, Record, RecordedWrite
 from kubeproof.conformance.operators.ledger import Entry, Status
@@ -95,7 +95,7 @@ def explain_group(members: Sequence[Entry], replay: str) -> FailureGroup:
         property=finding.property,
         effect=finding.message,
         step=finding.step,
-        fault=", then ".join(describe(fault, record.kinds, record.title) for fault in first.case.faults) or None,
+        fault=describe_all(first.case.faults, record.kinds, record.title) or None,
         faults=[str(entry.case) for entry in (first, *(member for member in members if member is not first))],
         kinds=[*dict.fromkeys(member.case.kinds for member in members)],
         writes=[

@@ -135,13 +135,15 @@ def account_for_cuts(cuts: Cuts, entries: Sequence[Entry]) -> Account:
     account = Account()
     for entry in entries:
         if entry.status is Status.NOT_REACHED and entry.was_starved:
-            reason = f"the machine was too busy to time `{entry.case}`: repeat it with {SELECTION}, or lower --jobs"
+            reason = f"the machine was too busy to time the test `{entry.case}`: repeat it with {SELECTION}, or lower --jobs"
             account.gaps.append(Gap(GapKind.FAILED_WORK, reason, (name,)))
         elif not entry.passed:
             if entry.status is not Status.CONFIRMED:
-                account.gaps.append(Gap(GapKind.STOPPED, f"`{entry.case}` is not decided", (name,)))
+                account.gaps.append(Gap(GapKind.STOPPED, f"the test `{entry.case}` has not finished", (name,)))
         elif entry.passed.is_event_refused:
-            account.outside[name] = f"the step of `{entry.case}` is rejected: start the plan with one that needs no webhook"
+            account.outside[name] = (
+                f"the step of the test `{entry.case}` is rejected: start the plan with one that needs no webhook"
+            )
         elif entry.passed.hazards:
             hazards = [hazard for hazard in HAZARDS if hazard.id in entry.passed.hazards]
             account.findings += [Finding(name, hazard.effect, excuse=hazard) for hazard in hazards]

@@ -18,6 +18,7 @@ from typing import NamedTuple
 from kubeproof.conformance.operators import properties
 from kubeproof.conformance.operators.churn import find_churn
 from kubeproof.conformance.operators.effects import Effect, identify, list_differences, make_effect, read_signature
+from kubeproof.conformance.operators.harness.faults import describe
 from kubeproof.conformance.operators.harness.inputs import DETOURS, NEEDING_REPAIR, Fault, Step
 from kubeproof.conformance.operators.harness.points import make_stable_name
 from kubeproof.conformance.operators.harness.record import OPERATOR, WORKLOADS, Denied, Record
@@ -159,7 +160,7 @@ class Oracles(NamedTuple):
         """Return the findings for the last step of a test with an event that leaves the plan, and notes."""
         state = run.states[fault.step] if fault.step < len(run.states) else None
         if state is None:
-            return [], [f"the cluster does not allow `{fault}`"]
+            return [], [f"the cluster does not allow that {describe(fault, record.kinds, record.title)}"]
         if fault.kind in NEEDING_REPAIR:
             return self._check_repair(fault, record, state, run)
         if fault.kind == "delete-namespace":
@@ -192,7 +193,8 @@ class Oracles(NamedTuple):
                 findings.append(self._make_repair_finding(fault, unrepaired, run, "not even a restart repairs that"))
         if findings:
             return findings, []
-        return [], [f"the operator leaves the result of `{fault}` alone, also when it restarts: {found[0].message}"]
+        event = describe(fault, record.kinds, record.title)
+        return [], [f"if {event}, the operator leaves that alone, also when it restarts: {found[0].message}"]
 
     def _make_repair_finding(self, fault: Fault, wrong: Sequence[Difference], run: Observation, remedy: str) -> Effect:
         finding = _make_state_finding(self._select_causes(wrong, run.authored), wrong, fault.step)
@@ -401,6 +403,8 @@ def _describe_effect(difference: Difference) -> str:
         return f"{format_field_path(path)} of {name} disagrees with {original}"
     if path == ROLLOUT and got is None:
         return f"{name} is not rolled out or restarted in step {expected}"
+    if path == ROLLOUT and expected is not None:
+        return f"{name} was last rolled out or restarted in step {got}, not in step {expected}"
     if path:
         values = [" ".join(format_difference_value(difference, value).split()) for value in (got, expected)]
         is_short = max(map(len, values)) <= VALUE_LENGTH_MAX

@@ -49,7 +49,7 @@ from kubeproof.conformance.run.files import write_atomically
 from kubeproof.conformance.run.gaps import GapKind
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.terminal import escape
-from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
+from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict, shortened
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count, join_with_and
 from kubeproof.conformance.workers.executor import WorkerLost
 
@@ -103,7 +103,7 @@ def run_campaign(campaign: Campaign, kind: str) -> Result:
     covered = _describe_coverage(campaign)
     if violated:
         message = describe_failure(violated[0]) + (
-            f" (and {format_count(len(violated) - 1, 'more group')})" if violated[1:] else ""
+            f" (and {format_count(len(violated) - 1, 'other failure')})" if violated[1:] else ""
         )
     else:
         message = decision.explain() or f"{campaign.operator.title} withstands {covered}"
@@ -136,6 +136,10 @@ def _report_group(campaign: Campaign, members: Sequence[Entry]) -> FailureGroup:
     """Explain a group, and write its whole timeline with the operator's log if there is a folder for that."""
     first = find_simplest(members)
     group = explain_group(members, shlex.join(campaign.build_replay_command(first.case)))
+    for invariant in campaign.plan.invariants:
+        if invariant.name == group.property and first.failure:
+            expression = first.failure.record.conceal(" ".join(invariant.expression.split()))
+            group.effect += f" (the plan requires {shortened(expression)})"
     if campaign.options.out is not None and first.failure:
         group.file = str(Path(campaign.options.out, f"{group.id}.txt"))
         events = (f"step {event.step}  {event.kind:<8}  {event.text}" for event in merge_timeline(first.failure.record))
@@ -175,7 +179,7 @@ def _describe_coverage(campaign: Campaign) -> str:
     }
     places = join_with_and(format_count(len(targets), noun) for noun, targets in by_noun.items() if targets)
     pairs = len({case.faults for case in cases if len(case.faults) > 1})
-    orders = format_count(len({case.order for case in cases if case.faults or not singles}), "order")
+    orders = len({case.order for case in cases if case.faults or not singles})
     selected = len([case for case in campaign.ledger.entries if case.faults])
     parts = []
     if singles:
@@ -189,10 +193,11 @@ def _describe_coverage(campaign: Campaign) -> str:
     text = f"{format_count(len(singles), 'single fault')} at {places}" if singles else "the steps without a fault"
     if pairs:
         text += f" and {format_count(pairs, 'pair')} of faults, the closest first"
-    text += f", in {orders} of the built-in controllers"
+    if orders > 1:
+        text += f", with the built-in controllers acting in {orders} orders"
     if parts:
         text += f" ({', '.join(parts)})"
-    return f"{text}; not every interleaving, and no timer slower than {campaign.patience_s:g} s"
+    return f"{text}; other interleavings, and timers slower than {campaign.patience_s:g} s, are not tested"
 
 
 def _list_accepted(entries: Sequence[Entry]) -> list[AcceptedEffect]:
@@ -223,9 +228,9 @@ def _list_denied(campaign: Campaign) -> list[DeniedRequest]:
         for denial in denials:
             request = format_denied_request(denial)
             fault = str(entry.case) if entry.case.faults else None
-            message = request + (f" in {denial.namespace}" if denial.namespace else "")
+            message = request + (f" in the namespace {denial.namespace}" if denial.namespace else "")
             if fault:
-                message += f", only after a fault, such as `{fault}`"
+                message += f", which is needed only after a fault, such as if {campaign.describe_faults(entry.case)}"
             denied = DeniedRequest(denial.verb, denial.group, denial.resource, denial.namespace, fault, message)
             found.setdefault((request, denial.namespace), denied)
     return [*found.values()]
@@ -250,9 +255,9 @@ def _list_notes(campaign: Campaign, *, is_complete: bool) -> Iterator[str]:
         yield f"{note} ({format_count(counts_by_note[note], 'test')})"
     if campaign.unsampled:
         unsampled = format_count(campaign.unsampled, "test")
-        yield f"races, batches and events are sampled, repetitions last: `--only .` runs {unsampled} more"
+        yield f"to save time, only a sample of the races and rarer faults was tried: `--only .` runs {unsampled} more"
     if missed := [entry.case for entry in campaign.ledger.list_with_status(Status.NOT_REACHED) if is_repetition(entry, campaign)]:
-        yield f"repeated requests did not occur again in {format_count(len(missed), 'test')}, such as `{missed[0]}`"
+        yield f"{format_count(len(missed), 'test')} got no fault, since a repeated request did not recur; a similar one got it"
     for order in ORDERS:
         runs = [record for record in samples if record.test.order == order and record.ending.reason == "completed"]
         writes = [Counter(write.point[:3] for write in record.writes if write.point) for record in runs]
@@ -260,7 +265,7 @@ def _list_notes(campaign: Campaign, *, is_complete: bool) -> Iterator[str]:
         sporadic = [point for point in points if len({counts[point] for counts in writes}) > 1]
         if sporadic:
             step, verb, resource = sporadic[0]
-            yield f"writes that only some fault-free runs have got no faults, such as one {verb} of {resource} in step {step}"
+            yield f"no fault was tried at writes that occur only in some runs, such as one {verb} of {resource} in step {step}"
             break
     failed = [
         entry.failure.record
@@ -273,9 +278,9 @@ def _list_notes(campaign: Campaign, *, is_complete: bool) -> Iterator[str]:
         yield "the plan has failed without a fault, but not in the first runs, which wait longer between its steps"
     yield from _list_untested(campaign)
     if samples and not any(record.elects_leader for record in samples):
-        yield f"the faults of a leader do not apply: {campaign.operator.title} elects none with a Lease"
+        yield f"no change of leader was tried, since {campaign.operator.title} uses no Lease for leader election"
     if samples and not any(record.stale_lists for record in samples):
-        yield f"`stale-restart` does not apply: {campaign.operator.title} never lists with resourceVersion=0"
+        yield f"no restart with a stale list was tried, since {campaign.operator.title} never lists with resourceVersion=0"
     yield from dict.fromkeys(warning for record in records for warning in record.warnings)
     if campaign.probe and campaign.probe.fixed_ports:
         ports = join_with_and(map(str, campaign.probe.fixed_ports))
@@ -283,7 +288,7 @@ def _list_notes(campaign: Campaign, *, is_complete: bool) -> Iterator[str]:
     if is_complete and not (campaign.options.only or campaign.options.replay):
         unused = campaign.plan.accepted - {id_ for passed in passes for id_, _ in passed.accepted}
         unused -= {identify(doubt) for doubt in (*campaign.list_doubts(), *campaign.list_unserved_webhooks())}
-        yield from (f"no test has had the effect {id_}, which the plan accepts" for id_ in sorted(unused))
+        yield from (f"no test has had the effect {id_}, so you can remove it from `accept` in the plan" for id_ in sorted(unused))
     if campaign.resumed:
         yield f"{format_count(campaign.resumed, 'test')} passed in an interrupted run"
 
@@ -298,7 +303,7 @@ def _list_untested(campaign: Campaign) -> Iterator[str]:
     kinds = {case.kinds for case in campaign.applicable}
     deleted = [write.key for write in campaign.samples[0].writes if (write.actor, write.verb) == (USER, "delete")]
     if "foreground" in kinds and "delete-namespace" not in kinds and any(key.namespace for key in deleted):
-        yield "`delete-namespace` does not apply: give the plan a `namespace` other than `default` and the operator's"
+        yield "no deletion of the namespace was tried: give the plan a `namespace` other than `default` and the operator's"
     records = [entry.failure.record for entry in campaign.ledger.list_with_status(Status.CONFIRMED) if entry.failure]
     if any(record.test.retry_s and record.failed_requests and record.ending.reason == "unexpected-state" for record in records):
         yield f"a failed request has not succeeded within {RETRY_S:g} s; if its retry comes later, raise --patience"

@@ -113,7 +113,9 @@ def operator(groups: tuple[str, ...], execution: Execution, report: Report, **va
         from kubeproof.conformance.operators.accepting import accept
 
         accept(options.plan, groups)
-        click.echo(f"{options.plan} accepts {', '.join(groups)}", err=True)
+        click.echo(
+            f"`accept` in {options.plan} now lists {', '.join(groups)}: such failures count as intended from now on", err=True
+        )
         if not options.command:
             return 0
     project = read_project(HERE)

@@ -7,7 +7,7 @@ the command that replays it. What was covered, denied, accepted and masked follo
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 
 from kubeproof.conformance.report.annotations import Annotation, annotate_violation
 from kubeproof.conformance.report.lines import INDENT, abridge, detail, indent, keep_first, keep_whole
@@ -29,6 +29,7 @@ WRITES_MAX = 14
 DIFF_MAX = 12
 LOG_MAX = 6
 REMARKS_MAX = 3
+PAIRS_MAX = 2
 WIDTH = 200
 
 
@@ -50,7 +51,8 @@ class OperatorPresenter(Presenter[CampaignDetails]):
         return [first, *indent(_format_campaign(self.result, self.details, self.advise()))]
 
     def advise_on_violation(self) -> str:
-        return "next: fix the operator and run the replay; if an effect is intended, add its id to `accept` in the plan"
+        example = f", such as {self.details.groups[0].id}," if self.details.groups else ""
+        return f"next: fix the operator and run the replay; if a failure is intended, add its id{example} to `accept` in the plan"
 
     def advise_on_gaps(self) -> str:
         if self.details.groups:
@@ -71,10 +73,11 @@ class OperatorPresenter(Presenter[CampaignDetails]):
 
 def _describe_campaign(result: Result, details: CampaignDetails) -> str:
     groups = details.groups
-    noun = "group" if len(groups) == 1 else "groups"
-    failed = f", {details.failed:,} failed in {len(groups)} {noun}" if groups else ""
+    failed = f", {details.failed:,} failed" if groups else ""
+    if len(groups) > 1:
+        failed += f" in {len(groups)} ways"
     tests = "1 test" if details.tests == 1 else f"{details.tests:,} tests"
-    version = details.version if isinstance(details, ComponentDetails) else None
+    version = f"{details.component} {details.version}" if isinstance(details, ComponentDetails) and details.version else None
     figures = ", ".join(filter(None, (version, tests + failed, format_release(result), f"{result.seconds:.0f} s")))
     return f"{make_printable(result.subject)}  ({figures})"
 
@@ -87,15 +90,19 @@ def _format_campaign(result: Result, details: CampaignDetails, advice: str) -> l
     for group in groups:
         lines += [*_format_group(group), ""]
     if result.verdict is not Verdict.HOLDS and details.coverage:
-        lines += label_lines("covered", [details.covered])
+        lines += label_lines("tested", [details.covered])
+    if result.verdict is Verdict.HOLDS and details.coverage and not isinstance(details, ComponentDetails):
+        lines += label_lines("faults", [name_faults(details.coverage)])
     if result.verdict is Verdict.VIOLATED:  # Otherwise the gaps are the message.
-        lines += label_lines("unclear", details.gaps)
+        lines += label_lines("unknown", details.gaps)
     if not isinstance(details, ComponentDetails):  # A component has many, which its presenter tabulates.
         lines += [line for hazard in details.hazards for line in describe_hazard(hazard)]
-    denied = label_lines("denied", [request.message for request in details.denied])
+    denied = label_lines("denied", [f"RBAC forbids to {request.message}" for request in details.denied])
     lines += keep_first(denied, 1, "more denied request") if result.verdict is Verdict.HOLDS else denied
     lines += keep_first(label_lines("accepted", [effect.message for effect in details.accepted]), 1, "more accepted effect")
-    lines += detail(label_lines("masked", details.masks), "masked field")
+    if details.masks:
+        masks = [*details.masks, "(these vary even without a fault, so no fixed value is expected)"]
+        lines += detail(label_lines("masked", masks), "randomly varying field", len(details.masks))
     lines += keep_first(label_lines("notes", details.notes), _count_shown_notes(details), "more note")
     if advice:
         lines.append(advice)
@@ -109,18 +116,19 @@ def _count_shown_notes(details: CampaignDetails) -> int:
 
 
 def _format_group(group: FailureGroup) -> Iterator[str]:
-    from kubeproof.conformance.operators.properties import NO_DENIED_REQUEST  # It loads the reference, and `--help` this module.
+    from kubeproof.conformance.operators.ledger import NO_FAULT  # They load the reference, and `--help` this module.
+    from kubeproof.conformance.operators.properties import NO_DENIED_REQUEST
 
     caveat = "" if group.verdict is Verdict.VIOLATED else " (not confirmed by a replay)"
     yield f"{group.id}{caveat}: {group.effect}"
-    fault = [group.fault or "none"]
-    if len(group.faults) > 1:
-        fault.append(f"{len(group.faults):,} tests have this effect: {', '.join(group.kinds)}")
+    fault = [group.fault or "none: it fails without any fault"]
+    if len(group.faults) > 1 and group.kinds != [NO_FAULT]:
+        fault.append(f"{len(group.faults):,} tests fail in this way, with {name_faults(group.kinds)}")
     events = [event for event in group.timeline if event.kind not in ("log", "stub", "cluster")]
     legend = ["(- is without the fault, + with it)"] if group.diff and group.fault else []
     parts = {
         "fault": fault,
-        "writes": _limit_width(_format_writes(events)),
+        "history": _limit_width(_format_writes(events)),
         "diff": _limit_width(_truncate_lines(group.diff, DIFF_MAX)) + legend,
         "also": _limit_width(group.also),
         "denied": [] if group.property == NO_DENIED_REQUEST else _limit_width(group.denied),
@@ -128,7 +136,7 @@ def _format_group(group: FailureGroup) -> Iterator[str]:
         "advice": [group.advice] if group.advice else [],
         "file": [group.file] if group.file else [],
     }
-    whole = parts | {"writes": _mark_events(events), "diff": group.diff + legend, "also": group.also, "log": group.log}
+    whole = parts | {"history": _mark_events(events), "diff": group.diff + legend, "also": group.also, "log": group.log}
     lines = abridge(_label_parts(whole), _label_parts(parts))
     lines += map(keep_whole, label_lines("replay", [group.replay]))
     lines += label_lines("related", [line for other in group.related or () for line in _format_related(other)])
@@ -140,14 +148,32 @@ def _label_parts(parts: Mapping[str, Sequence[str]]) -> list[str]:
 
 
 def _format_related(group: FailureGroup) -> list[str]:
-    return _limit_width([f"{group.id}: {group.effect}", f"  {count_tests(group.faults)}, such as `{group.faults[0]}`"])
+    return [*_limit_width([f"{group.id}: {group.effect}"]), f"  {_name_example(group)}"]
+
+
+def _name_example(failure: FailureGroup | KnownHazard) -> str:
+    """Return how many tests have an effect, and the fault of the simplest."""
+    tests = count_tests(failure.faults)
+    if not failure.fault:
+        return f"in {tests}, even without a fault"
+    return f"in {tests}, {'for example ' if len(failure.faults) > 1 else ''}if {failure.fault}"
+
+
+def name_faults(kinds: Collection[str]) -> str:
+    """Return kinds of fault in words. Pairs are counted if there are many."""
+    from kubeproof.conformance.operators.harness.faults import name_kinds
+
+    singles = [kind for kind in kinds if " + " not in kind]
+    pairs = [kind for kind in kinds if " + " in kind]
+    if len(pairs) > PAIRS_MAX:
+        return ", ".join([*map(name_kinds, singles), f"{len(pairs):,} kinds of pairs of faults"])
+    return ", ".join(map(name_kinds, (*singles, *pairs)))
 
 
 def describe_hazard(hazard: KnownHazard) -> Iterator[str]:
     """Yield the lines of a hazard that has occurred, with its simplest test."""
-    example = f"such as if {hazard.fault}" if hazard.fault else "even without a fault"
     yield f"hazard:   {hazard.id}: {hazard.effect}"
-    yield f"{INDENT}  {count_tests(hazard.faults)}, {example}"
+    yield f"{INDENT}  {_name_example(hazard)}"
     if hazard.see:
         yield f"{INDENT}  see {hazard.see}"
     yield keep_whole(f"{INDENT}  {hazard.replay}")
@@ -173,7 +199,13 @@ def _format_writes(events: Sequence[CampaignEvent]) -> list[str]:
 
 
 def _mark_events(events: Sequence[CampaignEvent]) -> list[str]:
-    return [f"{'!' if event.kind in ('fault', 'violation') else ' '} {event.text}" for event in events]
+    return [*map(_mark_event, events)]
+
+
+def _mark_event(event: CampaignEvent) -> str:
+    if event.kind == "step":
+        return f"  step {event.step} of the plan: {event.text}"
+    return f"{'!' if event.kind in ('fault', 'violation') else ' '} {event.text}"
 
 
 def label_lines(label: str, texts: Sequence[str]) -> list[str]:

@@ -35,9 +35,9 @@ def account_for_campaign(campaign: GeneratedCampaign) -> Account:
 
 def _list_unsettled(campaign: GeneratedCampaign) -> Iterator[Gap]:
     if unconfirmed := sum(not group.simplest.is_confirmed for group in campaign.groups.values()):
-        yield Gap(GapKind.UNSETTLED, f"{format_count(unconfirmed, 'group')} of tests failed and passed {REPLAYS} replays")
+        yield Gap(GapKind.UNSETTLED, f"{format_count(unconfirmed, 'failure')} did not recur in {REPLAYS} replays")
     if suspected := sorted({name for trial in campaign.trials for name in trial.suspected}):
-        yield Gap(GapKind.STOPPED, "it is violated along with another", tuple(suspected))
+        yield Gap(GapKind.STOPPED, "it has failed only in tests that also violate another property", tuple(suspected))
     if unserved := sorted({path for trial in campaign.trials for path in trial.unserved}):
         reason = f"plans have failed in which the component asks for {', '.join(unserved)}, which the cluster does not serve"
         yield Gap(GapKind.UNREAD, reason)
@@ -58,10 +58,14 @@ def _list_failed_work(campaign: GeneratedCampaign) -> Iterator[Gap]:
     options = campaign.options
     kinds = {fault.kind for trial in campaign.trials if trial.is_reached for fault in trial.plan.faults}
     if not any(trial.writes for trial in campaign.trials):
-        yield Gap(GapKind.FAILED_WORK, f"{campaign.subject.component.executable} has written nothing")
+        program = campaign.subject.component.executable
+        yield Gap(GapKind.FAILED_WORK, f"{program} has written nothing in any plan, so nothing is checked: generate more plans")
     elif options.only and not kinds:
-        yield Gap(GapKind.FAILED_WORK, f"no fault that matches {options.only.pattern!r} was tried")
+        yield Gap(
+            GapKind.FAILED_WORK,
+            f"no fault that matches {options.only.pattern!r} was tried: generate more plans, or change --only",
+        )
     elif options.upgrade_from and not (options.only or options.replay) and "upgrade" not in kinds:
-        yield Gap(GapKind.FAILED_WORK, "no plan has reached an upgrade")
+        yield Gap(GapKind.FAILED_WORK, "no plan has reached an upgrade: generate more plans")
     elif not kinds and any(trial.plan.faults for trial in campaign.trials):
         yield Gap(GapKind.FAILED_WORK, "no test has reached its fault: generate more plans")

@@ -73,7 +73,7 @@ def check_generated(subject: ComponentUnderTest, generation: Generation, options
 def _write_message(campaign: GeneratedCampaign, decision: Decision, details: ComponentDetails) -> str:
     if details.violations:
         first, *others = details.violations
-        return first.message + (f" (and {format_count(len(others), 'more group')})" if others else "")
+        return first.message + (f" (and {format_count(len(others), 'other failure')})" if others else "")
     if decision.gaps:
         return decision.explain()
     message = f"{campaign.subject.component.executable} withstands {details.covered}"
@@ -113,7 +113,7 @@ def _summarize(campaign: GeneratedCampaign) -> ComponentDetails:
         covered=(
             f"{format_count(len(plans), 'plan')} with {steps} from seed {campaign.generation.seed}, in {families} of "
             f"{len(list_families(campaign.subject))} families, and {format_count(len(trials) - len(plans), 'test')} with a "
-            "fault; a sample, not every plan or fault"
+            "fault; other plans and faults are not tested"
         ),
         coverage=dict(Counter(fault.kind for trial in trials for fault in trial.plan.faults)),
         not_reached=[str(trial.plan) for trial in campaign.trials if not trial.is_reached],
@@ -176,7 +176,7 @@ def _list_notes(campaign: GeneratedCampaign) -> Iterator[str]:
     for name, count in Counter(name for trial in campaign.trials for name in sorted(trial.shared)).items():
         yield f"the baseline also violates {name} ({format_count(count, 'test')})"
     for family in campaign.unsupported:
-        yield f"the family {family.name} does not apply: this release lacks {family.feature}"
+        yield f"no plans of the family {family.name} were generated, since this release lacks {family.feature}"
 
 
 def _list_hazards(campaign: GeneratedCampaign) -> Iterator[KnownHazard]:

@@ -4,8 +4,8 @@ Some faults apply at each write of the operator (a *point*): it is killed before
 Others apply to a step of the plan: a watch stalls, or the operator restarts on a stale API server. Only faults that fit all
 fault-free runs are listed, and those that cannot lead to anything new are omitted. campaign.py runs a test for each.
 
-`SENTENCES` says what each kind of fault means, and `describe` words a fault for reports. A *rest* is a moment within a step at
-which the cluster is idle until its next timer.
+`SENTENCES` says what each kind of fault means, `NOUNS` names it in a few words, and `describe` words a fault for reports.
+A *rest* is a moment within a step at which the cluster is idle until its next timer.
 """
 
 from __future__ import annotations
@@ -63,6 +63,50 @@ SENTENCES: dict[FaultKind, str] = {
     "unavailable": "all requests fail with 503 for {seconds} s once {title} tries to {write}",
     "forbidden": "all requests are denied with 403 for {seconds} s once {title} tries to {write}",
 }
+NOUNS: dict[FaultKind, str] = {
+    "kill-before": "a crash before a write",
+    "kill-after": "a crash after a write",
+    "reject": "a failed write",
+    "lose-response": "a lost response",
+    "lag": "lagging watches",
+    "pause": "a late write of a former leader",
+    "outage": "a time without a leader",
+    "freeze": "a former leader that resumes",
+    "lease-hangs": "hanging Lease requests",
+    "lease-fails": "failing Lease requests",
+    "hold": "a stalled watch",
+    "expire": "expired watches",
+    "down": "downtime during a step",
+    "stale-restart": "a restart with a stale list",
+    "fail-read": "a failed read",
+    "next-step": "a user's change during a reconcile",
+    "upgrade": "an upgrade",
+    "touch": "a concurrent write",
+    "edit-child": "an edit of an object that it has created",
+    "delete-child": "a deletion of an object that it has created",
+    "reuse-name": "a new object with an old name",
+    "foreground": "a foreground deletion",
+    "delete-namespace": "a deleted namespace",
+    "resync": "a resync",
+    "unavailable": "an unavailable API server",
+    "forbidden": "temporarily denied requests",
+}
+
+
+def name_kinds(kinds: str) -> str:
+    """Say in words what `kill-after + reject` and the like stand for."""
+    nouns: dict[str, str] = {str(kind): noun for kind, noun in NOUNS.items()}
+    return " followed by ".join(nouns.get(kind, kind) for kind in kinds.split(" + "))
+
+
+def describe_all(faults: Iterable[Fault], kinds: Mapping[str, str], title: str) -> str:
+    """Describe the faults of one test. The text is empty if it has none."""
+    return ", then ".join(describe(fault, kinds, title) for fault in faults)
+
+
+def describe_write_at(point: Point, kinds: Mapping[str, str]) -> str:
+    """Describe a write, as in "create ConfigMap a in step 1"."""
+    return f"{point.verb} {_describe_target(point, kinds, 'write')} {_describe_time(point)}"
 
 
 def describe(fault: Fault, kinds: Mapping[str, str], title: str = THE_OPERATOR) -> str:
@@ -70,13 +114,12 @@ def describe(fault: Fault, kinds: Mapping[str, str], title: str = THE_OPERATOR) 
     write = writes = ""
     if point := fault.point:
         verb = point.verb.removesuffix("collection")
-        when = f"in step {point.step}" if point.step else "during start-up"
-        rest = f"{_describe_target(point, kinds, 'request' if fault.kind in AT_REQUESTS else 'write')} {when}"
+        rest = f"{_describe_target(point, kinds, 'request' if fault.kind in AT_REQUESTS else 'write')} {_describe_time(point)}"
         write = f"{verb} {rest}"
         writes = f"{verb}{'es' if verb == 'patch' else 's'} {rest}"
     steps = f"step {fault.step}" if fault.span == 1 else f"steps {fault.step} to {fault.step + fault.span - 1}"
     changes = {0: "no change", 1: "only the first change"}.get(fault.changes, f"only the first {fault.changes} changes")
-    moment = f"at rest {fault.rest} of the step" if fault.rest else "at the end of the step"
+    moment = f"in idle period {fault.rest} of the step" if fault.rest else "at the end of the step"
     if fault.resource:
         moment += f", while its watch of {fault.resource} lags"
     sentence = SENTENCES[fault.kind].format(
@@ -98,6 +141,10 @@ def describe(fault: Fault, kinds: Mapping[str, str], title: str = THE_OPERATOR) 
     if fault.with_status:
         sentence += ", with the status that followed"
     return sentence
+
+
+def _describe_time(point: Point) -> str:
+    return f"in step {point.step}" if point.step else "during start-up"
 
 
 def _describe_target(point: Point, kinds: Mapping[str, str], noun: str) -> str:

@@ -5,13 +5,16 @@ import sys
 
 import pytest
 
+from kubeproof.conformance.commands.table import present
 from kubeproof.conformance.conform.components import COMPONENTS, VERSION, add_flags, get_batching_s
 from kubeproof.conformance.conform.configuration import adapt_configuration, find_configuration
+from kubeproof.conformance.operators.harness.faults import NOUNS, SENTENCES
 from kubeproof.conformance.operators.harness.inputs import Fault, FaultKind, Operator
 from kubeproof.conformance.operators.harness.replacement import Replacement
 from kubeproof.conformance.operators.hazards import CONDITIONS_BY_FAULT, ExpectedViolation
 from kubeproof.conformance.operators.plan import read_plan
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.details.campaign import ComponentDetails, FaultRow
+from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
 
 MANAGER = COMPONENTS["controller-manager"]
 
@@ -121,3 +124,15 @@ def test_a_hazard_may_need_both_a_stale_cache_and_an_error():
     assert not hazard.is_expected([Fault("reject", 1)])
     assert not hazard.is_expected([Fault("lose-response", 1), Fault("reject", 1)])
     assert hazard.is_expected([Fault("lose-response", 1), Fault("lose-response", 1)])
+
+
+def test_the_table_of_faults_has_words_for_each_kind():
+    assert NOUNS.keys() == SENTENCES.keys()
+    table = [FaultRow("no fault", 1, 1), FaultRow("kill-after + reject", 3, 1, 1, 1, 3, 2)]
+    details = ComponentDetails(component="scheduler", version="v1.34.3", tests=4, table=table)
+    first, *_, heads, plain, pair = present(Result("binding", "conform", Verdict.HOLDS, details=details)).format_text()
+    assert "(scheduler v1.34.3, 4 tests" in first
+    assert heads.endswith("known hazard  failed  same verdict as kubeproof's reference")
+    assert plain.endswith("not compared")
+    assert "a crash after a write followed by a failed write (kill-after + reject)" in pair
+    assert pair.endswith("2 of 3")

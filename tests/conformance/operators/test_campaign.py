@@ -147,9 +147,11 @@ def test_holds_says_what_was_covered(scripted: Any) -> None:
     runs = scripted(lambda *_: None)
     found = result().require("same_state")
     assert (found.tests, found.groups, runs[KILL], runs["no fault (reverse)"]) == (TESTS, [], 1, 3)
-    assert found.message.startswith("the operator withstands 11 single faults at 2 writes and 1 step, in 2 orders")
+    assert found.message.startswith("the operator withstands 11 single faults at 2 writes and 1 step, with the built-in")
     assert f"({TESTS - 2} tests with faults, 2 without)" in found.message
     assert [*found.not_judged] == ["no_denied_request"]
+    assert "faults:   a crash before a write, a crash after a write, a failed write, " in found.text
+    assert "no change of leader was tried, since the operator uses no Lease for leader election" in found.notes
 
 
 @pytest.mark.parametrize("is_parallel", [False, True])
@@ -161,6 +163,9 @@ def test_a_group_is_reported_with_its_simplest_fault(scripted: Any, monkeypatch:
     [group] = found.groups
     assert (found.verdict, found.property, group.faults[0], len(group.faults)) == ("violated", "same_state", KILL, 6)
     assert (group.effect, group.diff, group.log) == ("after step 1, ConfigMap b is missing", ["- ConfigMap b"], ["ready"])
+    assert "6 tests fail in this way, with a crash after a write, a failed write\n" in found.text
+    assert "history:    step 1 of the plan: create\n" in found.text
+    assert f"add its id, such as {group.id}, to `accept`" in found.text
     assert is_parallel or [name for name in group.faults if runs[name] > 1] == [KILL]
 
 
@@ -214,6 +219,7 @@ def test_a_failure_that_does_not_recur_is_unknown(scripted: Any) -> None:
     assert (found.verdict, [each.verdict for each in found.groups]) == ("unknown", ["unknown"])
     assert {*found.properties.values()} == {"unknown"}
     assert {runs[name] for name in found.groups[0].faults} == {3}
+    assert found.message == "1 failure did not recur in 2 replays"
 
 
 def test_one_test_that_recurs_is_found_among_others_that_do_not(scripted: Any) -> None:
@@ -236,6 +242,7 @@ def test_a_fault_that_never_happens_is_no_pass(scripted: Any, misses: int, verdi
     scripted(lambda name, count, _: Run(is_reached=name != KILL or count >= misses))
     found = result()
     assert (found.verdict, found.not_reached, found.tests) == (verdict, [KILL] * (misses == 3), TESTS - (misses == 3))
+    assert found.message.endswith(f"could not be injected in 3 tries: try one alone, with --replay '{KILL}'") == (misses == 3)
 
 
 def test_races_at_most_double_the_tests_unless_they_are_selected(scripted: Any) -> None:
@@ -276,7 +283,7 @@ def test_an_operator_that_writes_nothing_is_unknown(scripted: Any) -> None:
     scripted(lambda *_: Run(""))
     assert (result().verdict, result().message) == (
         "unknown",
-        "no fault was tried, since the operator writes nothing in these steps",
+        "no fault was tried, since the operator writes nothing in these steps: add one that it acts on",
     )
 
 
@@ -293,7 +300,7 @@ def test_an_invariant_that_fails_without_a_fault(scripted: Any, invariant: str) 
     runs = scripted(lambda *_: None, f"invariants:\n  one: {invariant}\n")
     found = result()
     assert (found.property, found.groups[0].fault, runs[KILL]) == ("one", None, 0)
-    assert found.message.endswith("without any fault")
+    assert found.message.endswith("(the plan requires objects('cm').size() < 2), without any fault")
     assert command(*shlex.split(found.groups[0].replay)[1:])[0] == 1
 
 
@@ -357,8 +364,8 @@ def test_a_write_after_a_slow_timer_leaves_a_gap(scripted: Any) -> None:
     scripted(script)
     found = result()
     assert (found.verdict, found.groups) == ("unknown", [])
-    assert (
-        found.message == "no fault was tried at `1 create configmaps default/c #1`, which follows a slow timer: use --patience 30"
+    assert found.message == (
+        "no fault was tried at the request to create configmaps c in step 1, which follows a slow timer: use --patience 30"
     )
 
 
@@ -370,7 +377,10 @@ def test_accepting_a_group_hides_no_other_effect(scripted: Any) -> None:
     assert Path("plan.yaml").read_text() == f"{PLAN}accept:\n- {group.id}\n"
     found = result(service_account="default/manager")
     assert [(each.property, each.faults) for each in found.groups] == [("no_denied_request", [KILL])]
-    assert [each["message"] for each in found.denied] == [f"get secrets in default, only after a fault, such as `{KILL}`"]
+    assert [each["message"] for each in found.denied] == [
+        "get secrets in the namespace default, which is needed only after a fault, "
+        "such as if the operator is killed after it creates configmaps a in step 1"
+    ]
     code, text = command("operator", "plan.yaml", "--accept", found.groups[0].id, "-v", "--", "manager")
     assert (code, f" {group.id}: after step 1, ConfigMap b is missing (6 tests)" in text) == (0, True)
 
@@ -392,7 +402,7 @@ def test_a_limit_is_no_pass_and_resume_continues(scripted: Any) -> None:
 
     runs, is_resumed = scripted(script), False
     code, text = command("operator", "plan.yaml", "--", "manager")
-    assert (code, f"time limit of 9 s reached after 12 of {TESTS} tests; --resume continues" in text) == (2, True)
+    assert (code, f"time limit of 9 s reached after 12 of {TESTS} tests; add --resume to run the rest" in text) == (2, True)
     is_resumed = True
     code, text = command("operator", "plan.yaml", "--resume", "--", "manager")
     assert (code, f"({TESTS} tests" in text, "10 tests passed in an interrupted run" in text, runs[KILL]) == (0, True, True, 1)

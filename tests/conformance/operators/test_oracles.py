@@ -157,7 +157,7 @@ def test_a_restart_that_only_a_timestamp_shows(steps: tuple[int, ...], span: int
                 it.end_step(is_skipped=is_test and step == 1)
 
     found, _ = oracles_of(story, ["patch"] * 3).check(recorded(story, 9, Fault("down", 1, span=span)), {})
-    effect = "after step 2, the step of the last rollout of Deployment a is 1, not 2"
+    effect = "after step 2, Deployment a was last rolled out or restarted in step 1, not in step 2"
     assert [each.message for each in found[:1]] == [effect] * is_found
 
 
@@ -180,7 +180,10 @@ def test_a_missing_rollout_is_counted_whatever_its_annotation(key: str, fault: F
             if step == 1:
                 it.end_step(is_skipped=is_test and fault.span > 1)
 
-    assert two_steps(story, fault) == ["after step 2, the step of the last rollout of Deployment a is 1, not 2"] * is_found
+    assert (
+        two_steps(story, fault)
+        == ["after step 2, Deployment a was last rolled out or restarted in step 1, not in step 2"] * is_found
+    )
 
 
 @pytest.mark.parametrize("is_missed", [True, False])

@@ -27,6 +27,6 @@ class ComponentOptions(CampaignOptions):
     def require_valid(self, component: str) -> None:
         """Raise InvalidInput unless the plans are either given or generated."""
         if self.generate and (self.plans or self.scripts):
-            raise InvalidInput("--generate", None, "expected either plans or --generate")
+            raise InvalidInput("--generate", None, "expected either plans or --generate, not both: it makes its own plans")
         if not self.generate and (self.families or self.seed is not None or self.baseline is not None):
             raise InvalidInput(component, None, "--seed, --baseline and --family need --generate")

@@ -8,13 +8,11 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from msgspec import structs
-
-from kubeproof.conformance.commands.operator.presenter import OperatorPresenter, describe_hazard, label_lines
+from kubeproof.conformance.commands.operator.presenter import OperatorPresenter, describe_hazard, label_lines, name_faults
 from kubeproof.conformance.report.hazards import tabulate_hazards
 from kubeproof.conformance.report.lines import abridge, indent, keep_first
 from kubeproof.conformance.report.tables import tabulate
-from kubeproof.conformance.run.details.campaign import ComponentDetails, FaultRow
+from kubeproof.conformance.run.details.campaign import ComponentDetails
 
 
 class ComponentPresenter(OperatorPresenter):
@@ -46,4 +44,12 @@ class ComponentPresenter(OperatorPresenter):
 
     def tabulate_faults(self) -> list[Sequence[str]]:
         """Return the heads of the table of faults, and then the cells of each row."""
-        return [FaultRow.__struct_fields__, *([*map(str, structs.astuple(row))] for row in self.details.table)]
+        rows = [["fault", "tests", "passed", "known hazard", "failed", "same verdict as kubeproof's reference"]]
+        for row in self.details.table:
+            words = name_faults([row.fault])
+            fault = words if words == row.fault else f"{words} ({row.fault})"
+            agreement = f"{row.agree} of {row.compared}" if row.compared else "not compared"
+            rows.append([fault, *map(str, (row.tests, row.hold, row.hazards, row.failed)), agreement])
+        if not any(row.compared for row in self.details.table):
+            return [cells[:-1] for cells in rows]
+        return [*rows]
