@@ -72,7 +72,7 @@ def compare(
     differences = agreement.differences
     if differences:
         message = f"{_summarize_differences(differences, agreement.asked)}; {agreement.behind:,} later steps were not compared"
-        account.findings.append(Finding(AGREEMENT, message, evidence=differences))
+        account.findings.append(Finding(AGREEMENT, message + _mention_bugs(setup), evidence=differences))
     states = exploration.statistics.distinct
     summary = f"the library and the reference agree on all {agreement.asked:,} steps that one member can take in these states"
     details = ComparisonDetails(
@@ -110,7 +110,7 @@ def compare_observable(
     compared = len(pairs.compared)
     if differences:
         message = f"{_summarize_differences(differences, compared)}; no later step was compared"
-        account.findings.append(Finding(AGREEMENT, message, evidence=differences))
+        account.findings.append(Finding(AGREEMENT, message + _mention_bugs(setup), evidence=differences))
     elif states == 1 and not account.gaps:
         raise InvalidInput(name, None, NOTHING_HAPPENS)
     summary = f"the library and the reference have the same messages and public state after all {compared:,} steps of one member"
@@ -129,6 +129,12 @@ def _summarize_differences(differences: Sequence[Difference], compared: int) -> 
     return ", and ".join(parts)
 
 
+def _mention_bugs(setup: Setup) -> str:
+    if not setup.bugs:
+        return ""
+    return f"; this scenario gives the reference the bug {' and '.join(setup.bugs)} on purpose"
+
+
 def compare_at_random(name: str, settings: Iterable[str], node: str, steps: int, seed: int, limits: Limits) -> Result:
     """Compare this many steps along random paths, without the scenario's bounds. An equal result proves nothing."""
     started_s = time.perf_counter()
@@ -145,8 +151,9 @@ def compare_at_random(name: str, settings: Iterable[str], node: str, steps: int,
         reason = f"{limit} after {walks.taken:,} random steps"
     account = Account(gaps=[Gap(GapKind.LIMIT, reason, (AGREEMENT,))])
     if difference is not None:
-        message = f"a difference after {len(difference.history)} steps of one member; found within {walks.taken:,} random steps"
-        account.findings.append(Finding(AGREEMENT, message, evidence=[difference]))
+        difference = difference._replace(history=difference.history[:-1])  # A walk's history ends with the step that differs.
+        message = f"the library and the reference differ in one of {walks.taken:,} random steps"
+        account.findings.append(Finding(AGREEMENT, message + _mention_bugs(setup), evidence=[difference]))
     details = ComparisonDetails(
         node, walked=walks.taken, seed=seed, differences=[] if difference is None else group_differences([difference])
     )
@@ -166,8 +173,8 @@ def make_compared_node(node: str, setup: Setup, options: Options, own: Options |
     """Return the process to compare. Raises InvalidInput if the node is not a process, or lacks the reference's options."""
     child = create_node(node, setup.members, options, own) if options.keys() <= query_node_options(node).keys() else None
     if not isinstance(child, Child):
-        expected = "an implementation that returns its state as the reference does, and has its options"
-        raise InvalidInput("node", None, f"expected {expected}, got {node}; --observable compares any other node")
+        expected = "an implementation that returns its state as the reference does, such as etcd-raft"
+        raise InvalidInput("--node", None, f"expected {expected}, got {node}; --observable compares any other node")
     return child
 
 

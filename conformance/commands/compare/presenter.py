@@ -15,6 +15,7 @@ from kubeproof.conformance.run.verdict import format_step_count
 
 CAUSES_SHOWN = 10
 TEXT_MAX = 400
+ADDRESS = ("from", "to", "type")
 
 
 class ComparisonPresenter(Presenter[ComparisonDetails]):
@@ -32,6 +33,8 @@ class ComparisonPresenter(Presenter[ComparisonDetails]):
     @staticmethod
     def format_value(value: Any) -> str:
         """Return an event or the value of a field as JSON of a limited length."""
+        if value in (None, [None]):  # The protocol omits fields that have their defaults.
+            return "no value"
         text = msgspec.json.encode(value, order="deterministic").decode()
         return text if len(text) <= TEXT_MAX else f"{text[:TEXT_MAX]}..."
 
@@ -46,18 +49,34 @@ class ComparisonPresenter(Presenter[ComparisonDetails]):
         return AFTER_RANDOM_WALKS if self.details.walked else ""
 
     def advise_on_violation(self) -> str:
-        return "next: for each difference, decide whether the library or kubeproof's reference is wrong; it need not be a bug"
+        return "next: for each difference, decide whether the library or kubeproof's reference is wrong; Raft may allow both"
 
 
 def format_differences(cause: DifferenceGroup) -> Iterator[str]:
     """Yield the lines of one group of differences."""
     first = cause.first
-    yield f"{format_step_count(cause.count)} with a difference in {', '.join(cause.fields)}; for example:"
+    amount = format_step_count(cause.count)
+    if first.state is None:
+        amount = "1 member starts" if cause.count == 1 else f"{cause.count} members start"
+    yield f"{amount} with a difference in {', '.join(cause.fields)}{':' if cause.count == 1 else '; for example:'}"
     for step, event in enumerate(first.history or (), 1):
-        yield f"  {step}. member {first.member}: {ComparisonPresenter.format_value(event)}"
-    yield f"  member {first.member}: {ComparisonPresenter.format_value(first.event)}"
+        yield f"  {step}. member {first.member} {describe_event(event)}"
+    yield f"  {'then' if first.history else 'when'} member {first.member} {describe_event(first.event)}:"
     for field, ours, theirs in ComparisonPresenter.list_values(cause):
         yield f"    {field}: the reference has {ours}, the library {theirs}"
+
+
+def describe_event(event: dict[str, Any]) -> str:
+    """Return what a member does or receives, from an event or a message of the node protocol."""
+    if event.get("name") == "init":
+        return "starts"
+    if "name" in event:
+        argument = "" if event.get("argument") is None else f" with the argument {event['argument']}"
+        return f"handles the event `{event['name']}`{argument}"
+    body = event["body"] if isinstance(event.get("body"), dict) else event
+    sender = f" from member {body['from']}" if "from" in body else ""
+    fields = [f"{name} {ComparisonPresenter.format_value(value)}" for name, value in body.items() if name not in ADDRESS]
+    return f"receives {event['type']}{sender}" + (f" ({', '.join(fields)})" if fields else "")
 
 
 def _get_path(value: Any, field: str) -> Any:

@@ -97,7 +97,7 @@ def _format_campaign(result: Result, details: CampaignDetails, advice: str) -> l
         lines += label_lines("unknown", details.gaps)
     if not isinstance(details, ComponentDetails):  # A component has many, which its presenter tabulates.
         lines += [line for hazard in details.hazards for line in describe_hazard(hazard)]
-    denied = label_lines("denied", [f"RBAC forbids to {request.message}" for request in details.denied])
+    denied = label_lines("denied", [f"RBAC denies the request to {request.message}" for request in details.denied])
     lines += keep_first(denied, 1, "more denied request") if result.verdict is Verdict.HOLDS else denied
     lines += keep_first(label_lines("accepted", [effect.message for effect in details.accepted]), 1, "more accepted effect")
     if details.masks:

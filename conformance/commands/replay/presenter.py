@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING
 
+from msgspec import UNSET
+
 from kubeproof.conformance.commands.check.hazards import are_hazards
 from kubeproof.conformance.report.fields import get_evidence, get_line
 from kubeproof.conformance.report.headings import Heading
@@ -47,7 +49,18 @@ class ReplayPresenter(Presenter[ReplayDetails]):
             return f"every event is as recorded, and the {noun} occurs again: {found.property}: {found.message}"
         return "every event is as recorded"
 
+    def _advise_on_real_replay(self) -> str:
+        if self.result.verdict is Verdict.VIOLATED:
+            return "next: the real components behave as the search has predicted, so protect your workloads against this"
+        if self.result.verdict is Verdict.HOLDS:
+            return "next: real Kubernetes does not behave as the file says; unless you have edited it, report that to kubeproof"
+        if self.details.attempts:
+            return "next: a real replay depends on timing, so repeat it, on an idle machine if you can"
+        return "next: without --real, `kubeproof replay` repeats the steps on kubeproof's model"
+
     def advise(self) -> str:
+        if self.details.attempts is not UNSET:
+            return self._advise_on_real_replay()
         if self.result.verdict is Verdict.HOLDS and self.reproduced:
             return self.reproduced.advice or AFTER_REPRODUCTION
         if self.result.verdict is Verdict.VIOLATED and self.result.property == self.result.kind:

@@ -47,7 +47,9 @@ class Assessment:
             if self.comparisons[guarantee.id]:
                 account.checked.append(guarantee.id)
             else:
-                account.gaps.append(Gap(GapKind.FAILED_WORK, f"it needs {guarantee.needs}", (guarantee.id,)))
+                account.gaps.append(
+                    Gap(GapKind.FAILED_WORK, f"nothing was compared, since it needs {guarantee.needs}", (guarantee.id,))
+                )
         for finding in self.findings:
             is_forbidden = finding.excuse is not None and finding.excuse.id in forbidden
             account.findings.append(finding._replace(excuse=None) if is_forbidden else finding)
@@ -63,7 +65,7 @@ class Assessment:
     def _describe(self, id_: str, decision: Decision) -> tuple[str, str]:
         if id_ not in decision.properties:
             ids = {finding.excuse.id for finding in self.findings if finding.property == id_ and finding.excuse}
-            return HAZARD, f"holds but for {', '.join(sorted(ids))}"
+            return HAZARD, f"only known hazards break it: {', '.join(sorted(ids))}"
         messages = (finding.message for finding in decision.violations if finding.property == id_)
         return decision.properties[id_].value, next(messages, decision.not_judged.get(id_, ""))
 
@@ -115,7 +117,8 @@ def _list_blameless_failures(entries: Sequence[Entry]) -> Iterator[Gap]:
     for entry in entries:
         code = at(entry.args, "responseStatus", "code") or at(entry.args, "object", "code")
         if "required" in entry.args and code in BLAMELESS:
-            reason = f"{entry.args['required'].form} ({entry.resource}): {entry.server} responds with {code}"
+            problem = f"{entry.args['required'].form} ({entry.resource}): {entry.server} responds with {code}"
+            reason = f"{problem}, which missing permissions, other clients or overload may cause"
             yield Gap(GapKind.FAILED_WORK, reason, (SUCCEEDS.id,))
 
 

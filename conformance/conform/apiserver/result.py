@@ -77,12 +77,12 @@ def _summarize(decision: Decision, rows: Sequence[Guarantee], record: Record) ->
         return "; ".join(reasons)
     for row in rows:
         if row.verdict == Verdict.UNKNOWN:
-            return f"{row.id} is unknown: {row.message}"
-    message = "each guarantee holds"
+            return f"the guarantee {row.id} could not be decided: {row.message}"
+    message = "the API server keeps each checked guarantee"
     if any(row.verdict == HAZARD for row in rows):
-        message += ", but for known hazards"
+        message += ", apart from known hazards of Kubernetes"
     if not record.races:
-        message += "; the races were omitted"
+        message += "; races of two writes were not enumerated"
     if not record.faults:
         message += "; no fault was injected"
     return message

@@ -172,7 +172,9 @@ class Campaign:
         elif test is scripts.FIRST or test in scripts.SURVEYS:
             self._enqueue(test, trace)
             if trace.events[-1].args.text and not account.gaps:  # A violation has ended it, so it has no points.
-                self.gaps.append(Gap(GapKind.STOPPED, f"the test {test.name} fails without a fault, so none was injected there"))
+                self.gaps.append(
+                    Gap(GapKind.STOPPED, f"the test {test.name} fails without a fault, so its variants with faults have not run")
+                )
 
     def _enqueue(self, survey: Test, trace: Trace) -> None:
         """Add the tests that a survey makes possible."""

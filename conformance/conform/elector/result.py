@@ -32,6 +32,7 @@ from kubeproof.conformance.run.verdict import Result, Verdict
 from kubeproof.conformance.serve.credentials import generate_certificate
 from kubeproof.conformance.systems.election.trace.checking import list_hazardous
 from kubeproof.conformance.systems.election.trace.events import Trace, write_trace
+from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
 
 KIND = "conform"
 HAZARD = "hazard"
@@ -102,7 +103,7 @@ def build_result(subject: str, campaign: Campaign, out: Path | None, seconds: fl
     if decision.verdict is Verdict.HOLDS:
         message = "the elector keeps each checked guarantee" + (" in the tests that --only selects" if plan.only else "")
     elif decision.verdict is Verdict.UNKNOWN and len(decision.gaps) > 1:
-        message = f"{decision.gaps[0].reason}; {len(decision.gaps) - 1} more checks are undecided"
+        message = f"{decision.gaps[0].reason}; and {format_count(len(decision.gaps) - 1, 'more undecided check')}"
     return decision.make_result(subject, KIND, details, message=message, seconds=seconds)
 
 

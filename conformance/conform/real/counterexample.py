@@ -80,7 +80,9 @@ def read_counterexample(path: str, limits: Limits) -> Counterexample:
     if run.header.system == ELECTION:
         hazard = plain.find_violated_invariant(model, way[-1][1]) if way else None
         if hazard is None:
-            raise InvalidInput(path, 1, "options: expected a Run that ends in a hazard; explore with --forbid")
+            raise InvalidInput(
+                path, 1, "options: expected a counterexample that ends in a hazard; search with --forbid HAZARD to save one"
+            )
         return Counterexample(hazard.id, [], 1, elected=str(scenario.options.get("component", SCHEDULER)))
     narrated = recorded.narrate_path(model, way)
     if not narrated or not narrated[0].args:

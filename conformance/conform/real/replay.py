@@ -61,7 +61,7 @@ class RealCluster:
             message = shortened(f"refuted on Kubernetes {details.version}: {refutation}")
             account.checked.append(REPLAY)
         except (Inconclusive, LimitReached) as problem:
-            message = shortened(f"neither confirmed nor refuted: {problem}")
+            message = shortened(f"neither confirmed nor refuted on real Kubernetes: {problem}")
             kind = GapKind.LIMIT if isinstance(problem, LimitReached) else GapKind.UNSETTLED
             account.gaps.append(Gap(kind, message, (REPLAY,)))
         return decide(account).make_result(path, REPLAY, details, message=message, seconds=time.perf_counter() - started)
@@ -70,7 +70,7 @@ class RealCluster:
         """Return how the property is violated in the real cluster, and note the attempts in `details`."""
         require_executables()
         if counterexample.violated not in (RECIPES if counterexample.elected else CHECKS) and counterexample.is_true is None:
-            raise Inconclusive(f"--real cannot decide {counterexample.violated or 'whether a workload converges'}")
+            raise Inconclusive(f"--real has no check for {counterexample.violated or 'whether a workload converges'}")
         if obstacle := find_obstacle(counterexample.steps):
             raise Inconclusive(obstacle)
         reason = ""

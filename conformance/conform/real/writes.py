@@ -130,7 +130,7 @@ class Writes:
             raise Inconclusive(f"{write} has failed with {response.code}: {fields.at(response.body, 'message')}")
         if not expected.changed:
             if is_step(before, after):
-                raise Refuted(f"{write} takes effect, although it has none in the Run")
+                raise Refuted(f"{write} takes effect, although it has none in the counterexample")
         elif response.code >= 400:
             # The model has no versions for writes that are no steps. Without those, there might be no conflict.
             is_doubtful = response.code == 409 and target.verb == UPDATE and target.path in self._bookkeeping

@@ -170,9 +170,10 @@ def _summarize(decision: Decision) -> str:
         return decision.explain()
     if unknown := [id_ for id_, verdict in verdicts.items() if verdict is Verdict.UNKNOWN]:
         first = next(id_ for gap in decision.gaps for id_ in gap.properties or ())
-        return f"{len(verdicts) - len(unknown)} of {len(verdicts)} needs hold; {first} is unknown: {decision.not_judged[first]}"
+        met = f"{len(verdicts) - len(unknown)} of {len(verdicts)} needs of Kubernetes are confirmed"
+        return f"{met}; the need {first} is undecided: {decision.not_judged[first]}"
     if not verdicts:
-        return "none of the selected rows is a need that Kubernetes has of this store"
+        return "--only selects nothing that Kubernetes needs of this store: choose another pattern, or omit it"
     return "the store meets each checked need of Kubernetes"
 
 

@@ -103,7 +103,8 @@ def test_random_ways_find_it_too_and_make_it_short() -> None:
     assert result.verdict is Verdict.VIOLATED
     [cause] = differences_of(result)
     assert "voted_for" in cause["fields"]
-    assert len(cause["first"]["history"]) <= 3  # two requests of one term, and perhaps what has led to it
+    assert result.message.endswith("this scenario gives the reference the bug vote_granted_twice on purpose")
+    assert len(cause["first"]["history"]) <= 2  # the earlier vote of that term, and perhaps what has led to it
 
 
 def test_random_ways_without_a_difference_prove_nothing() -> None:

@@ -14,6 +14,7 @@ from kubeproof.conformance.report.lines import INDENT, abridge, detail, indent, 
 from kubeproof.conformance.report.presenter import Presenter
 from kubeproof.conformance.report.tables import tabulate
 from kubeproof.conformance.run.details.apiserver import ApiServerDetails, Guarantee, LaneStep, ShrunkViolation
+from kubeproof.conformance.run.gaps import GapKind
 from kubeproof.conformance.run.verdict import Verdict
 
 STEPS_MAX = 40
@@ -58,6 +59,11 @@ class ApiServerPresenter(Presenter[ApiServerDetails]):
             return "next: Kubernetes itself has this flaw; make your clients safe against it, or omit --forbid"
         return "next: report the example below to the maintainers of this API server, or of its store"
 
+    def advise_on_gaps(self) -> str:
+        if any(gap.kind is GapKind.LIMIT for gap in self.result.gaps):
+            return "next: raise that limit, or test less, such as with --no-races or a shorter --duration"
+        return "next: look for the cause in the logs of the API server and its store; if they are only slow, raise --timeout"
+
 
 def format_guarantees(details: ApiServerDetails) -> list[str]:
     """Return the table, what was tested, and the examples."""
@@ -86,12 +92,12 @@ def format_guarantees(details: ApiServerDetails) -> list[str]:
 def _tabulate_guarantees(guarantees: Sequence[Guarantee]) -> list[str]:
     if not guarantees:
         return []
-    rows = [("verdict", "guarantee", "comparisons", "")]
+    rows = [("verdict", "guarantee", "times checked", "")]
     for row in guarantees:
         if row.verdict == Verdict.VIOLATED:
             rows.append((row.verdict.upper(), row.id, f"{row.comparisons:,}", row.sentence))
         else:
-            rows.append((row.verdict, row.id, f"{row.comparisons:,}", row.message))
+            rows.append((row.verdict, row.id, f"{row.comparisons:,}", row.message or row.sentence))
     return tabulate(rows, right={2})
 
 

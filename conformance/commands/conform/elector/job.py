@@ -17,6 +17,11 @@ from kubeproof.conformance.run.names import require_known
 from kubeproof.conformance.run.progress import show_progress
 from kubeproof.conformance.run.verdict import InvalidInput, Result
 
+NO_DRIVER = (
+    "expected the command of a driver after --: a program that runs your elector, and prints LEADING and STOPPED; "
+    "`kubeproof init --examples` writes some"
+)
+
 
 def make_jobs(options: ElectorOptions, _execution: Execution) -> list[Job]:
     """Return the job that tests a driver. Raises InvalidInput."""
@@ -31,7 +36,7 @@ def make_jobs(options: ElectorOptions, _execution: Execution) -> list[Job]:
 
     command = split_command(options.command)
     if not command:
-        raise InvalidInput("COMMAND", None, "expected the command of a driver after --; `kubeproof init --examples` has some")
+        raise InvalidInput("COMMAND", None, NO_DRIVER)
     require_known("--forbid", options.forbid, HAZARDS)
     if options.lease > SECONDS_MAX:
         raise InvalidInput("--lease", None, f"expected at most {SECONDS_MAX} seconds, got {options.lease}")
@@ -39,8 +44,9 @@ def make_jobs(options: ElectorOptions, _execution: Execution) -> list[Job]:
     try:
         timers.compute_takeover_s()
     except ValueError:
-        expected = "expected lease > renew > 1.2 * retry, as client-go does, even if the driver uses only some of them"
-        raise InvalidInput("--lease, --renew and --retry", None, expected) from None
+        given = f"--lease {options.lease}s, --renew {options.renew}s and --retry {options.retry}s"
+        expected = "expected lease > renew > 1.2 * retry, as client-go does, even if your elector uses only some of them"
+        raise InvalidInput(given, None, expected) from None
     markers = Markers(_read_marker(options.leading, "--leading"), _read_marker(options.stopped, "--stopped"))
     only = read_pattern(options.only, "--only")
     existing = EXISTING if options.existing_lease else None

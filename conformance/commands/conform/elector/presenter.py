@@ -18,6 +18,14 @@ from kubeproof.conformance.run.details.elector import ElectorDetails, ElectorFin
 from kubeproof.conformance.run.verdict import Verdict
 
 TESTS_SHOWN = 4
+SENTENCES = {
+    "one_guarded_leader": "At most one candidate acts as leader, apart from known hazards such as a paused leader.",
+    "guarded_leader_holds": "A candidate acts as leader only while its lock is valid, apart from known hazards.",
+    "release_only_own": "Only the holder of a lock releases it.",
+    "who_works_has_not_released": "A leader releases the lock only after its work has ended.",
+    "a_candidate_leads": "After the last fault, a candidate becomes leader in time.",
+    "one_working_leader": "At most one candidate acts as leader, without any exception.",
+}
 
 
 class ElectorPresenter(Presenter[ElectorDetails]):
@@ -37,7 +45,7 @@ class ElectorPresenter(Presenter[ElectorDetails]):
     def format_text(self) -> list[str]:
         if not self.details.tests:
             return super().format_text()
-        opening = filter(None, (self.state_outcome(), self.advise()))
+        opening = filter(None, (self.state_opening(), self.advise()))
         return [*format_heading(self, self.name_hazards()), *indent(opening), *format_elector_findings(self.details)]
 
     def state_opening(self) -> str:
@@ -81,16 +89,16 @@ def _list_guarantees(details: ElectorDetails) -> list[tuple[str, str, str]]:
     for name, verdict in sorted((details.properties or {}).items()):
         if verdict is Verdict.VIOLATED:
             causes = [finding.id for finding in details.violations if name in finding.properties]
-            rows.append((verdict.upper(), name, ", ".join(causes)))
+            rows.append((verdict.upper(), name, f"{SENTENCES.get(name, '')} Broken by: {', '.join(causes)}".lstrip()))
         else:
-            rows.append((verdict.value, name, reasons.get(name, "")))
+            rows.append((verdict.value, name, reasons.get(name) or SENTENCES.get(name, "")))
     rows += [("-", name, f"not checked: {reason}") for name, reason in reasons.items() if name not in (details.properties or {})]
     return rows
 
 
 def _format_finding(finding: ElectorFinding) -> Iterator[str]:
     yield "; ".join(filter(None, (finding.message, finding.describe_effect())))
-    if finding.guard:
+    if finding.guard and finding.fix:  # The guard's sentence may except the very hazard.
         yield format_guard(finding.guard)
     yield from finding.timeline
     more = len(finding.tests) - TESTS_SHOWN

@@ -13,6 +13,7 @@ from kubeproof.conformance.report.lines import INDENT, abridge, detail, indent, 
 from kubeproof.conformance.report.presenter import Presenter
 from kubeproof.conformance.report.results import make_printable
 from kubeproof.conformance.run.details.store import StoreDetails, StoreNeed
+from kubeproof.conformance.run.gaps import GapKind
 from kubeproof.conformance.run.verdict import Verdict
 
 
@@ -26,6 +27,11 @@ class StorePresenter(Presenter[StoreDetails]):
 
     def advise_on_violation(self) -> str:
         return "next: report each violated row to the maintainers of this store, or try a later release of it"
+
+    def advise_on_gaps(self) -> str:
+        if any(gap.kind is GapKind.FAILED_WORK for gap in self.result.gaps):
+            return "next: look for the cause in the store's log, and repeat the undecided needs with --only"
+        return ""
 
 
 def format_needs(details: StoreDetails) -> list[str]:

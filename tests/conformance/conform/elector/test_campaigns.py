@@ -174,6 +174,8 @@ def test_what_client_go_allows_is_a_hazard_unless_it_is_forbidden(hazard):
     assert re.match(rf"HAZARD .*hazards?: .*{hazard}", present(allowed).format_text()[0])
     assert present(forbidden).format_text()[0].startswith("HAZARD ")
     assert "omit --forbid" in present(forbidden).advise()
+    assert present(allowed).format_text()[1].endswith("but the hazards below have occurred")
+    assert "rejected by" not in "\n".join(present(forbidden).format_text())
 
 
 @pytest.mark.parametrize(
@@ -269,6 +271,7 @@ def test_a_finding_has_a_timeline_the_seconds_and_a_text_for_upstream(tmp_path):
     assert "\n".join(finding.timeline) in report
     assert "driver-1  LEADING" in (tmp_path / "partition-silent.log").read_text()
     assert "the election library" in present(result).advise()
+    assert "such as a paused leader. Broken by: no_deadline" in "\n".join(present(result).format_text())
     assert "guard gives_up_in_time fails" in "\n".join(present(result).format_text())
 
 

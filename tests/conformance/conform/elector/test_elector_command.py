@@ -68,7 +68,7 @@ def test_a_planted_elector_of_the_trials(results, bug):
     [
         ((), "COMMAND: expected the command of a driver"),
         (("--lease", "1.5", "--", "true"), "expected whole seconds, got 1.5s"),
-        (("--lease", "6", "--", "true"), "expected lease > renew > 1.2 * retry"),
+        (("--lease", "6", "--", "true"), "--lease 6s, --renew 6s and --retry 2s: expected lease > renew > 1.2 * retry"),
         (("--lease", "2h", "--", "true"), "--lease: expected at most 3600 seconds"),
         (("--leading", "(", "--", "true"), "--leading: expected a regular expression"),
         (("--stopped", ".*", "--", "true"), "--stopped: expected a pattern that does not match every line"),
