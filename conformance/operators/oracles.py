@@ -126,7 +126,9 @@ class Oracles(NamedTuple):
             if difference.path == ROLLOUT and not _is_rollout_missed(difference, faults):
                 continue
             if difference.is_harmless:
-                notes.append(f"{format_field_path(difference.path)} of {difference.object} differs")
+                notes.append(
+                    f"{format_field_path(difference.path)} of {difference.object} differs after a fault, which counts as harmless"
+                )
             elif any(self._is_left_by_skipped_step(difference, fault, step) for fault in faults):
                 notes.append(f"{difference.object} is missing if the operator never observes the step that causes it")
             elif _is_subtle(difference, state):

@@ -397,7 +397,10 @@ def test_messages_and_counters_are_notes() -> None:
 
     assert oracles_of(story).check(recorded(story, 9, DOWN), {}) == (
         [],
-        ["status.conditions[Ready].message of Shop a differs", "status.retries of Shop a differs"],
+        [
+            f"status.{field} of Shop a differs after a fault, which counts as harmless"
+            for field in ("conditions[Ready].message", "retries")
+        ],
     )
 
 
