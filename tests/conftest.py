@@ -6,6 +6,7 @@ import gc
 import os
 import signal
 import warnings
+from collections import Counter
 
 import pytest
 from hypothesis import HealthCheck, settings
@@ -17,6 +18,18 @@ from tests.sampling import parse_shard
 
 GROWTH_MB = 400
 COLLECTED_AT_MB = pytest.StashKey[float]()
+COSTLY_GROUPS = (
+    "processes",
+    "installations",
+    "long-reports",
+    "tests/conformance/conform/apiserver/test_apiserver_command.py",
+    "tests/conformance/explore/test_against_naive.py",
+    "tests/conformance/systems/etcd/simulation/test_simulate.py",
+    "tests/conformance/systems/kubernetes/simulation/test_bugs.py",
+    "tests/conformance/validation/test_agreement.py",
+    "tests/packaging/test_wheel.py",
+)
+"""These take a minute or so with few tests. If one started last, the other workers would have nothing to do meanwhile."""
 
 # The machine may be busy, so the time of an example says nothing about it.
 settings.register_profile("untimed", deadline=None, suppress_health_check=[HealthCheck.too_slow])
@@ -49,8 +62,16 @@ def pytest_itemcollected(item: pytest.Item) -> None:
 
 @pytest.hookimpl(trylast=True)
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
-    """Keep one shard of the tests that the markers have selected."""
+    """Keep one shard of the tests that the markers have selected. Workers start with the costly groups, then the large ones."""
     items[:] = items[parse_shard(config.getoption("shard"))]
+    if hasattr(config, "workerinput"):
+        sizes = Counter(map(get_group, items))
+        items.sort(key=lambda item: (get_group(item) not in COSTLY_GROUPS, -sizes[get_group(item)], get_group(item)))
+
+
+def get_group(item: pytest.Item) -> str:
+    """Return the name of the tests that run in one worker with this one."""
+    return next(item.iter_markers("xdist_group")).args[0]
 
 
 def pytest_runtest_setup(item: pytest.Item) -> None:
