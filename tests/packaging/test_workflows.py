@@ -21,7 +21,8 @@ def read_variable(name):
 
 
 def test_each_target_of_the_script_is_a_job():
-    assert re.findall(r"\bmake .*", (ROOT / ".ci/run").read_text()) == ["make ci"]
+    commands = re.findall(r"\bmake .*", (ROOT / ".ci/run").read_text())
+    assert commands == ["make test-adapters > /dev/null 2>&1 &", "make ci"]
     targets = {*read_variable("CI_TARGETS"), *read_variable("LONG_TARGETS")} - {"test-long"}
     assert set(WORKFLOWS["ci"]["jobs"]["make"]["strategy"]["matrix"]["target"]) == targets
 
