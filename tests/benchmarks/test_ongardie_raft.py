@@ -20,7 +20,7 @@ pytestmark = pytest.mark.long
     ("log_max", "symmetry", "distinct", "generated", "levels"),
     [
         (0, False, 617_361, 3_331_011, 39),
-        (1, False, 1_931_973, 10_974_420, 53),
+        pytest.param(1, False, 1_931_973, 10_974_420, 53, marks=pytest.mark.slow),
         (1, True, 322_580, 1_832_500, 53),
     ],
 )

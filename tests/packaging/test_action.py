@@ -11,6 +11,7 @@ import yaml
 from tests.blocks import ROOT, read_block
 from tests.packaging.github import Job
 from tests.packaging.repositories import BLOCKS_DRAINS, CONFIGURATION, DRAINABLE, commit, git
+from tests.sampling import sample
 
 pytestmark = [pytest.mark.long, pytest.mark.xdist_group("installations")]
 
@@ -123,7 +124,7 @@ def test_a_head_that_has_merged_the_target_is_not_compared_with_its_own_parent(o
     assert list_alerts(run_action("pull_request", event)) == ["deploy/new/web.yaml"]
 
 
-@pytest.mark.parametrize("is_right", [True, False])
+@pytest.mark.parametrize("is_right", sample([True, False], [False]))
 def test_a_trace_is_checked_against_its_specification(origin, run_action, is_right):
     *lines, stale_write = (ROOT / "docs/tutorial/stale-write.ndjson").read_text().splitlines(keepends=True)
     files = {

@@ -73,7 +73,7 @@ def list_excesses(spec, seed):
     ]
 
 
-@pytest.mark.parametrize("seed", sample(range(100), range(8)))
+@pytest.mark.parametrize("seed", sample(range(100), range(4)))
 def test_no_simulation_exceeds_its_bound(tmp_path, seed):
     random = Random(seed)
     keys = generate_cluster(random)

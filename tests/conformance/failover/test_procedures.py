@@ -110,7 +110,12 @@ def test_two_of_four_voters_in_one_zone_are_a_risk(tmp_path):
 
 
 @pytest.mark.parametrize(
-    ("name", "failing"), [("kubeadm", {"lose cp-2": ADD_FIRST}), ("talos", {"lose cp-2": ADD_FIRST}), ("cluster-api", {})]
+    ("name", "failing"),
+    [
+        ("kubeadm", {"lose cp-2": ADD_FIRST}),
+        pytest.param("talos", {"lose cp-2": ADD_FIRST}, marks=pytest.mark.slow),
+        ("cluster-api", {}),
+    ],
 )
 def test_a_pair_fails_only_if_the_member_leaves_first(tmp_path, name, failing):
     results = check(tmp_path, faults=2, zones=make_zones(3), failures=["machine"], procedures={"own": [{"run": name}]})

@@ -132,7 +132,7 @@ def list_disagreements(spec, failure, seed):
         yield name, "recovers", bounds[name].worst
 
 
-@pytest.mark.parametrize("seed", sample(range(400), range(8)))
+@pytest.mark.parametrize("seed", sample(range(400), range(4)))
 def test_never_agrees_with_the_simulation_and_no_time_exceeds_its_bound(tmp_path, seed):
     assert [*list_disagreements(*draw_case(tmp_path, seed), seed)] == []
 

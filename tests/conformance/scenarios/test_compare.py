@@ -30,7 +30,8 @@ EQUAL = {
 """Global states of the reference, and local transitions in which both were asked; docs/comparing.md has those of all sizes."""
 
 
-SHORT = {"raft-elections", "raft-membership messages=2", "raft-transfer proposals=0"}
+SHORT = {"raft-membership messages=2", "raft-transfer proposals=0"}
+"""An example in the manual also compares raft-elections, with its counts."""
 
 
 @pytest.mark.parametrize(
@@ -69,7 +70,7 @@ def test_both_are_equal_in_other_settings(settings: list[str]) -> None:
     [
         ("raft-vote-granted-twice", {"sends.body.reject", "voted_for"}),
         pytest.param("raft-compacted-prev-term-zero", {"sends.type", "panic"}, marks=pytest.mark.slow),
-        ("raft-truncate-without-conflict", {"log"}),
+        pytest.param("raft-truncate-without-conflict", {"log"}, marks=pytest.mark.slow),
     ],
 )
 def test_a_bug_in_the_reference_is_a_difference(bug: str, fields: set[str]) -> None:

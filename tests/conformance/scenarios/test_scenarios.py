@@ -31,7 +31,7 @@ def test_what_ships_comes_out_as_expected(path: Path, tmp_path: Path, monkeypatc
 
 @pytest.mark.parametrize(
     "path",
-    [pytest.param(path, marks=pytest.mark.long if path.stem == "backup-restore" else ()) for path in list_shipped()],
+    [pytest.param(path, marks=pytest.mark.slow if path.stem == "backup-restore" else ()) for path in list_shipped()],
     ids=lambda path: path.stem,
 )
 def test_every_pinned_count_is_right(path: Path) -> None:

@@ -49,7 +49,8 @@ def record_steps(fields, causes):
 
 
 @pytest.mark.parametrize(
-    ("name", "actions", "guards"), [("membership", "21 of 21", "32 of 107"), ("reads", "13 of 14", "18 of 45")]
+    ("name", "actions", "guards"),
+    [pytest.param("membership", "21 of 21", "32 of 107", marks=pytest.mark.slow), ("reads", "13 of 14", "18 of 45")],
 )
 def test_the_shipped_claims_hold(name, actions, guards):
     result = check_coverage(name, Limits())

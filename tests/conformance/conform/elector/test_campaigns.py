@@ -99,7 +99,7 @@ def test_a_mistake_is_found_with_its_cause_and_guard(traits):
     assert (finding.guard and finding.guard.guard) == guard
 
 
-@pytest.mark.parametrize("traits", sample(MISTAKES, quick=["impatient", "no-timeout"]))
+@pytest.mark.parametrize("traits", sample(MISTAKES, quick=["no-timeout"]))
 def test_all_tests_together_report_one_mistake_once(traits):
     assert list_ids(run_planted(traits).details.violations) == [MISTAKES[traits][1]]
 

@@ -174,7 +174,7 @@ def as_far_as_it_matters(state: GlobalState) -> GlobalState:
     ("depth", "settings"),
     [
         (17, {}),
-        (14, {"restart": True, "release_on_cancel": True, "cancels": 1}),
+        pytest.param(14, {"restart": True, "release_on_cancel": True, "cancels": 1}, marks=pytest.mark.slow),
         (12, {"latency": True, "failures": 1}),
         (9, {"latency": True, "restart": True, "cancels": 1, "crashes": 1}),
     ],

@@ -34,7 +34,7 @@ RATIOS = {0: Fraction(1), 2: Fraction(2), 3: Fraction(3, 2)}
 @pytest.mark.parametrize(
     ("release_on_cancel", "cancel_before_release"), [(False, False), (True, False), (True, True)], ids=["", "release", "mended"]
 )
-@pytest.mark.parametrize(("renew_deadline", "retry_period"), [(2, 1), (3, 1), (3, 2), (5, 1)])
+@pytest.mark.parametrize(("renew_deadline", "retry_period"), [(2, 1), (3, 1), (3, 2), pytest.param(5, 1, marks=pytest.mark.slow)])
 def test_requests_that_are_answered_at_once(
     renew_deadline: int, retry_period: int, release_on_cancel: bool, cancel_before_release: bool, slow_clocks: int
 ) -> None:

@@ -21,6 +21,7 @@ from kubeproof.impl.sim.world import World
 from kubeproof.impl.store import KNOWN_BUGS as STORE_BUGS
 from kubeproof.impl.store.requests import LeaseGrantRequest, PutRequest
 from tests.conformance.systems.etcd.simulation.seeds import shown
+from tests.sampling import sample
 
 QUICK = "open_range_not_seen", "progress_not_synchronised"
 
@@ -30,7 +31,7 @@ def verdict(plan: Plan) -> tuple[Verdict, str | None]:
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("nodes", [1, 3, 5])
+@pytest.mark.parametrize("nodes", sample([1, 3, 5], [1]))  # `verify --shipped` simulates three and five.
 def test_promises_are_kept(nodes: int) -> None:
     assert verdict(make_plan(nodes, 3, ["all"])) == (Verdict.HOLDS, None)
 

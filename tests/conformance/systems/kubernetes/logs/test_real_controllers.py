@@ -50,7 +50,7 @@ def test_the_real_components_keep_the_rules(watches):
     assert sum(verdict is Verdict.HOLDS for id_, verdict in found.properties.items() if id_ in RULES) >= 20
 
 
-@pytest.mark.parametrize("jobs", [1, 2])
+@pytest.mark.parametrize("jobs", sample([1, 2], [2]))
 def test_a_rollout_beyond_its_surge_is_found_at_its_line(monkeypatch, jobs):
     monkeypatch.setattr("kubeproof.conformance.systems.kubernetes.logs.check.FEW_EVENTS", 0)
     files = without_surge(audit_logs())

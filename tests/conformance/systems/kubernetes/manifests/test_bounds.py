@@ -61,7 +61,7 @@ def find_suspects(problem, event):
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("seed", sample(range(200), range(4)))
+@pytest.mark.parametrize("seed", sample(range(200), range(3)))
 def test_bounds_clear_nothing_that_the_unreduced_search_finds(seed, monkeypatch):
     monkeypatch.setattr(bounds, "REPLICAS_MIN", 2)
     random = Random(seed)

@@ -93,7 +93,7 @@ def share_a_service(objects: list[Json]) -> list[Json]:
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("seed", sample(range(80), (*range(6), 20)))
+@pytest.mark.parametrize("seed", sample(range(80), (0, 1, 2, 20)))
 def test_a_shared_service_is_decided_as_in_the_joint_search(seed: int) -> None:
     random, expected = Random(seed), None
     while expected is None:

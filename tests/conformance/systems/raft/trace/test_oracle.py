@@ -17,6 +17,7 @@ from kubeproof.conformance.systems.raft.trace import CannotBeJudged
 from kubeproof.conformance.systems.raft.trace import raft_events as events
 from tests.conformance.systems.raft.trace.naive import first_contradiction
 from tests.conformance.systems.raft.trace.simulated import first_violation, planned_run, scheduled_run
+from tests.sampling import sample
 
 EVENTS = 2000
 BATCHES = 6
@@ -75,7 +76,7 @@ def assert_not_later(run: Run, what: str) -> bool:
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("batch", range(BATCHES))
+@pytest.mark.parametrize("batch", sample(range(BATCHES), range(2)))
 def test_correct_runs_hold_for_both(batch: int) -> None:
     for seed in range(1 + batch, 1 + BATCHES * SEEDS_A_BATCH, BATCHES):
         plan = draw_plan(seed, EVENTS)

@@ -15,6 +15,7 @@ from kubeproof.conformance.systems.raft.simulation.plan import draw_plan
 from kubeproof.conformance.systems.raft.simulation.registry import BUGS, LIVENESS, Bug
 from tests.conformance.systems.raft.trace.simulated import first_violation, planned_run, scheduled_run
 from tests.conformance.systems.raft.trace.with_tla import Record, with_tla, write_trace
+from tests.sampling import sample
 
 EVENTS = 2000
 BATCHES = 8
@@ -74,7 +75,7 @@ def test_telling_runs_hold(seed: int, tmp_path: Path) -> None:
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("batch", range(4))
+@pytest.mark.parametrize("batch", sample(range(4), [0]))
 def test_another_order_of_independent_lines_holds(batch: int, tmp_path: Path) -> None:
     for seed in range(1 + batch, 41, 4):
         lines = with_tla(planned_run(draw_plan(seed, EVENTS)))
