@@ -108,9 +108,7 @@ def list_assumptions(spec: ClusterSpec) -> Iterator[str]:
     liveness = max(server.timers.liveness for server in plane.list_processes(API_SERVER))
     durations = [f"{name.replace('_', '-')} {format_seconds(value)}" for name, value in plane.durations._asdict().items()]
     yield f"`durations`: {', '.join(durations)}, liveness {'never' if liveness == inf else format_seconds(liveness)}"
-    if spec.workloads:
-        yield "the hazards are from a search that is cut short, at a small size; --search looks further"
-    yield "flags that the input lacks have their defaults; servers that work are not overloaded; etcd splits one vote at most"
+    yield "flags that the input lacks have their defaults; no server is overloaded; etcd's votes are split at most once"
     if spec.workloads and plane.fencing is None:
         yield "no administrator or cloud deletes a dead Node or its pods (`fencing`)"
     yield from _describe_maintenance(spec)

@@ -33,7 +33,7 @@ def format_description(spec: ClusterSpec) -> list[str]:
             if flag.source.default_of == process.component:
                 defaults.setdefault(str(flag.source), {})[name] = flag.text
     for source, flags in defaults.items():
-        lines.append(f"# Unless a flag is above, it has {source}:")
+        lines.append(f"# A flag that is not set above has {source}:")
         lines += [f"#   {name}: {text}" for name, text in flags.items()]
     return [*lines, *[_format_comment(f"assumed: {text}") for text in list_assumptions(spec)]]
 

@@ -119,7 +119,8 @@ def check_failover(
             limits.check()
             results.append(checker.check(subject, failure, with_layout=not results))
     except LimitReached as limit:
-        gap = Gap(GapKind.LIMIT, f"{limit} after {format_count(len(results), 'failure')}")
+        progress = f"after checking {format_count(len(results), 'failure')}" if results else "before any failure was checked"
+        gap = Gap(GapKind.LIMIT, f"{limit} {progress}")
         if results and spec.workloads:
             results = [_amend(result, hazards_incomplete=str(limit)) for result in results]
         return [*results, report_gap(subject, KIND, gap)]
@@ -127,7 +128,7 @@ def check_failover(
         results = _add_hazards(results, spec, failures, paths, limits)
     for kind in spec.kinds:
         if kind.is_requested and not any(kind.name in failure.kinds for failure in failures):
-            gap = Gap(GapKind.UNCHECKED, f"this cluster can have no failure `{kind.name}`")
+            gap = Gap(GapKind.UNCHECKED, f"this cluster can have no failure `{kind.name}`: remove it from `failures`")
             results.append(report_gap(subject, KIND, gap))
     return results
 
@@ -323,7 +324,9 @@ class Checker:
             if name == PODS_REPLACED and spec.omitted:
                 yield _Objection(name, GapKind.UNREAD, [], shortened(f"not timed: {'; '.join(spec.omitted)}"))
             elif not own:
-                yield _Objection(name, GapKind.UNREAD, [], "no workload has pods to replace: name some in `workloads`")
+                yield _Objection(
+                    name, GapKind.UNREAD, [], f"`require` has {name}, but no workload has pods: name manifests in `workloads`"
+                )
 
     def _explain(self, failure: Failure, group: Sequence[OutageBound], runs: Sequence[Outages]) -> _Objection:
         """Confirm and explain the excess of some bounds that have the same cause."""
@@ -339,8 +342,8 @@ class Checker:
         else:
             observed = self._find_witness(failure, longest.schedule, names, runs, limit)
             is_certain = observed > limit and is_understood
-            extent = f"for up to {ceil(longest.worst.length)} s (limit: {format_seconds(limit)}"
-            extent += f", longest simulation: {format_seconds(observed)})" if observed else ", not simulated)"
+            extent = f"for up to {ceil(longest.worst.length)} s (limit: {format_seconds(limit)}, "
+            extent += f"{self._describe_witness(observed, limit)})"
         causes = [longest.worst.cause]
         if failure.procedure and longest.worst.end < inf:
             causes = [period.cause for period in longest.periods if period.length > limit]
@@ -349,6 +352,14 @@ class Checker:
         if failure.name not in spec.accepted and (is_certain or is_understood):
             fix = find_lower_latency(spec, failure, longest.limit) or find_fix(spec, failure, group, self._limits)
         return _Objection(longest.limit, None if is_certain else GapKind.UNSETTLED, names, cause, fix)
+
+    def _describe_witness(self, observed: float, limit: float) -> str:
+        """Return whether a simulation has confirmed what the timers allow."""
+        if observed > limit:
+            return f"longest simulation: {format_seconds(observed)}"
+        if observed:
+            return f"unconfirmed, as the longest simulation took {format_seconds(observed)}"
+        return "unconfirmed by a simulation" if self._seeds else "unconfirmed, as --seeds 0 skips the simulations"
 
     def _explain_recurrence(self, failure: Failure, outage: OutageBound, observed: float) -> _Objection:
         """Explain an outage without a bound, which only a simulation can show to exceed its limit."""
@@ -359,9 +370,8 @@ class Checker:
         if limit < observed < inf and not (spec.unmodelled or spec.unresolved):
             extent = f"for {format_seconds(observed)} in a simulation (limit: {format_seconds(limit)})"
             return _Objection(outage.limit, None, names, f"{_describe_lack(outage.limit, names)} {extent}: {outage.doubt}", fix)
-        return _Objection(
-            outage.limit, GapKind.UNSETTLED, names, f"it may not recover while the latency lasts: {outage.doubt}", fix
-        )
+        cause = f"there may be {_describe_lack(outage.limit, names)} while the latency lasts: {outage.doubt}"
+        return _Objection(outage.limit, GapKind.UNSETTLED, names, cause, fix)
 
     def _find_witness(
         self, failure: Failure, schedule: Schedule, names: Sequence[str], runs: Sequence[Outages], limit: float

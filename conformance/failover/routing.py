@@ -147,7 +147,7 @@ def bound_removal(endpoint: Endpoint, *, times_out: bool, is_machine: bool = Fal
 def _describe_removal(endpoint: Endpoint, host: str) -> str:
     if endpoint.kind == "vip" and endpoint.vrrp:
         return f"the address stays on {host} until keepalived notices the failure"
-    return f"the endpoint leads to {host} until {format_count(endpoint.balancing.check_failures, 'check')} failed"
+    return f"the endpoint uses {host} until it has failed {format_count(endpoint.balancing.check_failures, 'health check')}"
 
 
 def _bound_dead_connections(host: str, fault: Fault) -> Period:

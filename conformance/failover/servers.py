@@ -140,7 +140,7 @@ class ServerBounds:
                 has_moved = moved and moved[0] == step.host and moved[1] + ATTEMPT_S <= time and self._is_calm(moved[1], time)
                 if was_voter and not is_down and not has_moved:
                     moved = None
-                    cause = f"etcd elects a leader if the removed {step.host} was that"
+                    cause = f"etcd elects a leader if the removed member {step.host} was its leader"
                     yield Period(time, time + ATTEMPT_S + self.election_s, cause)
 
     def _is_calm(self, start: float, end: float) -> bool:

@@ -21,6 +21,25 @@ BOUNDS = {
     "outages": ("extra kubelet outage", "extra kubelet outages"),
 }
 """What each setting counts, in the singular and the plural."""
+GUARANTEES = {
+    "bound_once": "no pod is bound twice",
+    "no_lost_write": "no update is lost",
+    "one_pod_per_ordinal": "no ordinal runs twice",
+    "no_lost_pod": "the workload can converge",
+}
+
+
+def state_guarantees(held: Sequence[str], *, has_hazards: bool) -> str:
+    """Return what holds within the bounds. The properties of users and of elections have only their names."""
+    clauses = [clause for name, clause in GUARANTEES.items() if name in held]
+    for name in held:
+        if name not in GUARANTEES:
+            from kubeproof.conformance.failover.search.result import ALL_HAZARDS
+
+            clauses.append(f"the hazard {name} cannot happen" if name in ALL_HAZARDS else f"the property {name} holds")
+    if has_hazards:
+        return f"within the bounds, and apart from the hazards below, {join_with_and(clauses)}"
+    return f"within the bounds, {join_with_and(clauses)}; no hazard is reachable"
 
 
 def is_failover(details: ExplorationDetails) -> bool:
@@ -96,7 +115,7 @@ def _count(nouns: Mapping[str, tuple[str, str]], searches: Sequence[Mapping[str,
             if len(values) == 1:
                 amounts.append(f"{values[0]} {noun} ({name}={values[0]})")
             else:
-                amounts.append(f"{values[0]} to {values[-1]} {noun} ({name}, by search)")
+                amounts.append(f"{values[0]} to {values[-1]} {noun} ({name}, depending on the search)")
     return join_with_and(amounts)
 
 

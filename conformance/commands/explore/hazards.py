@@ -39,6 +39,8 @@ def summarize_hazards(result: Result) -> str:
     if not total:
         return ""
     names = [hazard.id for hazard in list_reachable_hazards(result)]
+    if result.verdict is Verdict.VIOLATED and not names:  # Beside a violation, that would read as good news.
+        return ""
     count = f"{len(names)} of {total} hazard{'' if total == 1 else 's'}"
     # Only a complete search shows that the others are not reachable.
     summary = f"{count} reachable" if result.verdict is Verdict.HOLDS else f"{count} found"

@@ -31,7 +31,7 @@ def format_overview(table: Table, results: Sequence[Result]) -> list[str]:
     cells = dict(zip(table.cells.values(), results, strict=True))
     singles = {(cell.workload, cell.fault): result for cell, result in cells.items() if not cell.pair}
     hazards = describe_hazards(results)
-    figures = f"{format_count(len(results), 'exploration')}, Kubernetes {table.release.label.partition(':')[0]}"
+    figures = f"{format_count(len(results), 'search')}, Kubernetes {table.release.label.partition(':')[0]}"
     forbidden = dict.fromkeys(hazard for result in results for hazard in list_forbidden_hazards(result))
     summary = f"{format_count(len({*dict(hazards), *forbidden}), 'hazard')} reached"
     if forbidden:
@@ -76,8 +76,8 @@ def _format_pairs(cells: Mapping[Cell, Result]) -> Iterator[str]:
 
 def _format_coverage(cells: Mapping[Cell, Result]) -> Iterator[str]:
     """Yield what was searched. Only a complete search has all its hazards, so the others are named."""
-    yield f"workloads: {', '.join(dict.fromkeys(cell.workload for cell in cells))}"
-    yield f"faults: {', '.join(dict.fromkeys(cell.fault for cell in cells if not cell.pair))}"
+    yield f"workloads searched: {', '.join(dict.fromkeys(cell.workload for cell in cells))}"
+    yield f"faults tried: {', '.join(dict.fromkeys(cell.fault for cell in cells if not cell.pair))}"
     yield from format_amounts([result.get_details(ExplorationDetails).settings or "" for result in cells.values()])
     if stopped := [f"{cell.workload} with {cell.fault}" for cell, result in cells.items() if result.verdict is not Verdict.HOLDS]:
         yield f"these searches ended early, and may have more hazards: {name_some(stopped)}"
@@ -95,4 +95,4 @@ def _format_failures(results: Iterable[Result]) -> Iterator[str]:
         else:
             yield (f"{format_verdict(verdict)}  {make_printable(first.subject)}: {make_printable(cause)}")
         if others:
-            yield (f"          likewise in {format_count(len(others), 'other exploration')}")
+            yield (f"          likewise in {format_count(len(others), 'other search')}")

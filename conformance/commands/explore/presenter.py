@@ -16,6 +16,7 @@ from kubeproof.conformance.commands.explore.failover_bounds import (
     is_failover,
     name_faults,
     read_settings,
+    state_guarantees,
 )
 from kubeproof.conformance.commands.explore.hazards import list_forbidden_hazards, list_reachable_hazards, summarize_hazards
 from kubeproof.conformance.commands.explore.searches import format_notes, format_searches, list_rows
@@ -35,6 +36,7 @@ from kubeproof.conformance.run.details.exploration import (
 )
 from kubeproof.conformance.run.details.manifests import Place
 from kubeproof.conformance.run.gaps import GapKind
+from kubeproof.conformance.run.properties import list_checked
 from kubeproof.conformance.run.verdict import Result, Verdict, format_step_count
 
 if TYPE_CHECKING:
@@ -93,8 +95,7 @@ class ExplorationPresenter(Presenter[ExplorationDetails]):
 
     def state_claim(self) -> str:
         if is_failover(self.details):
-            allowed = ", but Kubernetes allows the hazards below" if self.hazards else ", and no hazard is reachable"
-            return f"within the bounds of the search no checked property is violated{allowed}"
+            return state_guarantees([*list_checked(self.result)], has_hazards=bool(self.hazards))
         bounds = self.details.bounds
         sizes = dict(self.details.sizes or {})
         of_model: dict[str, int] = {}
@@ -112,6 +113,8 @@ class ExplorationPresenter(Presenter[ExplorationDetails]):
     def advise_on_gaps(self) -> str:
         if any(gap.kind is GapKind.LIMIT for gap in self.result.gaps) and (advice := advise_on_limit(self.details)):
             return advice
+        if self.details.control_plane and not self.details.searches:
+            return "next: give the manifests of a Deployment, StatefulSet, DaemonSet, Job or CronJob that can be searched"
         return AFTER_RANDOM_WALKS if self.details.walked else ""
 
     def advise_on_violation(self) -> str:
@@ -121,6 +124,8 @@ class ExplorationPresenter(Presenter[ExplorationDetails]):
             return f"next: nothing to fix, as this scenario demonstrates the violation; {point_to_help(self.result)}"
         if self.details.searches and not any(search.property for search in self.details.searches):
             return "next: correct that in your files, and explore them again"
+        if self.details.searches:
+            return "next: change your manifests or your cluster so that these steps cannot happen, and search again"
         return "next: change the system or its settings so that these steps cannot happen, and explore it again"
 
     def format_text(self) -> list[str]:

@@ -10,9 +10,7 @@ from kubeproof.conformance.run.details.exploration import ExplorationDetails, Wo
 from kubeproof.conformance.run.verdict import Verdict
 
 NOTES_MAX = 3
-FEWER_REPLICAS = (
-    "the search uses fewer replicas than you do (--set replicas=N), and keeps whether maxSurge and maxUnavailable are 0"
-)
+FEWER_REPLICAS = "to stay small, the search uses fewer replicas than you do; --set replicas=N changes that"
 
 
 def format_searches(details: ExplorationDetails) -> list[str]:
@@ -26,7 +24,7 @@ def list_rows(details: ExplorationDetails) -> list[tuple[str, ...]]:
     """Return the heads of the table and a row for each search, or nothing if there are no files."""
     if not (details.control_plane and details.searches):
         return []
-    return [("workload", "during", "replicas", "nodes", "result"), *map(_format_row, details.searches)]
+    return [("workload", "during", "replicas used", "nodes used", "result"), *map(_format_row, details.searches)]
 
 
 def format_notes(details: ExplorationDetails) -> list[str]:

@@ -8,6 +8,7 @@ from math import ceil
 
 from kubeproof.conformance.commands.failover.procedures import format_procedures
 from kubeproof.conformance.failover.periods import format_seconds
+from kubeproof.conformance.failover.spec import API_WRITES, LEADER, PODS_REPLACED, SERVICE_WRITES
 from kubeproof.conformance.report.lines import abridge, detail, indent, keep_first, keep_whole
 from kubeproof.conformance.report.presenter import Presenter
 from kubeproof.conformance.report.results import format_verdict, make_printable
@@ -24,9 +25,19 @@ SUBJECTS = {
     "kube-controller-manager": "controller manager",
     "kube-scheduler": "scheduler",
 }
+LIMITS = {
+    API_WRITES: "the time without API writes",
+    SERVICE_WRITES: "the time without API writes from pods",
+    LEADER: "the time without a leader",
+    PODS_REPLACED: "the time until pods are replaced",
+}
 MARKS = {Verdict.VIOLATED: "over limit", Verdict.UNKNOWN: "undecided"}
 ACCEPTED = "accepted"
 PERMANENT = "permanent"
+AFTER_UNREAD_INPUT = (
+    "next: what is not modelled prevents a verdict; supply what its line asks for, "
+    "or list it under `ignore` if it makes no difference (`kubeproof help reference/control-plane.md`)"
+)
 NAMED_MAX = 3
 WORKLOAD_COLUMNS_MAX = 4
 CELL_WIDTH_MIN = 14
@@ -42,7 +53,7 @@ def format_cluster(results: Sequence[Result]) -> list[str]:
     verdict, outcome = summarize_cluster(results)
     seconds = sum(result.seconds for result in results)
     versions = join_with_and(rows[0].versions or [rows[0].release])
-    figures = f"{format_count(len(rows), 'failure')}, Kubernetes {versions}, {seconds:.2f} s"
+    figures = f"{format_count(len(rows), 'failure')} tried, Kubernetes {versions}, {seconds:.2f} s"
     heading = f"{results[0].subject}  ({figures})  {outcome}".rstrip()
     # No cell stands for these, such as a required property that was not checked.
     unchecked = dict.fromkeys(
@@ -51,6 +62,9 @@ def format_cluster(results: Sequence[Result]) -> list[str]:
     defects = [f"already degraded: {text}" for text in rows[0].degraded]
     table = tabulate(tabulate_outages(rows), heads=1, narrowest=CELL_WIDTH_MIN)
     body = [*defects, *table, *unchecked, *explain_outages(rows, holds=verdict is Verdict.HOLDS)]
+    is_unread = any(gap.kind is GapKind.UNREAD for result in results for gap in result.gaps)
+    if verdict is Verdict.UNKNOWN and is_unread and rows[0].not_modelled:
+        body.append(AFTER_UNREAD_INPUT)
     return [f"{format_verdict(verdict)}  {make_printable(heading)}", *indent(body, ""), *others]
 
 
@@ -69,14 +83,19 @@ def summarize_cluster(results: Sequence[Result]) -> tuple[Verdict, str]:
     if verdict is Verdict.VIOLATED:
         parts += _summarize_violations([row for row in rows if row.accepted is None])
     elif verdict is Verdict.UNKNOWN and names:
-        parts.append(f"undecided: {', '.join(names)}")
-    elif verdict is Verdict.HOLDS and rows:
+        parts.append(f"undecided: {_name_open_questions(names)}")
+    elif verdict is Verdict.HOLDS and len(rows) > len(accepted):
         limits = ", ".join(f"{name} {format_seconds(seconds)}" for name, seconds in rows[0].limits.items())
         within = f"within the limits ({limits})" if limits else "(no limit is set in `require`)"
-        parts.append(f"recovers from each {'other ' if accepted else ''}failure {within}")
+        parts.append(f"recovers from {'every other' if accepted else 'each'} failure {within}")
     if accepted:
         parts.append(f"accepted: {_name_some(accepted, NAMED_MAX)}")
     return verdict, "; ".join(parts)
+
+
+def _name_open_questions(properties: Iterable[str]) -> str:
+    """Return the properties in words, since a user who has set no limit has never seen their keys."""
+    return join_with_and(LIMITS.get(name, name) for name in properties)
 
 
 def _summarize_violations(rows: Sequence[FailoverDetails]) -> Iterator[str]:
@@ -227,7 +246,7 @@ def _format_hazards(rows: Sequence[FailoverDetails]) -> list[str]:
         lines.append(keep_whole(f"  steps and prevention: {hazard.command}"))
     sentences = {hazard.id: hazard.sentence for hazard in hazards}
     brief = [f"  {id_}: {sentence}" for id_, sentence in sentences.items()]
-    return abridge(lines, ["during these failures Kubernetes also allows the following hazards, which fail no check:", *brief])
+    return abridge(lines, ["Kubernetes also allows these hazards, which fail no check (-v has a command for each):", *brief])
 
 
 def _explain_missing_hazards(rows: Sequence[FailoverDetails]) -> Iterator[str]:
@@ -235,7 +254,7 @@ def _explain_missing_hazards(rows: Sequence[FailoverDetails]) -> Iterator[str]:
     if stop := rows[0].hazards_incomplete:
         yield f"the search for hazards has stopped, so some may be missing: {stop}; raise the limit, or use --search"
     elif most := rows[0].hazards_states_max:
-        yield f"the search for hazards stops after {most:,} states, and can miss some; --search goes further, and explains them"
+        yield f"the search for hazards stops after {most:,} states, and can miss some; --search goes further"
 
 
 def _group_explanations(

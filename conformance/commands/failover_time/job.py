@@ -14,6 +14,7 @@ from fractions import Fraction
 from typing import TYPE_CHECKING
 
 from kubeproof.conformance.commands.execution import Execution
+from kubeproof.conformance.commands.failover_time.failures import state_condition
 from kubeproof.conformance.commands.failover_time.options import TimingOptions
 from kubeproof.conformance.commands.job import Job
 from kubeproof.conformance.commands.timers import RELEASES_LEASE
@@ -55,7 +56,8 @@ def make_jobs(options: TimingOptions, _execution: Execution) -> list[Job]:
         try:
             timing = Timing(lease, renew, retry, releases or RELEASES_LEASE[names[0]])
         except ValueError as error:
-            raise InvalidInput("--lease, --renew and --retry", None, f"Kubernetes rejects these timers: {error}") from error
+            given = f"--lease {float(lease):g}s --renew {float(renew):g}s --retry {float(retry):g}s"
+            raise InvalidInput(given, None, f"Kubernetes rejects these timers: {error}") from error
         ratio = _parse_ratio(str(options.clock_ratio))
         try:
             limits.check()
@@ -68,13 +70,11 @@ def make_jobs(options: TimingOptions, _execution: Execution) -> list[Job]:
         failures = components[names[0]] if options.coordinated else _tabulate(analyze_failures(timing, ratio))
         details = TimingDetails(failures, float(compute_survivable_outage(timing, ratio)), components)
         findings = [*_find_overlaps(components)]
-        message = "two leaders are possible only after a pause"
-        if options.coordinated:
-            message += ", or if a clock is behind"
-        if findings:
-            message = f"two leaders are possible after: {'; '.join(finding.message for finding in findings)}"
+        message = "; ".join(finding.message for finding in findings)
+        if not findings:
+            message = f"two leaders are possible only {state_condition(name for name in UNAVOIDABLE if name in failures)}"
         if permanent := [name for name, times in failures.items() if times.may_be_permanent]:
-            message += f"; there may be no leader permanently after: {', '.join(permanent)}"
+            message += f"; there may be no leader permanently {state_condition(permanent)}"
         return decide(Account([ONE_LEADER], findings)).make_summary(subject, "timing", details, message=message)
 
     return [Job("timing", f"{float(lease):g}/{float(renew):g}/{float(retry):g} s", check_timing)]
@@ -90,7 +90,7 @@ def _tabulate(failures: Iterable[Failure]) -> dict[str, FailoverTimes]:
 def _find_overlaps(components: Mapping[str, Mapping[str, FailoverTimes]]) -> Iterator[AnyFinding]:
     for component, failures in components.items():
         if unsafe := [name for name, times in failures.items() if times.together is not None and name not in UNAVOIDABLE]:
-            yield Finding(ONE_LEADER, f"{', '.join(unsafe)} ({component})", objects=(component,))
+            yield Finding(ONE_LEADER, f"{component} can have two leaders {state_condition(unsafe)}", objects=(component,))
 
 
 def _parse_ratio(text: str) -> Fraction:

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from kubeproof.conformance.commands.failover_time.failures import CLAUSES, state_condition
 from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.lines import indent
 from kubeproof.conformance.report.presenter import Presenter
@@ -22,6 +23,7 @@ class TimingPresenter(Presenter[TimingDetails]):
     template = "commands/failover_time/section.html"
     hidden_figures = ("outage_survived",)
     unavoidable = UNAVOIDABLE
+    clauses = CLAUSES
 
     @property
     def heading(self) -> Heading:
@@ -44,14 +46,16 @@ class TimingPresenter(Presenter[TimingDetails]):
         rows = []
         for component, failures in self.details.components.items():
             rows.append((component, "without a leader", "two leaders"))
-            rows += [(f"  {name}", *self.format_times(times)) for name, times in failures.items()]
+            rows += [(f"  {CLAUSES[name]}", *self.format_times(times)) for name, times in failures.items()]
         return [*super().format_text(), *indent([*tabulate(rows), *self.list_remarks()])]
 
     @staticmethod
     def format_times(times: FailoverTimes) -> tuple[str, str]:
         """Return for how long there is no leader, and for how long there are two."""
         alone = "permanent" if times.may_be_permanent else f"{times.first:g} to {times.last:g} s"
-        return alone, "no" if times.together is None else f"for up to {times.together:g} s"
+        if times.together is None:
+            return alone, "no"
+        return alone, f"for up to {times.together:g} s" if times.together else "for an instant"
 
     def find_longest(self) -> float:
         """Return the seconds that fill a bar on the page."""
@@ -59,7 +63,12 @@ class TimingPresenter(Presenter[TimingDetails]):
 
     def list_remarks(self) -> list[str]:
         """Return the sentences below the table."""
-        lines = [f"the leader survives an outage of the API server that is shorter than {self.details.outage_survived:g} s"]
+        unavoidable = state_condition(name for name in UNAVOIDABLE if name in self.details.failures)
+        lines = [f"no timers prevent two leaders {unavoidable}, so the verdict does not count that"]
+        if survived := self.details.outage_survived:
+            lines.append(f"the leader survives an outage of the API server that is shorter than {survived:g} s")
+        else:
+            lines.append("even the shortest outage of the API server can cost the leader its Lease")
         if any(times.may_be_permanent for times in self.details.failures.values()):
             lines.append(
                 "restarting the Lease's holder ends a permanent outage; with --renew 4s --retry 1s, it survives one lost write"

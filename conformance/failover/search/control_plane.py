@@ -34,7 +34,7 @@ class PlaneModel:
 
     settings: dict[str, int | str] = field(default_factory=dict)
     bugs: list[str] = field(default_factory=list)
-    summary: str = "none is given: 3 nodes with stacked etcd are assumed"
+    summary: str = "not in your files, so 3 nodes with stacked etcd are assumed"
     reductions: list[str] = field(default_factory=list)
     gaps: list[str] = field(default_factory=list)
 

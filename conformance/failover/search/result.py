@@ -276,7 +276,7 @@ def _limit_states(how: How, most: int | None) -> How:
         if how.progress is not None:
             how.progress(exploration)
         if most is not None and exploration.statistics.distinct > most:
-            raise LimitReached(f"the search has stopped after {most:,} states (with a --time-limit, it continues until then)")
+            raise LimitReached(f"the limit of {most:,} states (a --time-limit replaces it) was reached")
 
     return replace(how, progress=check, forbids=())
 
@@ -315,7 +315,8 @@ def _merge_accounts(plan: SearchPlan, done: Sequence[SearchResult]) -> Account:
             account.outside |= searched.details.not_judged or {}
     account.extend(plan.account)
     if not done:
-        account.gaps.append(Gap(GapKind.UNCHECKED, "; ".join(["no workload was searched", *plan.not_modelled])))
+        omitted = [f"not modelled: {text}" for text in plan.not_modelled]
+        account.gaps.append(Gap(GapKind.UNCHECKED, "; ".join(["no workload was searched", *omitted])))
     return account
 
 

@@ -11,7 +11,8 @@ from kubeproof.conformance.systems.coordinated.steps import BUDGET, CURRENT, Ele
 from kubeproof.impl.election.coordinator import has_expired
 
 LEADER_RETURNS = "leader_returns"
-_REGRANT = "turn the feature gate off, or restart the holder when it happens; a patched API server prevents it (fixes=regrant)"
+_GATE_OFF = "turning the feature gate CoordinatedLeaderElection off"
+_REGRANT = f"{_GATE_OFF}, or a patched API server (--set fixes=regrant); restarting the holder ends it"
 HAZARDS = {
     "leaderless_after_lost_write": (
         "There is permanently no leader: the holder's first update was lost, and it does not renew an expired Lease.",
@@ -23,15 +24,15 @@ HAZARDS = {
     ),
     "election_stalled": (
         "There is no leader for up to five minutes: the election controller does not retry a failed write.",
-        "turn the feature gate off, or restart a candidate; a patched API server prevents it (fixes=requeue_after_error)",
+        f"{_GATE_OFF}, or a patched API server (--set fixes=requeue_after_error); restarting a candidate ends it",
     ),
     "two_leaders_by_clock": (
         "Two processes act as leader, since the API server compares its clock with one that is behind.",
-        "keep the clocks of control-plane nodes within 3 s of each other, or turn the feature gate off",
+        f"keeping the clocks of control-plane nodes within 3 s of each other, or {_GATE_OFF}",
     ),
     "deposed_leader": (
         "A healthy leader has to exit for a better candidate, even if that one does not stay.",
-        "it is intended for older versions: start none unless it is to lead",
+        "starting no older version unless it is to lead, since the election prefers the oldest by design",
     ),
 }
 """The sentence of each hazard, and what prevents it."""

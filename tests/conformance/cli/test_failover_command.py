@@ -8,6 +8,7 @@ from click.testing import CliRunner
 
 from kubeproof.conformance.cli.main import cli
 from kubeproof.conformance.commands.explore import cli as explore
+from tests.conformance.failover.clusters import make_zones, write
 
 ALL_FAULTS = "fault=crash,pause,partition,apiserver,etcd-leader,machine,restore,node"
 
@@ -93,3 +94,46 @@ def test_the_help_of_the_search_describes_all_its_faults_and_not_one_scenario():
     text = " ".join(CliRunner().invoke(cli, ["failover", "--search", "--help"]).stdout.split())
     assert "tries each kind of fault below at every moment" in text
     assert "The scenario" not in text
+
+
+def read_text(*words):
+    return CliRunner().invoke(cli, ["failover", *words]).stdout
+
+
+@pytest.mark.parametrize(
+    ("words", "sentence"),
+    [
+        ("--lease 15s", "kube-scheduler can have two leaders if the leader is cut off or the API server is slow"),
+        ("--lease 15s", "no timers prevent two leaders if the leader is paused, so the verdict does not count that"),
+        ("--lease 27s", "for an instant"),
+        ("--lease 28s", "two leaders are possible only if the leader is paused"),
+        ("--lease 5s", "--lease 5s --renew 10s --retry 2s: Kubernetes rejects these timers"),
+        ("--lease 3s --renew 2.5s", "even the shortest outage of the API server can cost the leader its Lease"),
+        ("--coordinated", "there may be no leader permanently if a write is lost after a crash"),
+    ],
+)
+def test_the_timers_are_explained_in_sentences(words, sentence):
+    assert sentence in read_text(*words.split())
+
+
+@pytest.mark.parametrize(
+    ("keys", "sentence"),
+    [
+        ({"flags": {"etcd": {"odd": 1}}}, "undecided: the time without API writes and the time without a leader"),
+        ({"flags": {"etcd": {"odd": 1}}}, "next: what is not modelled prevents a verdict"),
+        ({"require": {"api-writes": "1s"}}, "(limit: 1 s, unconfirmed, as --seeds 0 skips the simulations)"),
+        ({"require": {"api-writes": "1s"}, "accept": ["lose cp-1"]}, " s)  accepted: lose cp-1\n"),
+        ({"require": {"pods-replaced": "1s"}}, "`require` has pods-replaced, but no workload has pods"),
+        ({"failures": ["slow-disk 2s"]}, "there may be no leader of kube-scheduler while the latency lasts"),
+    ],
+)
+def test_the_table_says_what_is_undecided_and_why(tmp_path, keys, sentence):
+    cluster = write(tmp_path, **{"zones": make_zones(3), "failures": ["machine"]} | keys)
+    assert sentence in read_text(cluster, "--seeds", "0")
+
+
+@pytest.mark.long
+def test_a_search_that_holds_says_what_holds():
+    text = read_text("--search", "--set", "fault=none", "deletions=0", "--forbid", "more_pods", "--always", "any=true")
+    assert "within the bounds, no pod is bound twice, no update is lost, the workload can converge, " in text
+    assert "the property any holds and the hazard more_pods cannot happen" in text
