@@ -107,7 +107,10 @@ def list_assumptions(spec: ClusterSpec) -> Iterator[str]:
         yield f"{name} runs on {join_with_and(plane.list_hosts(name))}, and a replacement of its pod finds a node"
     liveness = max(server.timers.liveness for server in plane.list_processes(API_SERVER))
     durations = [f"{name.replace('_', '-')} {format_seconds(value)}" for name, value in plane.durations._asdict().items()]
-    yield f"`durations`: {', '.join(durations)}, liveness {'never' if liveness == inf else format_seconds(liveness)}"
+    probe = "no liveness probe restarts an API server"
+    if liveness < inf:
+        probe = f"a liveness probe restarts an API server after {format_seconds(liveness)} without etcd"
+    yield f"these times, which `durations` changes: {', '.join(durations)}; {probe}"
     yield "flags that the input lacks have their defaults; no server is overloaded; etcd's votes are split at most once"
     if spec.workloads and plane.fencing is None:
         yield "no administrator or cloud deletes a dead Node or its pods (`fencing`)"

@@ -2,9 +2,13 @@
 
 from __future__ import annotations
 
+import os
+from itertools import accumulate
+
 from kubeproof.conformance.commands.failover import outage_charts, outages, plane_drawing, procedures
 from kubeproof.conformance.report.presenter import Presenter
 from kubeproof.conformance.run.details.failover import FailoverDetails
+from kubeproof.conformance.run.details.manifests import Place
 
 
 class FailoverPresenter(Presenter[FailoverDetails]):
@@ -23,6 +27,12 @@ class FailoverPresenter(Presenter[FailoverDetails]):
     @property
     def title(self) -> str:
         return f"{self.result.subject}: {self.details.failure}"
+
+    def locate(self, place: Place | None = None) -> tuple[str, int]:
+        """The subject joins all files of a cluster with spaces, which a name may have too. CI needs one file: the first."""
+        path, line = super().locate(place)
+        beginnings = accumulate(path.split(" "), "{} {}".format)
+        return next(filter(os.path.isfile, beginnings), path), line
 
     def format_text(self) -> list[str]:
         return outages.format_cluster([self.result])

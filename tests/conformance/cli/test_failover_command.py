@@ -137,3 +137,12 @@ def test_a_search_that_holds_says_what_holds():
     text = read_text("--search", "--set", "fault=none", "deletions=0", "--forbid", "more_pods", "--always", "any=true")
     assert "within the bounds, no pod is bound twice, no update is lost, the workload can converge, " in text
     assert "the property any holds and the hazard more_pods cannot happen" in text
+
+
+def test_ci_is_pointed_to_the_first_of_several_files(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    (tmp_path / "my cluster.yaml").write_text("zones: {a: {control-plane: 2}}\nfailures: [machine]")
+    (tmp_path / "config.yaml").write_text("cluster-init: true")
+    read_text("my cluster.yaml", "config.yaml", "--seeds", "0", "--sarif", "out.sarif")
+    [result] = json.loads((tmp_path / "out.sarif").read_text())["runs"][0]["results"]
+    assert result["locations"][0]["physicalLocation"]["artifactLocation"]["uri"] == "my%20cluster.yaml"
