@@ -69,6 +69,8 @@ _BEFORE_FALLBACK = 1 << 20
 _JSON_ARRAY = re.compile(rb"\[\s*[\[{\]]")
 """Many loggers start a line with a bracket, too."""
 NEEDS_RESPONSES = "expected recorded responses of an API server, a scheduler or controllers with --release"
+READABLE = "a log of Kubernetes or etcd, a trace of Raft, a history of clients, or a file that kubeproof has saved"
+OF_CLUSTER = "audit events of requests for objects, events of a watch, or lines about leaders or errors"
 SHOWN_BYTES = 60
 """The part of an unknown file's first line that a message shows."""
 
@@ -108,7 +110,7 @@ def check_file(
         if recognised is None:
             folder = _recognise_folder(path, format_, limits)
             if release is not None:
-                raise InvalidInput(path, None, f"{NEEDS_RESPONSES}, got {folder.name}")
+                raise InvalidInput(path, None, f"{NEEDS_RESPONSES}, got the format {folder.name}")
             if model is not None and folder.with_model is not None:
                 folder = folder.with_model(model)
             _require_applicable(path, folder, options)
@@ -164,9 +166,9 @@ def _require_applicable(path: str, row: AnyFormat, options: LogOptions) -> None:
         return
     if options.invariants or options.scheduler_profiles:
         flags = "--always and --eventually" if options.invariants else "--scheduler-profile"
-        raise InvalidInput(path, None, f"expected logs of Kubernetes with {flags}, got {row.name}")
+        raise InvalidInput(path, None, f"expected logs of Kubernetes with {flags}, got the format {row.name}")
     if options.cache_lag_s is not None and not (isinstance(row, Format) and row.open_with_lag):
-        raise InvalidInput(path, None, f"expected logs of Kubernetes with --cache-lag, got {row.name}")
+        raise InvalidInput(path, None, f"expected logs of Kubernetes with --cache-lag, got the format {row.name}")
 
 
 def _choose_model(path: str, row: WholeFormat, model: object) -> WholeFormat:
@@ -177,7 +179,7 @@ def _choose_model(path: str, row: WholeFormat, model: object) -> WholeFormat:
 
 def _with_release(path: str, row: Format | WholeFormat, release: Release) -> Format:
     if not isinstance(row, Format) or not row.with_release:
-        raise InvalidInput(path, None, f"{NEEDS_RESPONSES}, got {row.name}")
+        raise InvalidInput(path, None, f"{NEEDS_RESPONSES}, got the format {row.name}")
     return row.with_release(release)
 
 
@@ -266,7 +268,7 @@ def check_input(
         if isinstance(trace, OpenedTrace):
             trace = _check_stream(subject, trace, limits, details, all_violations=all_violations)
         else:
-            _require_content(subject, trace)
+            _require_content(subject, trace, details.format)
             trace.account.findings = [finding._replace(message=shortened(finding.message)) for finding in trace.findings]
             details |= _describe_whole(subject, trace)
     except InvalidInput as error:
@@ -292,9 +294,10 @@ def _compose_message(decision: Decision, remarks: Sequence[str]) -> str:
     return "; ".join(filter(None, dict.fromkeys([*violations, *reasons, *remarks])))
 
 
-def _require_content(subject: str, trace: CheckedTrace) -> None:
+def _require_content(subject: str, trace: CheckedTrace, format_: str) -> None:
     if not trace.events and not trace.account.gaps:
-        raise InvalidInput(subject, None, "expected a history of at least one operation, found none")
+        expected = OF_CLUSTER if format_ == "kubernetes" else "a history of at least one operation"
+        raise InvalidInput(subject, None, f"expected {expected}, found none")
     if trace.account == Account():
         raise InvalidInput(subject, None, "expected something that a property is about, found nothing")
 
@@ -485,8 +488,8 @@ def _recognise(path: str, format_: str | None, limits: Limits, chunks: Iterator[
 def _explain_unknown_format(path: str, rows: list[Format], whole: list[WholeFormat], first: bytes) -> InvalidInput:
     """Return the most helpful error for a file that no format recognises.
 
-    That is the problem in a Run's header if it looks like one, how files of the chosen format start, or the names of all
-    formats.
+    That is the problem in a Run's header if it looks like one, how files of the chosen format start, or the kinds of
+    file that are read.
     """
     if _JSON_ARRAY.match(first) or first.split(b"\n", 1)[0].rstrip() == b"{":
         return InvalidInput(path, 1, "expected one JSON object a line, got one on many lines or an array (jq -c writes lines)")
@@ -502,5 +505,7 @@ def _explain_unknown_format(path: str, rows: list[Format], whole: list[WholeForm
     if len(names) == 1:
         beginnings = dict.fromkeys(row.begins for row in known)
         return InvalidInput(path, 1, f"expected JSON Lines with {' or '.join(beginnings)}, found none")
-    seen = conceal(first.split(b"\n", 1)[0][:SHOWN_BYTES].decode("utf-8", "replace"))
-    return InvalidInput(path, 1, f"expected a trace or a log in one of the formats {', '.join(names)}, got {seen!r}")
+    line = first.split(b"\n", 1)[0]
+    seen = conceal(line[:SHOWN_BYTES].decode("utf-8", "replace"))
+    got = f"a line that starts with {seen!r}" if len(line) > SHOWN_BYTES else repr(seen)
+    return InvalidInput(path, 1, f"expected {READABLE}, got {got}")

@@ -85,7 +85,7 @@ SPECIFICATION = Kind("a specification", "try `kubeproof prove FILE`", ("prove", 
 MODEL = Kind("a model", "try `kubeproof explore --model FILE`", ("explore --model", "replay --model"))
 DATADRIVEN = Kind("a test of etcd-io/raft", "try `kubeproof interaction FILE`", ("interaction",))
 TRACE = Kind("a trace or a log", "try `kubeproof check FILE`", OF_TRACES)
-RUN = Kind("a Run", "try `kubeproof check FILE`", OF_RUNS)
+RUN = Kind("a trace that kubeproof has saved", "try `kubeproof check FILE`", OF_RUNS)
 STEPS = Kind("a trace of a specification", "try `kubeproof check FILE --spec SPECIFICATION.py`")
 STEPS_START = re.compile(r'\s*\{\s*"(#meta|vars|sorts|initial|hidden|action"\s*:\s*"\w+"\s*,\s*"args)"')
 CUSTOM_LOG = Kind(
@@ -230,7 +230,8 @@ def _recognise_document(text: str) -> Kind | None:
 
 def _recognise_objects(text: str) -> Kind | None:
     kinds = set(re.findall(r'\bkind"?: ?"?(\w+)', text))
-    if kinds <= {"Event", "EventList", "List"} or "auditID" in text:
+    has_only_events = "involvedObject" in text and not re.search(r'\bspec"?:', text)  # They name the kinds of other objects.
+    if kinds <= {"Event", "EventList", "List"} or has_only_events or "auditID" in text:
         return None
     if "audit.k8s.io/" in text and kinds == {"Policy"}:
         return AUDIT_POLICY

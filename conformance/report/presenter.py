@@ -17,7 +17,7 @@ from kubeproof.conformance.report.annotations import Annotation, locate_evidence
 from kubeproof.conformance.report.fields import get_evidence, get_line, get_rejection
 from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.lines import indent
-from kubeproof.conformance.run.details.evidence import Evidence, PropertyViolation
+from kubeproof.conformance.run.details.evidence import Evidence, FailedGuard, PropertyViolation
 from kubeproof.conformance.run.details.manifests import Place
 from kubeproof.conformance.run.properties import format_property_counts
 from kubeproof.conformance.run.verdict import Details, Result, Verdict
@@ -187,6 +187,10 @@ class Presenter(Generic[DetailsT_co]):
     def format_evidence(self) -> Iterator[str]:
         """Yield what has led to the main violation."""
         yield from results.format_rejection(self, get_evidence(self.result))
+
+    def format_guard(self, guard: FailedGuard) -> list[str]:
+        """Return which guard of a specification forbids a violation."""
+        return [results.format_guard(guard)]
 
     def format_unchecked(self) -> list[str]:
         """Return what was not checked, with the reasons."""

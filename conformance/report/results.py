@@ -75,7 +75,7 @@ def format_rejection(presenter: AnyPresenter, evidence: Sequence[Evidence], *, h
     result = presenter.result
     rejection = get_rejection(result)
     if rejection.guard and has_guard:
-        yield format_guard(rejection.guard)
+        yield from presenter.format_guard(rejection.guard)
     line = get_line(result)
     for item in presenter.sort_evidence(evidence):
         # The message already describes the violating line, except by the paper's rules, where that has a sentence of its own.
@@ -97,7 +97,7 @@ def _format_other_violations(presenter: AnyPresenter, *, all_violations: bool) -
     for other in others:
         lines = [f"{other.property}: {other.message}"]
         if other.guard:
-            lines.append(format_guard(other.guard))
+            lines += presenter.format_guard(other.guard)
         lines += [f"{_format_place(item, result)}{item.what}" for item in presenter.sort_evidence(other.evidence)]
         if other.advice and other.advice not in advised:
             lines.append(other.advice)

@@ -15,10 +15,10 @@ from kubeproof.conformance.report.opening import point_to_help
 from kubeproof.conformance.report.presenter import Presenter
 from kubeproof.conformance.report.results import explain_guard, format_findings, format_rejection
 from kubeproof.conformance.run.details.check import CheckDetails, TimelineLane
-from kubeproof.conformance.run.details.evidence import Evidence, PropertyViolation
+from kubeproof.conformance.run.details.evidence import Evidence, FailedGuard, PropertyViolation
 from kubeproof.conformance.run.details.manifests import ManifestViolation
 from kubeproof.conformance.run.gaps import GapKind
-from kubeproof.conformance.run.properties import list_violated
+from kubeproof.conformance.run.properties import list_checked, list_violated
 from kubeproof.conformance.run.run import peek_header
 from kubeproof.conformance.run.verdict import Verdict
 
@@ -44,6 +44,12 @@ BY_SYSTEM = {
     "elector": "correct the leader elector, or report this to the makers of its library",
 }
 """The next step for a violation without advice of its own: by the format of the trace, or by the system of a recorded Run."""
+
+
+def _state_clean_logs(checked: Sequence[str]) -> str:
+    if len(checked) == 1:
+        return f"nothing violates {checked[0]}, the only property that these events suffice to check"
+    return f"nothing violates the {len(checked)} properties that these events suffice to check"
 
 
 @dataclass
@@ -87,20 +93,25 @@ class CheckPresenter(Presenter[CheckDetails]):
         return evidence
 
     def list_work(self, *, has_statistics: bool) -> Iterator[str]:
-        yield from super().list_work(has_statistics=has_statistics)
+        # The assumptions about a control plane have lines of their own, and are not counted.
+        yield from super().list_work(has_statistics=has_statistics and not self.details.incident)
         counts = (self.details.writes or {}).values()
         decided = sum(own.explained + own.unexplained for own in counts)
         if total := decided + sum(own.undecided for own in counts):
-            yield f"{decided:,} of {total:,} controllers' writes compared with the reference"
+            yield f"{decided:,} of {total:,} writes of controllers checked"
         of_specifications = (self.details.specifications or {}).values()
         steps = sum(own.accepted + own.rejected for own in of_specifications)
         if total := steps + sum(own.undecided + own.outside for own in of_specifications):
             yield f"{steps:,} of {total:,} {'steps' if len(of_specifications) > 1 else 'writes'} decided"
 
     def advise_on_gaps(self) -> str:
-        if all(gap.kind is GapKind.UNCHECKED for gap in self.result.gaps):
-            return "next: for a verdict, check a recording that has what is missing"
-        return ""
+        if any(gap.kind is not GapKind.UNCHECKED for gap in self.result.gaps):
+            return ""
+        if any(gap.properties == () for gap in self.result.gaps):
+            return "next: correct --require, or check a recording that has what the property needs"
+        if self.details.format == "kubernetes":
+            return "next: for a verdict, check the logs of all control-plane nodes together, over a longer time"
+        return "next: for a verdict, check a recording that has what is missing"
 
     def advise_on_violation(self) -> str:
         advice = super().advise_on_violation()
@@ -140,7 +151,16 @@ class CheckPresenter(Presenter[CheckDetails]):
         return [*lines, *indent(format_incident(self.result))]
 
     def format_findings(self) -> list[str]:
-        return format_findings(self, all_violations=self.all_violations)
+        lines = format_findings(self, all_violations=self.all_violations)
+        if self.details.incident and self.heading is Heading.HOLDS:  # The message has only remarks, some of which are bad news.
+            return [_state_clean_logs([*list_checked(self.result)]), *lines]
+        return lines
+
+    def format_guard(self, guard: FailedGuard) -> list[str]:
+        if not self.details.incident:
+            return super().format_guard(guard)
+        # The logs of a cluster are checked by rules, and Kubernetes may well allow what the guard forbids.
+        return detail([f"the related condition of the specification: `kubeproof help {guard.spec}.{guard.action}.{guard.guard}`"])
 
     def format_evidence(self) -> Iterator[str]:
         if not self.details.spec:

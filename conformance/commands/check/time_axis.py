@@ -74,7 +74,7 @@ def format_incident(result: Result) -> list[str]:
         if mark.severity >= Severity.DOUBT and len(mark.diff) <= MAX_DIFF_LINES and (mark.file, mark.line) not in compared:
             rows += indent(mark.diff)
     if incident.omitted:
-        rows.append(f"--report FILE draws {incident.omitted:,} more")
+        rows.append(f"and {incident.omitted:,} more, which are on the page that --report FILE writes")
     timeline = ["timeline (UTC):", *indent(rows, "  ")]
     if [mark.severity for mark in incident.sentences] == [Severity.VIOLATION]:  # The summary would say it a third time.
         return [*detail([summary]), *timeline]

@@ -12,6 +12,10 @@ from kubeproof.conformance.run.details.evidence import PropertyViolation
 
 SHOWN_MAX = 5
 """By default at most this many writes of one sort are printed, and this many fields of each."""
+ADD_SNAPSHOT = (
+    "to check more writes, add a snapshot of the objects that are older than the log: see `kubeproof help snapshots.md`"
+)
+CHANGE_POLICY = "to check more properties, give kube-apiserver the audit policy that `kubeproof check --audit-policy` prints"
 
 
 def format_log_notes(details: CheckDetails) -> list[str]:
@@ -23,11 +27,11 @@ def format_log_notes(details: CheckDetails) -> list[str]:
     body += keep_first([f"hazard: {_cite_write(hazard)}" for hazard in details.former_leaders or ()], 1, "more hazard")
     doubted = set()
     for suspect in details.unconfirmed or ():
-        doubt = [f"unconfirmed: {_cite_write(suspect)}", *[f"  {write.what}" for write in suspect.evidence]]
-        body += detail(doubt, "more unconfirmed write", 1) if suspect.property in doubted else doubt
+        doubt = [f"possible violation: {_cite_write(suspect)}", *[f"  {write.what}" for write in suspect.evidence]]
+        body += detail(doubt, "more possible violation", 1) if suspect.property in doubted else doubt
         doubted.add(suspect.property)
     if details.snapshot_command:
-        body.append(f"to compare more writes, take a snapshot, copy the log again, and check both: `{details.snapshot_command}`")
+        body.append(ADD_SNAPSHOT)
     body += _advise_on_policy(details)
     return body
 
@@ -45,9 +49,9 @@ def _advise_on_policy(details: CheckDetails) -> list[str]:
         return []
     from kubeproof.conformance.systems.kubernetes.logs.policy import lacks_writes
 
-    lines = detail([keep_whole(f"audit rule for {', '.join(names)}: {rule}") for rule, names in details.audit_rules.items()])
+    lines = detail([keep_whole(f"audit rule to check {', '.join(names)}: {rule}") for rule, names in details.audit_rules.items()])
     if lacks_writes(details.audit_rules):
-        lines.append("to check more, log with the policy of `kubeproof check --audit-policy`")
+        lines.append(CHANGE_POLICY)
     return lines
 
 
@@ -63,7 +67,8 @@ def _format_writes(details: CheckDetails) -> list[str]:
         diff = abridge(format_write_diff(write), format_write_diff(write, SHOWN_MAX))
         if write.doubt:
             diff.append(f"not proven: {write.doubt}")
-        entry = [f"{write.status}: {write.file}:{write.line}: {write.controller}", *indent(diff, "  ")]
+        sides = f"{write.controller} (+) differs from the reference (-), which is kubeproof's model of it"
+        entry = [f"{write.status}: {write.file}:{write.line}: {sides}", *indent(diff, "  ")]
         lines += entry if number < SHOWN_MAX else detail(entry, f"more {write.status} write", 1)
     return lines
 

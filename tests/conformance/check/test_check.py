@@ -174,10 +174,10 @@ def test_what_follows_a_violation_of_a_trace_does_not_hide_it(tmp_path: Path, ba
     [
         (b"", 1, "got an empty file"),
         (b"\n\r\n  \n", 1, "got an empty file"),
-        (b"rubbish\n", 1, "expected a trace or a log in one of the formats run, etcd-raft, "),
-        (bytes(range(256)) * 9, 1, "expected a trace or a log in one of the formats run, etcd-raft, "),
+        (b"rubbish\n", 1, "expected a log of Kubernetes or etcd, a trace of Raft, "),
+        (bytes(range(256)) * 9, 1, "expected a log of Kubernetes or etcd, a trace of Raft, "),
         (b"[" * 100_000, 1, "expected one JSON object a line"),
-        (b'{"a":' * 100_000, 1, "expected a trace or a log in one of the formats run, etcd-raft, "),
+        (b'{"a":' * 100_000, 1, "expected a log of Kubernetes or etcd, a trace of Raft, "),
         (b"[]\n", 1, "expected one JSON object a line"),
         (b"{}\n{}\n", 1, "got '{}'"),
         (HEADER, None, "expected events after the first line, found none"),

@@ -38,9 +38,7 @@ from kubeproof.impl.client.requests import CONTROLLER_REVISIONS, PODS, REPLICA_S
 from kubeproof.impl.release import SUPPORTED
 
 OWNED = (PODS, REPLICA_SETS, CONTROLLER_REVISIONS)
-PRESUMED = (
-    "it is wrong unless the snapshot omits objects; to settle it, take one with the printed command before you copy the log"
-)
+PRESUMED = "it is wrong unless the snapshot omits objects; to settle it, take one as in `kubeproof help snapshots.md`"
 LOSSY_SYNCS = 40
 """So many syncs are tried under the assumption that requests were lost."""
 STALLED_SYNCS = 200

@@ -20,10 +20,13 @@ def describe_deviation(deviation: Deviation) -> str:
     if not deviation.differences:
         return f"{written}, where the reference {_describe(deviation.reference) if deviation.reference else 'writes nothing'}"
     path, logged, reference = max(deviation.differences, key=matters)
+    field = f"without {format_path(path)}" if logged is None else f"with {format_path(path)} {format_value(logged)}"
+    if reference is None:
+        return f"{written} {field}, which the reference does not set"
     verb = "has" if deviation.reference == deviation.request else "leaves it"
     if isinstance(reference, Bound):
         verb = "needs"
-    return f"{written} with {format_path(path)} {format_value(logged)}, where the reference {verb} {format_value(reference)}"
+    return f"{written} {field}, where the reference {verb} {format_value(reference)}"
 
 
 def format_path(path: Sequence[str]) -> str:

@@ -43,6 +43,11 @@ _ADVICE = {
         "Kubernetes does not allow this. If etcd was restored, restart all components, whose caches are stale. "
         "At the next restore, take a backup first, and give etcdutl --bump-revision and --mark-compacted."
     ),
+    "writes_are_explained": (
+        "Kubernetes' own controller, as kubeproof models it, does not send this write. If yours is customised or has other "
+        "feature gates, declare it with --custom-controller. If its cache may have been older, say so with --cache-lag. "
+        "Otherwise the controller or the model has a bug: report these lines."
+    ),
     "release_only_own": "client-go does not intend this. Update it in this component, or turn off ReleaseOnCancel.",
     "lease_takeover_after_expiry": (
         "client-go does not allow this. Give all candidates the same lease duration, and find out who has edited the Lease."

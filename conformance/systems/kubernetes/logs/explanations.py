@@ -29,6 +29,7 @@ from kubeproof.conformance.systems.kubernetes.explain.calls import ALL, Call, Se
 from kubeproof.conformance.systems.kubernetes.explain.engine import explain_writes
 from kubeproof.conformance.systems.kubernetes.explain.subjects import SUBJECTS
 from kubeproof.conformance.systems.kubernetes.explain.wording import describe_deviation, format_path, format_value
+from kubeproof.conformance.systems.kubernetes.logs.advice import get_advice
 from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Exchange
 from kubeproof.conformance.systems.kubernetes.logs.facts.objects import is_trimmed_request, list_trimmed_parts
 from kubeproof.conformance.systems.kubernetes.logs.facts.properties import EXPLAINED, KEPT
@@ -54,10 +55,6 @@ LISTED = 200
 """A result lists at most so many writes, the gravest first."""
 PRINTED = 3
 """The message has at most so many invalid objects, and writes of an unmodelled release."""
-ADVICE = (
-    "Compare the write with that of the reference. If this controller is not Kubernetes' own, or has other feature gates, "
-    "declare it with --custom-controller. If its cache may have been older, say so with --cache-lag."
-)
 
 
 def add_explanations(
@@ -293,7 +290,7 @@ def _list_write(deviation: Deviation, files: Sources) -> UnexplainedWrite:
 
 def _build_violation(write: UnexplainedWrite, files: Sources, edges: Edges) -> TraceFinding:
     step = None if files.are_several else write.line
-    evidence = Evidence(write.file, write.line, edges.qualify("the reference sends this write from no recent cache", write.time))
-    return TraceFinding(
-        EXPLAINED.id, write.what, write.status, (write.request or write.reference,), step, [evidence], advice=ADVICE
-    )
+    what = edges.qualify("no recent state of the objects leads the reference to this write", write.time)
+    evidence = Evidence(write.file, write.line, what)
+    objects = (write.request or write.reference,)
+    return TraceFinding(EXPLAINED.id, write.what, write.status, objects, step, [evidence], advice=get_advice(EXPLAINED.id))

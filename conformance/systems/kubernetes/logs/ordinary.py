@@ -41,12 +41,12 @@ from kubeproof.conformance.systems.kubernetes.logs.rules.elections import COORDI
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
 
 NEEDS = {
-    ELECTION_SAFETY: "no elections in the logs of two members",
-    MONOTONE_TERM: "no two terms in the log of an etcd member",
-    ONE_VOTE: "no votes in the log of an etcd member",
+    ELECTION_SAFETY: "it needs elections in the logs of two members",
+    MONOTONE_TERM: "it needs two terms in the log of an etcd member",
+    ONE_VOTE: "it needs votes in the log of an etcd member",
 }
 """For each Raft property, the reason that is given if it could not be checked."""
-NO_HANDOVER = "no logs of two candidates in which a Lease changes hands and its former holder stops or restarts"
+NO_HANDOVER = "to rule out two leaders, the logs must show one process acquiring a Lease, and its former holder stopping"
 NO_LEADERS = "the logs have no election and no holder of a Lease"
 
 

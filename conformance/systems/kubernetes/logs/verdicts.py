@@ -172,7 +172,7 @@ def _account_for_invariants(findings: Findings, names: Sequence[str]) -> Account
         elif name in findings.checked:
             account.checked.append(name)
         else:
-            account.gaps.append(Gap(GapKind.UNREAD, f"the logs have no objects that {name} reads", (name,)))
+            account.gaps.append(Gap(GapKind.UNREAD, f"the logs have no objects that the invariant {name} reads", (name,)))
     return account
 
 
@@ -209,11 +209,13 @@ def _explain_unchecked(property_: Property, checker: LogChecker) -> str:
         return "resourceVersions were given out twice"
     if findings.is_violated(property_.id):
         return ""
-    why = findings.obstacles.get(property_.id) or checker.controllers.unchecked.get(property_.id)
-    if why or property_.id in findings.checked:
-        return why or ""
-    # One reason for all properties says more than a list of what each of them needs.
-    return TOO_FEW_VERSIONS if checker.history.count < 2 and not findings.checked else f"it needs {property_.needs}"
+    if why := findings.obstacles.get(property_.id):
+        return why
+    if checker.history.count < 2 and not findings.checked:
+        return TOO_FEW_VERSIONS  # One reason for all properties says more than a list of what each of them needs.
+    if why := checker.controllers.unchecked.get(property_.id):
+        return why
+    return "" if property_.id in findings.checked else f"it needs {property_.needs}"
 
 
 def _describe_limits(checker: LogChecker, files: Sources) -> Iterator[str]:

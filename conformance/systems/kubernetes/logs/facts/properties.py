@@ -207,7 +207,7 @@ PROPERTIES = (
     Property(
         "generation_counts_changes",
         "The generation of a workload or a custom object rises when its spec changes, by one at a time, and not with its status.",
-        "two versions of such an object",
+        "two versions of a workload or a custom object",
     ),
     Property(
         "patch_keeps_other_fields",
@@ -233,13 +233,13 @@ PROPERTIES = (
     Property(
         "watch_starts_fresh",
         "A watch without a resourceVersion starts at the latest state, and a streaming list at none older than it has requested.",
-        "such recorded watches, and earlier writes",
+        "recorded watches without a resourceVersion or with sendInitialEvents, and earlier writes",
         ("api", "list_consistent", "is_consistent"),
     ),
     Property(
         "future_version_is_too_large",
         'A read at a resourceVersion that the store has not reached fails with "Too large resource version".',
-        "failed reads at such a resourceVersion",
+        "failed reads at a resourceVersion that the store has not reached",
     ),
 )
 """In the order in which violations are reported: a cause before what may follow from it."""

@@ -50,7 +50,7 @@ RENEWAL_S = 4.0
 """A leader renews its Lease every 2 s. One that has not for this long is paused or cut off, and so are its informers."""
 ORDERED_MAX = 5
 """Of up to this many writes in flight, every subset is tried as having come later."""
-RECORD = "add `kubeproof record kubernetes --all-fields`"
+RECORD = "add a recording made with `kubeproof record kubernetes --all-fields`"
 IN_FLIGHT = f"other writes were in flight, and only a watch tells their order; {RECORD}"
 NO_SENDER = "no audit log tells who has written, and when"
 SIMULATED = Flags(scheduler_names=("default-scheduler", "second-scheduler"))
@@ -403,7 +403,7 @@ class Tallies:
             return []
         place, kind = line
         what = describe_named_object(kind, f"{namespace(value)}/{name(value)}")
-        return [(place, f"{what} at resourceVersion {value['metadata'].get('resourceVersion')}")]
+        return [(place, f"the state of {what} at resourceVersion {value['metadata'].get('resourceVersion')}")]
 
     def _skip(self, kind: str, actor: str, changes: Sequence[str]) -> None:
         if kind == "pods":

@@ -38,7 +38,11 @@ def summarize_incident(incident: Incident, violation: str) -> list[str]:
         ]
     if not episode:
         covered = _join([lane.name for lane in incident.lanes])
-        return ["The timeline has no failure and no change of leader.", f"It covers {covered}.", "There is no cause to report."]
+        return [
+            "The timeline has no failure, and no leader is replaced.",
+            f"It covers {covered}.",
+            "There is no cause to report.",
+        ]
     main = episode[0]
     if main.severity == Severity.WARNING:
         # Every cluster has warnings, so only an equal error connects two.
@@ -92,8 +96,8 @@ def _describe_cause(main: TimelineMark, sign: TimelineMark | None) -> str:
         stated = f'The logs state {"only the timeout" if main.depth == Depth.TIMEOUT else "the cause"} "{main.error}"'
     if sign is None:
         return f"{stated}."
-    link = "and" if main.error and main.depth > Depth.TIMEOUT else "but"
-    return f"{stated}, {link} at {_format_time(sign)} {sign.describe()} ({PurePath(sign.file).name}:{sign.line})."
+    link = ", and" if main.error and main.depth > Depth.TIMEOUT else "; this may be related:"
+    return f"{stated}{link} at {_format_time(sign)} {sign.describe()} ({PurePath(sign.file).name}:{sign.line})."
 
 
 def _format_time(mark: TimelineMark) -> str:

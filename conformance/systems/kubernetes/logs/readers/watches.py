@@ -98,7 +98,7 @@ class WatchReader:
             if "/" not in line.stream:
                 raise Malformed(place, f"stream: expected SERVER/RESOURCE, got {line.stream!r}")
             plural, _, group = line.stream.split("/")[1].partition(".")
-            stream = self._open[line.stream] = self._streams.open(line.stream, qualify_resource(plural, group))
+            stream = self._open[line.stream] = self._streams.open(f"the watch {line.stream}", qualify_resource(plural, group))
         if line.label_selector or line.field_selector:
             stream.shows_all = False
             stream.selectors = line.label_selector, line.field_selector

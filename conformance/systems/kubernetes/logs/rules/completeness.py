@@ -112,7 +112,7 @@ class Completeness(Rule):
     def _report(self, version: Version, missing: str, kept: int) -> None:
         what = f"{version.what} at resourceVersion {version.at}"
         lines = {kept: "the store has kept it", version.first.place: what}
-        self.violated("watch_reliable", version.life, f"missing in {missing}: {what}", *lines.items())
+        self.violated("watch_reliable", version.life, f"the change of {what} is missing in {missing}", *lines.items())
 
 
 class Progress(Rule):

@@ -129,8 +129,8 @@ class Existence(Absences):
                 "cas_no_lost_update",
                 outcome,
                 f"the {request.verb} of {earlier.what} with resourceVersion {request.expected} is accepted, "
-                f"but the object had {earlier.at}",
-                (earlier.place, f"{earlier.what} had {earlier.at}"),
+                f"but the object already had resourceVersion {earlier.at}",
+                (earlier.place, f"{earlier.what} had resourceVersion {earlier.at}"),
                 (request.place, f"it is accepted at {format_timestamp(request.ended)}"),
                 is_certain=lambda: self.clocks.confirms(window._replace(before=None)) and self.history.has_lost_nothing(),
             )
@@ -174,7 +174,7 @@ class Existence(Absences):
             reason = f"the {request.verb} of {first.what} gets 404, but the object exists before and after"
             lines = (
                 (first.place, f"it exists at resourceVersion {first.at}"),
-                (request.place, f"404 at {format_timestamp(request.ended)}"),
+                (request.place, f"it gets 404 at {format_timestamp(request.ended)}"),
             )
             last = next(version for version in reversed(versions) if version.life is first.life)
             self.note_absence(last, Absence(KEPT, reason, lines, window.last, request, partial(self.clocks.confirms, window)))
@@ -251,8 +251,8 @@ class Existence(Absences):
         """Report a removal that has ignored the versions after the one that it has sent."""
         last = later[-1]
         sent = f"the {request.verb} of {last.what} with resourceVersion {request.expected}"
-        reason = f"{sent} is accepted, but the object had {last.at}"
-        lines = (last.place, f"{last.what} had {last.at}"), (request.place, "it is removed")
+        reason = f"{sent} is accepted, but the object already had resourceVersion {last.at}"
+        lines = (last.place, f"{last.what} had resourceVersion {last.at}"), (request.place, "it is removed")
         finding = make_finding("cas_no_lost_update", last.life, reason, *lines)
         hazards = [IGNORES_VERSION] if self.audited.is_test else [LOSES_STATUS, LOSES_DERIVED, IGNORES_VERSION]
         logged = [version for version in later if version.write or version.streams]

@@ -73,7 +73,8 @@ class UsersInvariant(Rule):
         if self._invariant.is_eventual and self._last is not None and not self._reduced:
             self.checked(self._invariant.name)
             if not self._holds():
-                self.findings.obstacles[self._invariant.name] = f"{self._invariant.name} is still false where the logs end"
+                why = f"the invariant {self._invariant.name} is still false where the logs end: add later lines"
+                self.findings.obstacles[self._invariant.name] = why
 
     def _evaluate(self, about: Named, at: int, place: int, what: str, only: Sequence[Any] | None = None) -> None:
         """Evaluate the invariant on the current state, or on `only` these objects, and report when it becomes false."""

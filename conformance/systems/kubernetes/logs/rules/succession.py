@@ -80,7 +80,7 @@ class Succession(Rule):
         if write.expected > version.at:
             self.violated("cas_no_lost_update", version.life, f"{version.what}: {accepted[1]}, which is lower", accepted)
         elif before is not None and before.until >= write.expected:
-            had = f"was deleted at {before.at}" if before.change == facts.DELETED else f"had {before.at}"
+            had = f"was deleted at {before.at}" if before.change == facts.DELETED else f"already had resourceVersion {before.at}"
             self.violated(
                 "cas_no_lost_update",
                 version.life,

@@ -1,0 +1,93 @@
+"""What `check` prints about logs can be read without the manual."""
+
+import gzip
+import json
+from pathlib import Path
+
+import pytest
+
+from kubeproof.conformance.cli.init import EXAMPLES
+from kubeproof.conformance.systems.kubernetes.explain.accounts import Deviation, Difference
+from kubeproof.conformance.systems.kubernetes.explain.wording import describe_deviation
+from tests.commands import run
+
+ROLLOUT = Path(__file__).parents[5] / "traces/specifications/audit/rollout.log.gz"
+
+
+@pytest.fixture
+def tell(tmp_path):
+    def check(text, *flags):
+        (tmp_path / "log").write_text(text)
+        done = run(["check", "log", "--jobs", "1", *flags], tmp_path)
+        return done.stdout + done.stderr
+
+    return check
+
+
+def watch_pod(*nodes):
+    lines = []
+    for version, node in enumerate(nodes, 7):
+        metadata = {"name": "web", "namespace": "shop", "uid": "u1", "resourceVersion": str(version)}
+        pod = {"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": {"nodeName": node}}
+        lines.append(json.dumps({"type": "MODIFIED" if lines else "ADDED", "object": pod}) + "\n")
+    return "".join(lines)
+
+
+def test_holds_says_how_far_it_reaches(tell):
+    first, second, *_ = tell(watch_pod("a", "a")).splitlines()
+    count = first.partition(" properties checked")[0].split()[-1]
+    assert second.strip() == f"nothing violates the {count} properties that these events suffice to check"
+
+
+def test_an_accepted_write_is_not_called_rejected(tell):
+    text = tell(watch_pod("a", "b"), "-v")
+    assert "Kubernetes does not allow this" in text
+    assert "rejected by" not in text
+    assert "nothing violates" not in text
+    assert "0 assumptions" not in text
+    assert "`kubeproof help scheduling.bind.not_bound`" in text
+
+
+def test_one_log_of_a_candidate_says_which_others_to_add(tell):
+    text = tell((EXAMPLES / "failover/kcm-1.log").read_text())
+    assert "the logs must show one process acquiring a Lease, and its former holder stopping" in text
+    assert "next: for a verdict, check the logs of all control-plane nodes together" in text
+
+
+def test_a_misspelt_requirement_is_not_blamed_on_the_logs(tell):
+    assert "next: correct --require" in tell(watch_pod("a", "a"), "--require", "bind_onec")
+
+
+def test_a_single_write_has_one_reason_and_no_script(tell):
+    lines = gzip.decompress(ROLLOUT.read_bytes()).decode().splitlines()
+    text = tell(next(line for line in lines if "replicaset-controller" in json.loads(line)["user"]["username"]))
+    assert "no property was checked: the logs have fewer than two lines with a resourceVersion" in text
+    assert text.count("could not be checked") <= 1
+    assert "see `kubeproof help snapshots.md`" in text
+    assert "bash" not in text
+
+
+def test_events_about_pods_are_not_taken_for_pods(tell):
+    metadata = {"name": "web.1", "namespace": "shop", "uid": "u1", "resourceVersion": "7"}
+    event = {"apiVersion": "v1", "kind": "Event", "metadata": metadata, "involvedObject": {"kind": "Pod", "name": "web"}}
+    text = tell(json.dumps({"apiVersion": "v1", "items": [event], "kind": "List"}, indent=4))
+    assert "expected audit events of requests for objects, events of a watch" in text
+    assert "looks like" not in text
+
+
+def test_a_line_that_is_quoted_in_part_says_so(tell):
+    assert "got a line that starts with 'words words" in tell("words " * 20)
+
+
+@pytest.mark.parametrize(
+    ("logged", "reference", "expected"),
+    [
+        (4, None, "with spec.priority 4, which the reference does not set"),
+        (None, 4, "without spec.priority, where the reference has 4"),
+    ],
+)
+def test_an_absent_field_is_no_value(logged, reference, expected):
+    request = "POST /api/v1/namespaces/shop/pods"
+    fields = dict.fromkeys(Deviation._fields) | {"controller": "job-controller", "request": request, "reference": request}
+    deviation = Deviation(**fields | {"differences": [Difference(("spec", "priority"), logged, reference)]})
+    assert describe_deviation(deviation) == f"job-controller creates pods in shop {expected}"
