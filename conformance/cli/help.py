@@ -31,10 +31,36 @@ LISTS = (manual.PROPERTIES, manual.BUGS, manual.SCENARIOS)
 """The pages that are printed with their entries of the glossary."""
 SENTENCES = ("what it says", "what happens")
 """The headings under which an entry has its meaning."""
-UNPRINTED = ("aliases", "strength")
-"""Only --json has these headings. The text says the same in the first line, and under "about"."""
+UNPRINTED = ("aliases", "strength", "kind")
+"""Only --json has these headings of a property. The text has the first two in its title and under "about"."""
+LABELS = {
+    "about": "it is about",
+    "also violated by": "other causes",
+    "formula": "as a formula",
+    "from": "checked in the logs of",
+    "guards": "the specification's conditions for it",
+    "hypotheses": "the proof assumes",
+    "is violated if, for example,": "example of a violation",
+    "reason or advice": "note",
+    "reference": "source",
+    "rejected by": "the specification's condition that it breaks",
+    "violates": "the property that it violates",
+    "what it needs": "to check it, the logs need",
+    "what rests on it": "the proofs that assume it",
+}
+"""How the text words the headings that are clear only in their table. JSON has the headings."""
+MEANINGS = {
+    "guard": "a condition under which a specification allows a step",
+    "hazard": "harm that is possible although every component works as designed",
+    "hypothesis": "an assumption of proofs",
+    "mutant": "a deliberate mistake in a specification, which must break its proof",
+    "scenario": "a small system in which every order of events is tried",
+    "witness": "a situation that must be possible, or the check would show nothing",
+}
+"""What the kinds are whose names an engineer may not know."""
 CATALOGUES = (manual.PROPERTIES, manual.HAZARDS, manual.BUGS, manual.SCENARIOS, manual.SPECIFICATIONS)
 """The pages that define ids. Others may only add a detail."""
+WHERE_LISTED = "; `kubeproof help --all` lists the commands, and `kubeproof help README.md` the pages"
 GROUP_SUFFIX = re.compile(r"-[0-9a-f]{6}(@.*)?$")
 """What follows the property in the id of a group of failed tests."""
 
@@ -71,13 +97,13 @@ def help_(context: click.Context, /, words: tuple[str, ...], is_whole: bool, as_
     if is_command and not (as_json and entries):
         root.command.main([*words, "--help"], root.info_name, standalone_mode=False, obj=WHOLE_HELP if is_whole else None)
         if entries:  # `failover` is also a scenario, and `replay` a property.
-            click.echo()
+            click.echo(f"\n{topic} is also an id in results:\n")
     elif (page := topic.removeprefix("docs/").partition("#")[0]) in manual.list_pages():
         text = _format_page(page)
         click.echo(json.dumps({"page": page, "text": text}) if as_json else text.rstrip())
     elif not entries:
-        similar = suggest_similar(topic, sorted(set(_list_topics())))
-        raise InvalidInput("help", None, f"expected a command, an id or a page of the manual, got {' '.join(words)!r}{similar}")
+        hint = suggest_similar(topic, sorted(set(_list_topics()))) or WHERE_LISTED
+        raise InvalidInput("help", None, f"expected a command, an id or a page of the manual, got {' '.join(words)!r}{hint}")
     if as_json:
         for entry in entries:
             click.echo(json.dumps({"ids": entry.ids, "kind": entry.kind, "page": entry.page, "text": entry.cells}))
@@ -106,29 +132,34 @@ def find_entries(id_: str, entries: Sequence[Entry] = ()) -> list[Entry]:
 
 def _format_page(page: str) -> str:
     entries = manual.read_glossary(page) if page in LISTS else ()
-    return manual.read_page(page) + "".join("\n".join(["", *_format_cells(entry), ""]) for entry in entries)
+    return manual.read_page(page) + "".join("\n".join(["", _format_title(entry), *_format_cells(entry), ""]) for entry in entries)
 
 
 def _group_namesakes(entries: Sequence[Entry]) -> list[list[Entry]]:
-    """Put the entries of one kind together, if a sentence can stand for each."""
-    groups: dict[str | int, list[Entry]] = {}
-    for number, entry in enumerate(entries):
-        groups.setdefault(entry.kind if _get_sentence(entry) else number, []).append(entry)
-    return [*groups.values()]
+    """Put the entries of one kind together, and those first that say what the id means."""
+    groups: dict[str, list[Entry]] = {}
+    for entry in entries:
+        groups.setdefault(entry.kind, []).append(entry)
+    return [sorted(group, key=lambda entry: not _get_sentence(entry)) for group in groups.values()]
 
 
 def _get_sentence(entry: Entry) -> str:
     return next((entry.cells[heading] for heading in SENTENCES if heading in entry.cells), "")
 
 
+def _format_title(entry: Entry) -> str:
+    return f"{', '.join(entry.ids)}: {entry.kind}"
+
+
 def _format_cells(entry: Entry) -> list[str]:
-    cells = [f"  {heading}: {cell}" for heading, cell in entry.cells.items() if heading not in UNPRINTED]
-    return [f"{', '.join(entry.ids)}: {entry.kind}", *cells]
+    unprinted = UNPRINTED if entry.kind == "property" else ()
+    return [f"  {LABELS.get(heading, heading)}: {cell}" for heading, cell in entry.cells.items() if heading not in unprinted]
 
 
 def _format_entries(first: Entry, *others: Entry) -> list[str]:
     """Explain the first entry in full, and say of the others where they are and what they add."""
-    lines = _format_cells(first)
+    meaning = f" ({MEANINGS[first.kind]})" if first.kind in MEANINGS else ""
+    lines = [f"{_format_title(first)}{meaning}", *_format_cells(first)]
     if command := COMMANDS.get((first.page, first.kind)):
         lines.append(f"  run: kubeproof {command} {first.ids[0]}")
     lines.append(f"  more: {_locate(first)}")
@@ -136,7 +167,10 @@ def _format_entries(first: Entry, *others: Entry) -> list[str]:
         news = [text for text in (_get_sentence(other), other.cells.get("limit", "")) if text not in " ".join(lines)]
         names = "" if {*other.ids} <= {*first.ids} else f" as {', '.join(other.ids)}"
         lines.append(f"  also{names}: {_locate(other)}")
-        lines += [f"    {text}" for text in news]
+        if _get_sentence(other):
+            lines += [f"    {text}" for text in news]
+        else:
+            lines += [f"  {cell}" for cell in _format_cells(other)]
     return lines
 
 

@@ -11,7 +11,7 @@ from kubeproof.conformance.systems.raft.simulation import registry as raft
 from kubeproof.impl.bugs import Bug
 from tools.manual.markdown import code, table
 from tools.manual.raft import as_typed
-from tools.manual.scenarios import all_scenarios
+from tools.manual.scenarios import all_scenarios, spell_out
 
 
 def all_bugs() -> str:
@@ -19,7 +19,7 @@ def all_bugs() -> str:
     # The flaws of etcd-io/raft itself are options of the reference, not switches, so only the simulator declares them.
     bugs = load_known_bugs() | {name: Bug(each.reference, each.kind, each.sentence) for name, each in raft.BUGS.items()}
     rows = [
-        (code(name), bug.reference, bug.sentence, bug.kind, code(*_scenarios(name)), "; ".join(_simulations(name)))
+        (code(name), spell_out(bug.reference), bug.sentence, bug.kind, code(*_scenarios(name)), "; ".join(_simulations(name)))
         for name, bug in bugs.items()
     ]
     return table(("bug", "reference", "what is wrong", "kind", "scenarios", "simulation, and what it violates"), rows)

@@ -22,7 +22,7 @@ from kubeproof.models import catalogue
 from tools.manual.markdown import code, table
 from tools.manual.scenarios import CHECKED, list_models
 
-EXPLORED = {"scripted": "explore scripted-...", "control-plane": "explore cluster-...", "failover": "explore failover"}
+EXPLORED = {"scripted": "explore scripted-*", "control-plane": "explore cluster-*", "failover": "explore failover"}
 
 ONLY_SIMULATED = {
     "rejected_leaders_look": "A leader whose renewal is rejected reads its Lease before it tries again.",

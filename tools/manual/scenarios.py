@@ -24,6 +24,13 @@ def all_scenarios() -> list[tuple[Path, Scenario]]:
     return [(path, load(path.stem)) for path in files]
 
 
+def spell_out(reference: str) -> str:
+    """Return where a bug is described, without the abbreviations of its declaration."""
+    if reference.startswith("section "):
+        return f"the extended Raft paper, {reference}"
+    return reference.replace("thesis section", "Ongaro's thesis on Raft, section").replace("k/k#", "kubernetes#")
+
+
 def sections() -> str:
     """Return a section for each system, with its scenarios."""
     systems = sorted({scenario.system for _, scenario in all_scenarios()})
@@ -38,7 +45,7 @@ def _section(system: str) -> Iterator[str]:
     bugs = [
         (
             code(path.stem),
-            get_bug_reference(each),
+            spell_out(get_bug_reference(each)),
             read_comment(path),
             code(each.property or ""),
             code(*each.bug.refused_by.values()),

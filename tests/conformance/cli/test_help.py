@@ -96,6 +96,11 @@ def test_every_id_is_explained(list_ids):
         ("failover", "run: kubeproof explore failover"),
         ("conform store", "--endpoint URL"),
         ("docs/reference/hazards.md", "# Hazards"),
+        ("vote_granted_twice", "source: the extended Raft paper, section 5.2"),
+        ("same_state", "example of a violation: after a crash"),
+        ("more_pods", "hazard (harm that is possible although"),
+        ("writes_are_explained", "declare it with --custom-controller"),
+        ("failover", "failover is also an id in results"),
         ("reference/bugs.md", "vote_granted_twice: bug"),
         ("reference/properties.md", "election_safety: property"),
         ("reference/scenarios.md", "raft-crash: scenario"),
@@ -112,6 +117,17 @@ def test_a_property_of_several_commands_is_one_entry():
     assert text.count("guarded_leader_holds: property") == 1
     assert text.count("A candidate that acts as leader is the holder") == 1
     assert "also: kubeproof spec election" in text
+
+
+def test_an_entry_without_a_sentence_follows_the_one_that_has_it():
+    text = run("help end_to_end")
+    assert text.count("end_to_end: specification") == 1
+    assert text.index("what it says: ") < text.index("rejects: ")
+
+
+def test_an_unknown_id_leads_to_the_lists():
+    with pytest.raises(InvalidInput, match="`kubeproof help --all` lists the commands"):
+        run("help zzzzzz")
 
 
 def test_programs_get_the_strength_of_a_property_and_people_its_meaning():
