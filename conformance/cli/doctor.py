@@ -16,6 +16,7 @@ from kubeproof.conformance.cli.command import Command
 from kubeproof.conformance.cli.options import json_option, print_listing
 from kubeproof.conformance.run.extras import format_install_command
 
+HEADS = {"part": "PART", "purpose": "USED FOR", "state": "STATE"}
 EXTRAS = {
     "server": (("cryptography", "httptools", "hypothesis", "psutil", "uvicorn"), "kubeproof serve and operator"),
     "report": (("jinja2",), "HTML pages"),
@@ -25,10 +26,10 @@ EXTRAS = {
 """The modules of each extra, and what they are for."""
 PROGRAMS = {
     "etcd": ("kubeproof record etcd", "https://etcd.io/docs/latest/install"),
-    "kubectl": ("using kubeproof serve", "https://kubernetes.io/docs/tasks/tools"),
-    "kube-apiserver": ("running on kubeproof serve --etcd", "https://kubernetes.io/releases/download"),
-    "kube-scheduler": ("running with kubeproof serve", "https://kubernetes.io/releases/download"),
-    "go": ("exploring go.etcd.io/raft", "https://go.dev/dl"),
+    "kubectl": ("talking to kubeproof serve", "https://kubernetes.io/docs/tasks/tools"),
+    "kube-apiserver": ("kubeproof conform apiserver, replay --real", "https://kubernetes.io/releases/download"),
+    "kube-scheduler": ("kubeproof conform scheduler, replay --real", "https://kubernetes.io/releases/download"),
+    "go": ("building the adapters of Raft libraries in Go", "https://go.dev/dl"),
 }
 
 
@@ -40,7 +41,7 @@ def doctor(as_json: bool) -> int:
     Everything else works without them.
     """
     rows = [{"part": part, "purpose": purpose, "state": state} for part, purpose, state in _list_parts()]
-    print_listing(rows, as_json=as_json)
+    print_listing(rows if as_json else [HEADS, *rows], as_json=as_json)
     return 0
 
 
@@ -57,6 +58,7 @@ def _list_parts() -> Iterator[tuple[str, str, str]]:
         missing = [each for each in modules if find_spec(each) is None]
         yield f"[{extra}]", purpose, f"missing: {format_install_command(extra)}" if missing else "installed"
     for program, (purpose, source) in PROGRAMS.items():
-        yield program, purpose, shutil.which(program) or f"missing: {source}"
+        yield program, purpose, shutil.which(program) or f"missing: see {source}"
     for name in list_installers():
-        yield name, f"--node {name}", "missing: kubeproof adapters" if explain_not_installed(name) else "installed"
+        state = f"missing: kubeproof adapters {name}" if explain_not_installed(name) else "installed"
+        yield name, "testing this Raft library with explore --node", state

@@ -22,13 +22,13 @@ from kubeproof.impl.release import DEFAULT_RELEASE, Release
 @click.argument("folder", required=False, type=click.Path(file_okay=False, path_type=Path))
 @release_option
 def envtest(folder: Path | None, release: Release | None) -> int:
-    """Print a folder for KUBEBUILDER_ASSETS, to run envtest suites on the reference.
+    """Print a folder for KUBEBUILDER_ASSETS, to run envtest suites on kubeproof's API server.
 
     The folder has `kube-apiserver`, `etcd`, and a `kubectl` that runs yours. It is FOLDER, or one in your cache. Each suite gets
     a new API server, which needs the extra `server`.
 
     \b
-    Variables, each with a list, change it:
+    These environment variables change it. Each takes a list:
       KUBEPROOF_ENVTEST_CONTROLLERS       what else runs: all, or garbage-collector, namespace, scheduler, nodes, ...
       KUBEPROOF_ENVTEST_IGNORE            unsupported flags, feature gates, plugins and versions that are no error
       KUBEPROOF_ENVTEST_WEBHOOK_NETWORKS  where webhooks may be besides loopback

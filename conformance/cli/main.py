@@ -69,9 +69,9 @@ GROUPS = {
         "schedule": "Predict where kube-scheduler places a pod, or all pods of a workload, and why not elsewhere.",
         "simulate": "Simulate a cluster or a specification, and check its run.",
         "serve": "Serve a small cluster over HTTPS, for kubectl and other clients.",
-        "envtest": "Print a folder for KUBEBUILDER_ASSETS, to run envtest suites on the reference.",
-        "show": "Print a Run, an event a line.",
-        "export": "Write a Run in the format of another viewer.",
+        "envtest": "Print a folder for KUBEBUILDER_ASSETS, to run envtest suites on kubeproof's API server.",
+        "show": "Print the events of a trace that kubeproof has saved.",
+        "export": "Convert a saved trace for another viewer.",
         "doctor": "List optional parts of kubeproof, and how to get them.",
     },
     "Specifications and Raft libraries": {

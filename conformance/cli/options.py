@@ -31,6 +31,7 @@ from kubeproof.conformance.commands.execution import connect_to_ray
 from kubeproof.conformance.commands.requirements import Requirements
 from kubeproof.conformance.report import require_extra, write_report
 from kubeproof.conformance.report.presenter import AnyPresenter
+from kubeproof.conformance.run.names import explain_unknown_value
 from kubeproof.conformance.run.releases import read_release
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.impl.release import DEFAULT_RELEASE, SUPPORTED, Release
@@ -56,7 +57,7 @@ class OneOf(click.ParamType):  # type: ignore[type-arg] # generic only since cli
 
     def convert(self, value: str, param: click.Parameter | None, ctx: click.Context | None) -> str:
         if value not in self._names():
-            self.fail(f"expected {' or '.join(self._names())}, got {value!r}", param, ctx)
+            self.fail(explain_unknown_value(value, self._names()), param, ctx)
         return value
 
     def shell_complete(self, ctx: click.Context, param: click.Parameter, incomplete: str) -> list[CompletionItem]:
@@ -209,7 +210,7 @@ def make_release_option(default: str = DEFAULT_RELEASE) -> Decorator:
         metavar="VERSION",
         callback=_parse_release,
         shell_complete=make_completer(lambda: SUPPORTED),
-        help=f"Let the reference behave as this Kubernetes: {SUPPORTED[0]} to {SUPPORTED[-1]}. Default: {default}.",
+        help=f"The version of Kubernetes to model: {SUPPORTED[0]} to {SUPPORTED[-1]}. Default: {default}.",
     )
 
 
@@ -225,7 +226,7 @@ out_option = click.option(
     "--out",
     type=click.Path(file_okay=False, path_type=Path),
     metavar="DIR",
-    help="Keep a Run of each violation and hazard in DIR.",
+    help="Save the steps to each violation and hazard in DIR, for `replay`.",
 )
 set_option = click.option(
     "--set",

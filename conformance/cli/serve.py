@@ -166,7 +166,7 @@ class _Serve(Command):
 )
 @click.option("--port", type=click.IntRange(0, 65535), default=0, metavar="N", help="The port to listen on. Default: a free one.")
 @click.option("--data", metavar="DIR", help="Keep the objects in this folder. Default: in memory.")
-@click.option("--out", metavar="RUN", help="Record all requests and responses as a Run.")
+@click.option("--out", metavar="RUN", help="Record all requests and responses in this file, for `check`.")
 @click.option("--keep-values", is_flag=True, help="With --out: do not hide the values of env, arguments and Secrets.")
 @click.option("--scheduler-config", "config", metavar="FILE", help="A KubeSchedulerConfiguration. Default: that of Kubernetes.")
 @click.option("--scheduler-plugins", "plugins", metavar="FILE.py", help="Custom plugins.")
@@ -235,8 +235,8 @@ def serve(
 
     It prints one line when it is ready, and exits on Ctrl-C or SIGTERM. It needs the extra `server`. No container runs.
 
-    With a COMMAND, it runs that with KUBECONFIG and USE_EXISTING_CLUSTER=true, checks the recorded Run, and exits with the
-    command's code.
+    With a COMMAND, it runs that with KUBECONFIG and USE_EXISTING_CLUSTER=true, checks the recorded requests, and exits with
+    the command's code.
 
     \b
     Examples:
@@ -248,9 +248,9 @@ def serve(
     """
     _reject_unused(context, "--etcd" if etcd else "--masters" if masters else None)
     if command and data:
-        raise click.UsageError("--data has no meaning with a command, whose Run must start with an empty cluster")
+        raise click.UsageError("--data has no meaning with a command, whose recording must start with an empty cluster")
     if command and out and (out == "-" or (Path(out).exists() and not Path(out).is_file())):
-        raise click.UsageError("--out must be a regular file with a command, since the Run is checked afterwards")
+        raise click.UsageError("--out must be a regular file with a command, since the recording is checked afterwards")
     if keep_values and not out:
         raise click.UsageError("--keep-values needs --out")
     if rules and api_only:
@@ -335,7 +335,7 @@ def _serve_command(options: Options, command: Sequence[str]) -> int:
         if ended.was_interrupted:
             return ended.code
         if not cluster.has_requests():
-            click.echo("kubeproof serve: the command has sent no request, so there is no Run to check", err=True)
+            click.echo("kubeproof serve: the command has sent no request, so there is nothing to check", err=True)
             return ended.code
         result = check_file(str(cluster.run), None, Limits())
         if result.verdict is Verdict.UNKNOWN and cluster.run != complete:
@@ -344,7 +344,7 @@ def _serve_command(options: Options, command: Sequence[str]) -> int:
             )
             result = check_file(str(complete), None, Limits())
         if Path(result.subject).is_relative_to(folder):
-            result = replace(result, subject="the recorded Run")
+            result = replace(result, subject="the cluster during the command")
     if not (ended.code and result.verdict is Verdict.HOLDS):  # that verdict is about the server, and would read as a pass
         print_text(select_brief(present(result).format_text(), Counter()), sys.stderr)
     if ended.code:

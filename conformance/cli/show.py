@@ -17,12 +17,13 @@ from kubeproof.conformance.run.files import write_atomically
 
 @click.command(cls=Command, manual="run-format.md")
 @click.argument("run", metavar="RUN")
-@click.option("--line", type=click.IntRange(min=1), metavar="N", help="Of a long Run, print the part around this line.")
+@click.option("--line", type=click.IntRange(min=1), metavar="N", help="Of a long trace, print the part around this line.")
 @json_option
 def show(run: str, line: int | None, as_json: bool) -> int:
-    """Print a Run, an event a line.
+    """Print the events of a trace that kubeproof has saved.
 
-    Of each state, only the changes are printed. With --json each event is whole, and has its line and its sentence.
+    RUN is such a file, for example from --out. Of each state, only the changes are printed. With --json each event is whole,
+    and has its line and its sentence.
 
     \b
     Example:
@@ -54,7 +55,7 @@ def _list_export_formats() -> list[str]:
 )
 @click.option("--out", type=click.Path(dir_okay=False, path_type=Path), metavar="FILE", help="Default: standard output.")
 def export(run: str, format_: str, out: Path | None) -> int:
-    """Write a Run in the format of another viewer.
+    """Convert a saved trace for another viewer.
 
     \b
     Example:

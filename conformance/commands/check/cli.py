@@ -43,7 +43,7 @@ _OPTIONS = (
     click.option("--merge", is_flag=True, help="Check the files of several servers as one trace."),
     click.option("--clock-skew", type=Seconds(), help="With --merge: how far clocks may differ."),
     click.option(
-        "--rules", type=click.Choice(["raft", "etcd"]), help="Check a Run of Raft by the paper alone, or as strictly as etcd."
+        "--rules", type=click.Choice(["raft", "etcd"]), help="Check a trace of Raft by the paper alone, or as strictly as etcd."
     ),
     click.option("--all", is_flag=True, help="List all violations instead of the first of each property."),
     click.option(
@@ -70,7 +70,7 @@ _OPTIONS = (
         "custom_controllers",
         multiple=True,
         metavar="NAME",
-        help="Check this controller, kube-scheduler or `all` by the rules only, not against the reference. Repeatable.",
+        help="This controller, kube-scheduler or `all` is customised: its writes may differ from Kubernetes' own. Repeatable.",
     ),
     jobs_option,
     make_release_option("that of the recording"),
@@ -108,8 +108,8 @@ def check(jobs: int | None, cluster: Cluster | None, report: Report, **values: A
     """Check traces and logs against the specification.
 
     PATH is a file (compressed, too), a folder, or - for standard input. Formats are recognised by content: logs of Kubernetes
-    and etcd, traces of any Raft library, client histories of Jepsen and etcd, recorded answers, and every Run that kubeproof has
-    saved. For the logs of a control plane, it also prints the timeline of the incident.
+    and etcd, traces of any Raft library, client histories of Jepsen and etcd, recorded answers, and every trace that kubeproof
+    has saved. For the logs of a control plane, it also prints the timeline of the incident.
 
     \b
     Examples:
@@ -129,8 +129,8 @@ def check(jobs: int | None, cluster: Cluster | None, report: Report, **values: A
 def report(out: str | None, jobs: int | None, cluster: Cluster | None, report: Report, **values: Any) -> int:
     """Check traces and logs, and write an HTML report.
 
-    This is another spelling of `kubeproof check --report report.html`. Every Run has a diagram, and the logs of a control plane
-    have a time axis. The page needs no network.
+    This is another spelling of `kubeproof check --report report.html`. A saved trace gets a diagram, and the logs of a control
+    plane get a time axis. The page needs no network.
 
     \b
     Examples:

@@ -347,6 +347,7 @@ def test_extras_have_the_packages_of_pyproject() -> None:
 
 def test_optional_parts_are_listed() -> None:
     lines = run("doctor").stdout.splitlines()
+    assert lines[0].split() == ["PART", "USED", "FOR", "STATE"]
     assert any(line.startswith("[server]") for line in lines)
     assert any(line.startswith("etcd ") for line in lines)
 

@@ -96,7 +96,7 @@ def test_a_run_that_is_violated_fails_a_command_that_has_succeeded(tmp_path: Pat
 
 def test_a_command_that_sends_no_request_keeps_its_exit_code() -> None:
     result = CliRunner().invoke(serve, ["--api-only", "--", "true"], standalone_mode=False)
-    assert (result.return_value, "no Run to check" in result.output) == (0, True)
+    assert (result.return_value, "nothing to check" in result.output) == (0, True)
 
 
 def test_large_libraries_are_not_loaded_for_the_start() -> None:
