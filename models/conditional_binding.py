@@ -37,7 +37,7 @@ class Scheduler(Element):
 
 VERSIONED = Hypothesis(
     "versioned_bindings",
-    "each pod gets its node by a binding that names the version of the node's load, and not by a nodeName; Kubernetes has none",
+    "no pod sets a nodeName, and each binding names the version of its node's load, which Kubernetes' bindings cannot do",
     unmet=True,
 )
 

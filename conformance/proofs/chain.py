@@ -148,7 +148,7 @@ def _list_branches(spec: Specification, links: list[Link], hypotheses: list[Hypo
                 branches.append([f"proven from {part.spec.name}: {part.theorem.sentence}", *_draw_branches(below)])
     for hypothesis in hypotheses:
         kind = "unproven link" if hypothesis.is_unproven_link else "hypothesis"
-        unmet = " (unmet as released)" if hypothesis.unmet else ""
+        unmet = " (real clusters can break it)" if hypothesis.unmet else ""
         branches.append([f"{kind} {hypothesis.name}{unmet}: {hypothesis}"])
     return branches
 

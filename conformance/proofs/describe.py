@@ -59,12 +59,13 @@ def describe_specification(spec: Specification) -> Iterator[str]:
         ("State", _is_state),
         ("History variables (ghost)", _is_ghost),
     ):
-        yield from ("", title)
-        yield from (f"  {_format_declaration(symbol)}" for symbol in spec.symbols if wanted(symbol))
+        if declarations := [f"  {_format_declaration(symbol)}" for symbol in spec.symbols if wanted(symbol)]:
+            yield from ("", title, *declarations)
     if spec.sizes:
         yield from ("", "Sizes")
         yield from (f"  {define_size(size)}{' - ' if size.says else ''}{size.says}" for size in spec.sizes.values())
-    yield from ("", "Axioms")
+    if spec.axioms:
+        yield from ("", "Axioms")
     for axiom in spec.axioms.values():
         yield from (f"  {axiom.name}: {axiom.because}", f"    {text(axiom.formula)}")
         if axiom.shown_by is not None:
@@ -150,7 +151,7 @@ def state_specification(spec: Specification) -> str:
     if count == 0:
         return spec.sentence
     share = "each property" if count == len(promised) else f"{count} of its {len(promised)} properties"
-    return f"{spec.sentence} That is no guarantee as released: a release can break a hypothesis of {share}."
+    return f"{spec.sentence} That is not guaranteed in real clusters, which can break an assumption of {share}."
 
 
 def _format_restricted_fields(spec: Specification) -> Iterator[str]:

@@ -41,6 +41,8 @@ from kubeproof.models.logic.teeth import WITHOUT, Breaker, Change, ChangeOutcome
 from kubeproof.models.logic.unbounded import Status
 from kubeproof.models.logic.weakening import list_weakenings
 
+NEEDLESS_GUARD = "no property needs this guard: add the property that it protects, remove it, or list it as redundant"
+
 
 def check_shipped_mutants(names: Sequence[str], how: ProofOptions, limits: Limits) -> Iterator[Result]:
     """Yield a result for each mutant and each removed guard, in the order of the specification."""
@@ -121,7 +123,7 @@ def _build_result(spec: Specification, change: Change, outcome: ChangeOutcome | 
         details.expected = decision.verdict
         details.weakening, message = _describe_weakening(outcome)
     elif not message and decision.verdict is not expected:
-        message = f"expected {expected}: " + (sentence or "list a guard that no property needs as redundant")
+        message = f"expected {expected}: {sentence}" if sentence else NEEDLESS_GUARD
     result = decision.make_summary(subject, "mutant", details, message=message, seconds=outcome.seconds)
     return replace(result, property=outcome.breaks)
 

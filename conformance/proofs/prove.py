@@ -76,7 +76,7 @@ def prove_loaded(specs: Mapping[str, Specification], wanted: str | None, how: Pr
             wanted,
             "proof",
             Verdict.INVALID,
-            message=f"{', '.join(specs)}: no such property",
+            message=f"{', '.join(specs)}: no such property; `kubeproof prove --list SPEC` lists them",
             details=make_proof_details(None, 0, 0),
         )
         return

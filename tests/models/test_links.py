@@ -352,7 +352,7 @@ def one_writer(n: Node, m: Node):
 @pytest.mark.parametrize(
     ("assumed", "hypotheses", "code", "line"),
     [
-        ("", "()", 0, "lock has guards that read ghosts, which no implementation stores: acquire.quiet reads writes"),
+        ("", "()", 0, "guards of lock, which read ghosts (proof-only state): acquire.quiet reads writes"),
         ("'acquire.quiet'", "()", 0, "without a proof:\n  acquire.quiet: "),
         ("'acquire.quiet'", "[Hypothesis('oracle', 'it knows', guards=('lock.acquire.quiet',))]", 0, "oracle: it knows"),
     ],
@@ -449,7 +449,7 @@ def test_a_specification_of_objects_rests_on_the_whole_chain() -> None:
     names = ["end_to_end_on_membership", "end_to_end_on_mvcc", "api_on_end_to_end", "kubelets_on_api"]
     assert [link.name for link in chain.list_links(kubelets)] == names
     assert {"durable_log", "undisturbed_removals"} <= {hypothesis.name for hypothesis in chain.list_hypotheses(kubelets)}
-    assert "+-- hypothesis no_forced_deletion (unmet as released)" in "".join(chain.draw_graph(kubelets))
+    assert "+-- hypothesis no_forced_deletion (real clusters can break it)" in "".join(chain.draw_graph(kubelets))
     assumes_it = [name for name in catalogue.NAMES if ATOMIC_WRITES in catalogue.load(name).hypotheses]
     assert assumes_it == [
         "coordinated_election",

@@ -57,6 +57,6 @@ def prove_specifications(
 
 def _require_mutant(results: Iterator[Result], subject: str) -> Iterator[Result]:
     """Yield the results, or `unknown` if there is none."""
-    gap = Gap(GapKind.UNCHECKED, "there is no mutant, and no guard to remove")
+    gap = Gap(GapKind.UNCHECKED, "there is no mutant, and no guard to remove: give an action a guard, or declare a mutant")
     yield next(results, report_gap(subject, "mutant", gap))
     yield from results

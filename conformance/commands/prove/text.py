@@ -14,6 +14,7 @@ from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.lines import abridge, detail, indent, keep_first, keep_whole, make_printable
 from kubeproof.conformance.report.results import format_verdict
 from kubeproof.conformance.run.details.proof import MutantDetails, NamedHypothesis, ProofDetails, SolverDetails, warn_of_unmet
+from kubeproof.conformance.run.gaps import GapKind
 from kubeproof.conformance.run.properties import format_property_counts
 from kubeproof.conformance.run.verdict import Result, Verdict, format_step_count
 
@@ -44,7 +45,8 @@ def count_conditional(results: Sequence[Result]) -> str:
     count = sum(bool(list_unmet(result)) for result in results)
     if count == 0:
         return ""
-    return f"no guarantee as released: {count} of these {'needs' if count == 1 else 'need'} hypotheses that a release can break"
+    subject = "1 property is" if count == 1 else f"{count} properties are"
+    return f"{subject} not guaranteed in real clusters, which can break an assumption even with their default settings."
 
 
 def state_theorem(results: Sequence[Result]) -> str:
@@ -133,19 +135,22 @@ def _count_obligations(details: ProofDetails) -> str:
 
 
 def _explain_proof(details: ProofDetails) -> Iterator[str]:
+    from kubeproof.conformance.proofs.describe import STRENGTHS
+    from kubeproof.models.logic.specification import Strength
+
     if details.source:
         # The prover sets the strength, and never gets a custom property that a run has refuted.
-        strength = f"; strength: {details.strength}" if details.strength else ""
+        strength = f"; it is about {STRENGTHS[Strength(details.strength)]}" if details.strength else ""
         yield f"source: {details.source}{strength}"
     named = {hypothesis.sentence: f" ({_name_kind(hypothesis)} {hypothesis.name})" for hypothesis in details.hypotheses or ()}
     for assumption in dict.fromkeys([*named, *(details.assumes or ())]):
         yield f"assumes: {assumption}{named.get(assumption, '')}"
     if details.links:
-        yield f"links: {', '.join(details.links)}"
+        yield f"it relies on the proofs of: {', '.join(details.links)}"
     if details.rests_on:
-        yield f"rests on: {', '.join(details.rests_on)}"
+        yield f"the proof uses these invariants: {', '.join(details.rests_on)}"
     for obligation in details.outside_epr or ():
-        yield f"outside EPR: {obligation}"
+        yield f"outside EPR, the logic that the solver always decides: {obligation}"
 
 
 def _name_kind(hypothesis: NamedHypothesis) -> str:
@@ -158,9 +163,9 @@ def format_mutant(result: Result, explain: bool) -> list[str]:
     if details.weakening:
         return [f"{format_verdict(choose_heading(result))}  {make_printable(f'{result.subject}: {result.message}')}"]
     is_expected = result.verdict is details.expected
-    outcome = "nothing breaks"
+    outcome = "no property breaks"
     if result.verdict is Verdict.VIOLATED:
-        outcome = f"violates {result.property}"
+        outcome = f"violates the property {result.property}"
     elif result.verdict is not Verdict.HOLDS:
         outcome = "not decided"
     outcome += ", as expected" if is_expected else ", NOT AS EXPECTED"
@@ -207,6 +212,8 @@ def advise_on_proofs(results: Sequence[Result]) -> Iterator[str]:
         yield "next: strengthen the guard of one of these steps, or correct the property, and prove it again"
     elif any(result.verdict is Verdict.UNKNOWN and result.get_details(ProofDetails).picture for result in proofs):
         yield "next: add an invariant that rules out the state before this step, or strengthen the step's guard"
+    elif any(gap.kind is GapKind.LIMIT for result in proofs for gap in result.gaps) and len(proofs) > 1:
+        yield "UNKNOWN means neither proven nor refuted; --property NAME spends all the time on one property"
     elif any(map(list_unmet, proofs)):
         yield "next: rely on a conditional property only if your system meets its assumptions; --explain lists them for each"
 
@@ -255,7 +262,9 @@ def warn_of_ghosts(results: Sequence[Result], explain: bool = False) -> Iterator
         if isinstance(result.details, ProofDetails) and result.details.ghost_guards and (explain or not is_shipped):
             guards[result.details.spec] = result.details.ghost_guards
     for spec, names in guards.items():
-        yield make_printable(f"{spec} has guards that read ghosts, which no implementation stores: {', '.join(names)}")
+        yield make_printable(
+            f"No code can check these guards of {spec}, which read ghosts (proof-only state): {', '.join(names)}"
+        )
 
 
 def format_strengthenings(results: Sequence[Result]) -> Iterator[str]:

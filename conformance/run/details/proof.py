@@ -34,7 +34,10 @@ class NamedHypothesis(Struct):
 
 def warn_of_unmet(names: Sequence[str]) -> str:
     """Return what stands beside a property that needs these unmet hypotheses, wherever it is shown. Without any it is empty."""
-    return f"no guarantee as released: only with {', '.join(names)}, which a release can break by default" if names else ""
+    if not names:
+        return ""
+    noun = "assumption" if len(names) == 1 else "assumptions"
+    return f"not guaranteed in real clusters, which can break the {noun} {', '.join(names)} by default"
 
 
 class SolverDetails(EvidenceDetails, kw_only=True):

@@ -69,7 +69,10 @@ def test_a_property_by_itself(lock: Specification) -> None:
     [result] = prove(["lock"], "free_if_not_held", ProofOptions(), Limits())
     assert (result.subject, result.verdict, lock.name) == ("lock free_if_not_held", Verdict.HOLDS, "lock")
     [result] = prove(["lock"], "nothing", ProofOptions(), Limits())
-    assert (result.verdict, result.message) == (Verdict.INVALID, "lock: no such property")
+    assert (result.verdict, result.message) == (
+        Verdict.INVALID,
+        "lock: no such property; `kubeproof prove --list SPEC` lists them",
+    )
 
 
 def test_a_wrong_specification_is_violated_with_a_picture(lock: Specification) -> None:
@@ -157,7 +160,7 @@ def test_mutants(lock: Specification) -> None:
     del lock.redundant["take.new_turn"]
     results = list(check_shipped_mutants(["lock"], ProofOptions(), Limits()))
     [wrong] = [each for each in results if each.verdict != each.details["expected"]]
-    assert wrong.message == "expected violated: list a guard that no property needs as redundant"
+    assert wrong.message == "no property needs this guard: add the property that it protects, remove it, or list it as redundant"
     assert "NOT AS EXPECTED" in format_mutant(wrong, explain=False)[0]
 
 
@@ -229,7 +232,7 @@ def test_explained() -> None:
     done = run("prove", "raft", "--property", "log_matching", "--explain")
     assert done.returncode == 0, done.stdout + done.stderr
     assert "Two logs that have an entry of the same index and term are identical up to that index." in done.stdout
-    assert "source: Raft, figure 3; strength: true-state" in done.stdout
+    assert "source: Raft, figure 3; it is about the actual state, not a cache" in done.stdout
 
 
 @pytest.mark.long

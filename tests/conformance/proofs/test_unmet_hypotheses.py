@@ -13,8 +13,8 @@ from kubeproof.conformance.proofs.prove import select_targets
 from kubeproof.models import catalogue
 from tests.commands import run
 
-WARNING = "no guarantee as released"
-PROPOSAL = f"{WARNING}: only with versioned_bindings, which a release can break by default"
+WARNING = "not guaranteed in real clusters"
+PROPOSAL = f"{WARNING}, which can break the assumption versioned_bindings by default"
 
 
 @pytest.mark.parametrize("name", catalogue.NAMES)
@@ -47,7 +47,7 @@ def test_prove_warns_in_the_terminal_and_in_its_files(tmp_path, flags: list[str]
     assert catalogue.load("conditional_binding").properties["capacity_is_kept"].sentence in done.stdout
     assert re.search(r"Kubernetes does not ensure it:\n  versioned_bindings: \w+ \w+ \w+", done.stdout)
     assert ("every_action_can_happen" in done.stdout) == bool(flags)
-    assert f"{WARNING}: 1 of these needs hypotheses" in done.stdout
+    assert f"1 property is {WARNING}" in done.stdout
     assert PROPOSAL in junit.read_text()
     summary = re.search(r"<summary>((?!</summary>).)*<b>capacity_is_kept</b>.*?</summary>", page.read_text(), re.DOTALL)[0]
     assert PROPOSAL in summary
@@ -61,7 +61,7 @@ def test_verify_warns(tmp_path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)
     done = run(["verify", "--jobs", "1"])
     assert done.returncode == 0, done.stderr
-    assert f"{WARNING}: 1 of these needs hypotheses" in done.stdout
+    assert f"1 property is {WARNING}" in done.stdout
 
 
 @pytest.mark.long
