@@ -16,7 +16,7 @@ class ApplicationBugs:
     """One switch for each bug of an application; bugs of the library are in raft/bugs.py."""
 
     # storage
-    vote_not_stored: bool = bug("section 5.2", "safety", "A HardState is stored without its vote.")
+    vote_not_stored: bool = bug("Raft paper, section 5.2", "safety", "A HardState is stored without its vote.")
     hard_state_not_stored: bool = bug(
         "etcd-io/raft doc.go", "safety", "No HardState is ever stored: term, vote and commit index are lost in a crash."
     )
@@ -29,7 +29,7 @@ class ApplicationBugs:
         "etcd runtime reconfiguration", "safety", "A member starts with an empty disk under its old id."
     )
     snapshot_labelled_with_last_index: bool = bug(
-        "section 7", "safety", "A snapshot is labelled with the last index of the log instead of the applied one."
+        "Raft paper, section 7", "safety", "A snapshot is labelled with the last index of the log instead of the applied one."
     )
     # membership
     removal_not_applied: bool = bug("etcd#7280", "safety", "Members do not apply membership changes that remove another member.")

@@ -17,8 +17,12 @@ class Bugs:
 
     # elections
     vote_erased_on_reset: bool = bug("9d2a465", "safety", "A reset clears the vote although the term stays the same.")
-    vote_granted_twice: bool = bug("section 5.2", "safety", "A vote is granted although another candidate already has it.")
-    vote_for_shorter_log: bool = bug("section 5.4.1", "safety", "A vote is granted to a candidate whose log is less up to date.")
+    vote_granted_twice: bool = bug(
+        "Raft paper, section 5.2", "safety", "A vote is granted although another candidate already has it."
+    )
+    vote_for_shorter_log: bool = bug(
+        "Raft paper, section 5.4.1", "safety", "A vote is granted to a candidate whose log is less up to date."
+    )
     election_without_joint_quorum: bool = bug(
         "thesis section 4.3", "safety", "In a joint configuration a majority of the incoming half suffices to elect a leader."
     )
@@ -39,10 +43,10 @@ class Bugs:
     )
     # replication
     commit_older_term_by_counting: bool = bug(
-        "section 5.4.2", "safety", "A leader commits entries of older terms by counting replicas."
+        "Raft paper, section 5.4.2", "safety", "A leader commits entries of older terms by counting replicas."
     )
     commit_beyond_matched_prefix: bool = bug(
-        "section 5.3",
+        "Raft paper, section 5.3",
         "safety",
         "A follower commits up to the leader's commit index, beyond the entries that the append has matched.",
     )

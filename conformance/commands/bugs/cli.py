@@ -47,5 +47,7 @@ def bugs(ids: tuple[str, ...], list_: bool, jobs: int | None, cluster: Cluster |
         {"bug": id_, "reference": get_bug_reference(bug), "cause": describe_cause(bug), "property": str(bug.property)}
         for id_, bug in load_bugs().items()
     ]
+    if not report.as_json:
+        listing.insert(0, {"bug": "bug", "reference": "source", "cause": "injected bug or setting", "property": "violates"})
     print_listing(listing, as_json=report.as_json)
     return 0

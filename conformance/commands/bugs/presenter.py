@@ -66,7 +66,7 @@ class BugPresenter(Presenter[BugDetails]):
         if details.description:
             yield f"the injected bug: {details.description}"
         else:
-            yield f"the bug comes with {details.fault}"
+            yield f"the bug occurs with {details.fault}"
         if self.result.verdict is Verdict.HOLDS:
             yield f"kubeproof detects it as a violation of {self.result.property}, and finds no violation without it"
 

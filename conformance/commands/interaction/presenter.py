@@ -18,5 +18,8 @@ class InteractionPresenter(Presenter[InteractionDetails]):
         yield from super().format_evidence()
         yield from (self.details.diff or "").splitlines()
 
+    def state_claim(self) -> str:
+        return "for each directive, kubeproof's Raft prints the output that the file expects"
+
     def advise_on_violation(self) -> str:
-        return "next: correct the expected output in the file, or let --rewrite replace it by the reference's"
+        return "next: correct the expected output in the file, or let --rewrite replace it by the actual one"

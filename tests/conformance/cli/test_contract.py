@@ -187,7 +187,8 @@ def test_bugs_result() -> None:
 def test_bugs_are_listed_and_each_gets_a_line() -> None:
     listed = run("bugs", "--list").stdout.splitlines()
     assert any(
-        line.split() == ["raft-vote-granted-twice", "section", "5.2", "vote_granted_twice", "election_safety"] for line in listed
+        line.split() == ["raft-vote-granted-twice", "Raft", "paper,", "section", "5.2", "vote_granted_twice", "election_safety"]
+        for line in listed
     )
     row, *rest = run("bugs", "raft-vote-granted-twice").stdout.splitlines()
     assert row.endswith("with the bug, a second leader is elected in the same term after 6 steps")

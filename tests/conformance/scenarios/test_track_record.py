@@ -79,7 +79,7 @@ def test_a_bug_is_found_and_its_control_is_silent() -> None:
     assert details.pop("violation").startswith("No two members are leader in the same term.")
     assert details == {
         "bug": TWICE,
-        "reference": "section 5.2",
+        "reference": "Raft paper, section 5.2",
         "fault": "vote_granted_twice",
         "engine": "explore",
         "off": "holds",

@@ -197,7 +197,7 @@ class _Simulation:
         active = [fault for fault in self._injected if fault.start_s <= start_s + gap_s and fault.end_s >= start_s]
         faults = [f"{fault.name} ({fault.where}) at second {fault.start_s:.0f}" for fault in active[:FAULTS_NAMED]]
         if len(active) > FAULTS_NAMED:
-            faults.append(f"and {len(active) - FAULTS_NAMED} later")
+            faults.append(f"and {len(active) - FAULTS_NAMED} more after these")
         return f"{outage}, under these faults: {', '.join(faults)}" if faults else outage
 
     def _report_violation(self, broken: PropertyViolated, account: Account, log_evidence: Sequence[Evidence] = ()) -> Outcome:
