@@ -277,6 +277,7 @@ class Model:
 
     - `labels` lists all labels that steps may have, so that the result can list those never reached.
     - `describe` formats local states and messages for people.
+    - `verbs` has a sentence for the steps with each name, in which $actor, $argument and $message are replaced.
     - `narrate` words each step of a path, which is given as the local states before the step and its action.
     - `record` turns a path into the events of a Run, in the system's own vocabulary, so that its trace checker can check them.
       Without it, the Run has the explorer's events.
@@ -319,6 +320,7 @@ class Model:
     """The events that are faults, by their names or their budgets. When one steps by hand, they are listed apart."""
     timeouts: tuple[str, ...] = ()
     """The events that happen only if a component has waited too long. Running on until nothing happens does not take them."""
+    verbs: Mapping[str, str] = field(default_factory=dict)
 
 
 # The network's own events, which are enabled if the model has a budget of that name.

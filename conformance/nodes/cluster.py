@@ -48,6 +48,17 @@ COSTS = {PROPOSE: "proposals", RESTART: "restarts", HEARTBEAT: "heartbeats"}
 """The budget that each event of a node consumes. Other events are unlimited."""
 NETWORK = (BREAKS, DROP, DUPLICATE)
 BYTES_SHOWN = 16
+VERBS = {
+    CAMPAIGN: "$actor times out",
+    HEARTBEAT: "$actor sends heartbeats",
+    PROPOSE: "$actor receives a proposal from a client",
+    RESTART: "$actor crashes and restarts",
+    RECEIVE: "$actor receives $message",
+    BREAK: "a connection of $actor breaks, with its messages in flight",
+    "drop": "the network drops $message",
+    "duplicate": "the network duplicates $message",
+}
+"""The sentences for the steps that all nodes have."""
 
 
 class Delivered(NamedTuple):
@@ -179,6 +190,7 @@ def model(
         sometimes=properties.list_witnesses(cluster.observe, proposes=COSTS[PROPOSE] in active_budgets),
         recoverable=(properties.define_can_commit(cluster.observe, finite),) if recovery else (),
         describe=Describer(cluster).describe,
+        verbs=VERBS,
         bounds={"terms": terms},
         set_by=dict.fromkeys((MESSAGES, LINK), "capacity" if capacity else "messages"),
         faults=(RESTART, BREAK),
@@ -219,7 +231,7 @@ class Describer:
             case Panicked(_, reason):
                 return f"dead: {reason}"
             case Delivered(sender, message):
-                return f"{message.type} {sender}->{message.to} ({_format_body(message.body)})"
+                return f"{message.type} from member {sender} to {message.to} ({_format_body(message.body)})"
         return str(value)
 
 
@@ -240,7 +252,13 @@ def format_briefly(value: object) -> str:
 
 
 def _format_observation(observed: Observed) -> str:
-    log = " ".join(f"{entry.term}/{entry.index}" for entry in observed.log)
-    vote = f" voted for {observed.voted_for}" if observed.voted_for else ""
-    progress = "".join(f" {peer.node} has {peer.match_index}, next {peer.next_index}" for peer in observed.progress)
-    return f"{observed.role.value} term {observed.term}{vote} commit {observed.commit_index} log [{log}]{progress}"
+    parts = [f"{observed.role.value} in term {observed.term}"]
+    if observed.voted_for:
+        parts.append(f"voted for {observed.voted_for}")
+    parts.append(f"commit index {observed.commit_index}")
+    if observed.log:
+        parts.append(f"log up to index {observed.log[-1].index} with terms {' '.join(str(entry.term) for entry in observed.log)}")
+    else:
+        parts.append("empty log")
+    parts += [f"member {peer.node} has match index {peer.match_index} and next {peer.next_index}" for peer in observed.progress]
+    return ", ".join(parts)

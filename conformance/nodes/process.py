@@ -26,6 +26,7 @@ LINE_BYTES_MAX = 1 << 20
 READ_BYTES = 1 << 16
 STDERR_BYTES_MAX = 1 << 14
 STOP_S = 1.0
+EXPECTED_NODE = "expected a command, or a name that `kubeproof adapters` lists"
 
 
 class Process:
@@ -51,7 +52,7 @@ class Process:
                 start_new_session=True,
             )
         except OSError as problem:
-            raise InvalidInput(where, None, f"the node cannot be started: {problem.strerror}") from problem
+            raise InvalidInput(where, None, f"the node cannot be started: {problem.strerror}; {EXPECTED_NODE}") from problem
         self._stopping = weakref.finalize(self, _stop, self._child, Watchdog(self._child.pid), os.getpid())
         self._stdin, self._stdout, self._stderr = [pipe.fileno() for pipe in _get_pipes(self._child)]
         self._poll = select.poll()

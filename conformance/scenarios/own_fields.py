@@ -39,7 +39,7 @@ def _check_types(model: Model) -> Iterator[str]:
         value = getattr(model, field)
         if not isinstance(value, tuple | list) or not all(isinstance(item, type_) for item in value):
             yield _format_problem(field, f"a tuple of {type_.__name__}, such as ({type_.__name__}(...),)", value)
-    for field in ("budgets", "bounds", "set_by"):
+    for field in ("budgets", "bounds", "set_by", "verbs"):
         if not isinstance(value := getattr(model, field), Mapping):
             yield _format_problem(field, "a dict", value)
     if not model.component_names:

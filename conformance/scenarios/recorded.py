@@ -8,8 +8,9 @@ terminal.
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from itertools import islice
+from string import Template
 from typing import Annotated, Any
 
 import msgspec
@@ -201,11 +202,29 @@ def describe_action(model: Model, action: Action, before: GlobalState, after: Gl
     names = model.component_names
     concerned = dict.fromkeys(step.component for step in action.taken)
     changed = [component for component in concerned if before.locals[component] != after.locals[component]]
+    if action.name in model.verbs:
+        return _narrate_action(model, action, {component: model.describe(after.locals[component]) for component in changed})
     if len(changed) < 2:
         component = changed[0] if changed else action.component
         return f"{names[action.component]}: {name_action(model, action)}{message} -> {model.describe(after.locals[component])}"
     states = "; ".join(f"{names[component]} -> {model.describe(after.locals[component])}" for component in changed)
     return f"{names[action.component]}: {name_action(model, action)}{message}: {states}"
+
+
+def _narrate_action(model: Model, action: Action, changed: Mapping[int, str]) -> str:
+    """Return the model's sentence for an action, and in parentheses the states that it has changed."""
+    names = model.component_names
+    cause = action.taken[0].cause if action.taken else action.message
+    sentence = Template(model.verbs[action.name]).safe_substitute(
+        actor=names[action.component],
+        argument=getattr(cause, "argument", ""),
+        message="" if action.message is None else model.describe(action.message.body),
+    )
+    if len(names) == 1:
+        states = [*changed.values()]
+    else:
+        states = [f"{names[component]}: {state}" for component, state in changed.items()]
+    return f"{sentence} ({'; '.join(states)})" if states else sentence
 
 
 def name_action(model: Model, action: Action) -> str:

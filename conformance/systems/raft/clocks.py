@@ -22,6 +22,13 @@ IDS = 1, 2, 3
 """The first one has the shortest timeout, and so it is the first leader."""
 ELECTION_TICKS = 3
 TICKS = 4 * ELECTION_TICKS + 1
+VERBS = {
+    "tick": "one tick passes",
+    "restart 1": "member 1 restarts, and one tick passes",
+    "restart 2": "member 2 restarts, and one tick passes",
+    "cut 1 from 3": "the link between members 1 and 3 fails, and one tick passes",
+    "isolate 1": "member 1 is cut off from the others, and one tick passes",
+}
 
 
 class Fault(NamedTuple):
@@ -173,4 +180,17 @@ def model(*, check_quorum: bool = True) -> Model:
     succeeded = Property(
         "a_successor", "Another member is leader.", lambda state: any(other.leads for other in state.members[1:])
     )
-    return Model(Clocks(check_quorum=check_quorum), ("cluster",), messages_max=0, always=(steps_down,), sometimes=(succeeded,))
+    return Model(
+        Clocks(check_quorum=check_quorum),
+        ("cluster",),
+        messages_max=0,
+        always=(steps_down,),
+        sometimes=(succeeded,),
+        describe=_describe,
+        verbs=VERBS,
+    )
+
+
+def _describe(state: Position) -> str:
+    members = zip(IDS, state.members, strict=False)
+    return "; ".join(f"member {id_}: {'leader ' * member.leads}in term {member.term}" for id_, member in members)

@@ -16,6 +16,18 @@ from kubeproof.conformance.systems.backup.model.system import COMPACTIONS, DISCO
 from kubeproof.conformance.systems.store.model.menu import KEYS
 from kubeproof.impl.store import KeyValue, Options
 
+VERBS = {
+    "write": "a client writes",
+    "compact": "etcd compacts its history",
+    "save": "an administrator takes a backup",
+    "restore": "an administrator restores the backup",
+    "list_all": "client $argument lists all keys",
+    "watch_from": "client $argument starts to watch from the revision that it knows",
+    "deliver": "client $argument receives the next response of its watch",
+    "stream_ends": "the watch stream of client $argument breaks",
+}
+"""The sentence for each kind of step."""
+
 
 def model(
     clients: int = 1,
@@ -62,6 +74,7 @@ def model(
         may_end=properties.are_all_watching,
         labels=tuple(possible_labels),
         describe=describe,
+        verbs=VERBS,
     )
 
 
@@ -69,7 +82,7 @@ def describe(value: object) -> str:
     """Describe a state in one line."""
     assert isinstance(value, Cluster)
     compacted = [f"compacted {value.server.compact_revision}"] if value.server.compact_revision > 0 else []
-    saved = [] if value.saved is None else [f"backup of {value.saved.made.revision}"]
+    saved = [] if value.saved is None else [f"backup of revision {value.saved.made.revision}"]
     contents = _describe_records(value.made.at(value.made.revision).values())
     store = ", ".join([f"revision {value.server.revision}", *compacted, f"has {contents}", *saved])
     return "; ".join([store, *(_describe_client(value, number, client) for number, client in enumerate(value.clients))])
@@ -78,7 +91,7 @@ def describe(value: object) -> str:
 def _describe_client(cluster: Cluster, number: int, client: Client) -> str:
     if not client.has_list:
         return f"client {number} has no list"
-    text = f"client {number} knows {client.position}, believes {_describe_records(client.believes)}"
+    text = f"client {number} knows revision {client.position}, believes {_describe_records(client.believes)}"
     stream = cluster.find_stream(number)
     if stream is not None:
         text += f", watches from {stream.watchers[0].watch.start_revision}"

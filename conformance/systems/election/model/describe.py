@@ -1,6 +1,6 @@
 """Formats the states and messages of the leader election model, for the counterexamples that `kubeproof explore` prints.
 
-For example, a candidate becomes "is leader, renews (2 left), update in flight, remembers lease of a, age 1".
+For example, a candidate becomes "is leader, renews (deadline in 2), update in flight, remembers lease of a, age 1".
 """
 
 from __future__ import annotations
@@ -17,10 +17,10 @@ _PHASES = {
     Phase.ACQUIRE: "requests the lease",
     Phase.ACQUIRE_WAIT: "waits for the lease",
     Phase.RENEW: "renews",
-    Phase.RENEW_RETRY: "is to renew again",
+    Phase.RENEW_RETRY: "waits to retry its renewal",
     Phase.RENEW_WAIT: "has renewed",
     Phase.RECOVER: "recovers the lease",
-    Phase.RECOVER_WAIT: "is to recover the lease",
+    Phase.RECOVER_WAIT: "waits to recover the lease",
     Phase.DRAIN: "drains",
     Phase.RELEASE: "gives back the lease",
     Phase.STOPPED: "stopped",
@@ -55,7 +55,7 @@ class Describe:
         elector = state.elector
         parts = [_PHASES[elector.phase] + _describe_timer(elector)]
         if elector.gated:
-            parts.insert(0, "is active behind a closed gate")
+            parts.insert(0, "is active, but its writes are held back")
         elif elector.guarded:
             parts.insert(0, "is leader")
         elif elector.working:
@@ -79,9 +79,9 @@ class Describe:
 
 def _describe_timer(elector: ElectorState) -> str:
     if elector.phase in (Phase.ACQUIRE_WAIT, Phase.RENEW_WAIT, Phase.RECOVER_WAIT):
-        return f" ({elector.waited} ago)"
+        return f" (has waited {elector.waited})"
     if elector.phase in (Phase.RENEW, Phase.RENEW_RETRY, Phase.RECOVER, Phase.RELEASE):
-        return f" ({elector.deadline_left} left)"
+        return f" (deadline in {elector.deadline_left})"
     return ""
 
 

@@ -7,7 +7,7 @@ model is then wrapped in the symbolic time of `zones`.
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from fractions import Fraction
 from itertools import product
@@ -43,6 +43,7 @@ from kubeproof.conformance.systems.election.model.labels import (
 )
 from kubeproof.conformance.systems.election.model.lease import Lease, LeaseComponent, Resource, ResourceComponent
 from kubeproof.conformance.systems.election.model.renaming import IDENTITIES, rename
+from kubeproof.conformance.systems.election.model.verbs import VERBS, word_tick
 from kubeproof.conformance.systems.election.model.zones import build_zone_model
 from kubeproof.impl.election import KNOWN_BUGS, Answer, Bugs, Elector, Options, Signal
 from kubeproof.impl.election.clock import Timer
@@ -236,12 +237,13 @@ def model(
     if resource:
         names.append("resource")
         labels += RESOURCE_LABELS
+    ticking = tuple(_generate_ticks(candidates, slow=slow_clocks > 0, costs=TICKS if keeps_wall_clocks else None))
     by_ticks = Model(
         election,
         tuple(names),
         messages_max=0,
         budgets=budgets,
-        joint_events=tuple(_generate_ticks(candidates, slow=slow_clocks > 0, costs=TICKS if keeps_wall_clocks else None)),
+        joint_events=ticking,
         time_budget=TICKS,
         symmetry=Symmetry(tuple(range(candidates)), rename) if symmetry else None,
         always=tuple(
@@ -267,6 +269,7 @@ def model(
         eventually=(properties.LED_IN_THE_END,) if progress else (),
         labels=tuple(labels),
         describe=Describe(relative=not writes),
+        verbs=VERBS | {tick.name: word_tick(_list_slow(tick.parts)) for tick in ticking},
         bounds={"writes": writes},
         faults=(CRASHES, FAILURES, PAUSES),
     )
@@ -298,9 +301,14 @@ def _select(*choices: tuple[T, object]) -> Iterator[T]:
 def _generate_ticks(candidates: int, *, slow: bool, costs: str | None) -> Iterator[JointEvent]:
     """Yield the tick of all clocks and, if clocks may be slow, each tick that some but not all of them skip."""
     for parts in product((TICK, SKIP) if slow else (TICK,), repeat=candidates):
-        behind = [identity for identity, part in zip(IDENTITIES, parts, strict=False) if part is SKIP]
+        behind = _list_slow(parts)
         if len(behind) < candidates:
             yield JointEvent("tick" + (f" ({', '.join(behind)} slow)" if behind else ""), parts, costs)
+
+
+def _list_slow(parts: Sequence[Event | None]) -> list[str]:
+    """Return the candidates whose clocks skip a tick."""
+    return [identity for identity, part in zip(IDENTITIES, parts, strict=False) if part is SKIP]
 
 
 def _inject_bugs(names: Collection[str]) -> Bugs:

@@ -196,7 +196,7 @@ class Zones:
     def _name_action(self, action: Action) -> str:
         if any(action.name == joint.name for joint in self.model.joint_events):
             return action.name
-        return f"{action.name} by {self.model.component_names[action.component]}"
+        return _name_event(action.name, self.model.component_names[action.component])
 
     def generate_successors(self, zone: Zone) -> Iterator[tuple[Action, Zone]]:
         """Return what may happen in a zone, and where it leads."""
@@ -295,6 +295,11 @@ class Zones:
 def build_zone_model(model: Model, timers: Callable[[int, Local], Iterable[Timer]]) -> Model:
     """Return a model whose states are the zones of another one. It has the same properties, witnesses and labels."""
     zones = Zones(model, timers)
+    verbs = {
+        _name_event(name, actor): verb.replace("$actor", actor)
+        for name, verb in model.verbs.items()
+        for actor in model.component_names
+    }
     return replace(
         model,
         system=zones,
@@ -306,7 +311,12 @@ def build_zone_model(model: Model, timers: Callable[[int, Local], Iterable[Timer
         sometimes=tuple(_lift_to_zones(witness, any) for witness in model.sometimes),
         may_end=None if model.may_end is None else lambda zone: model.may_end(*zone.state.locals),  # type: ignore[misc]
         describe=zones.describe,
+        verbs=verbs | {joint.name: "time passes" for joint in model.joint_events},
     )
+
+
+def _name_event(name: str, actor: str) -> str:
+    return f"{name} by {actor}"
 
 
 def _lift_to_zones(original: Property, quantifier: Callable[[Iterable[bool]], bool]) -> Property:

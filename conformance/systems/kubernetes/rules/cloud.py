@@ -7,6 +7,7 @@ is checked after each call that changes the cloud (see rule.py).
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from ipaddress import ip_network
 from typing import Any
 
@@ -93,7 +94,16 @@ def services_have_their_balancer(history: History) -> Check:
             wanted.append((f"{namespace(service)}/{name(service)}", nodes, *addresses))
     present = [(balancer.service, balancer.nodes, balancer.address) for balancer in history.cloud.state.resources.balancers]
     are_distinct = len({address for *_, address in present}) == len(present)
-    return expect(are_distinct and sorted(wanted) == present, f"the load balancers {sorted(wanted)}", present)
+    return expect(are_distinct and sorted(wanted) == present, _describe_balancers(wanted), _describe_balancers(present))
+
+
+def _describe_balancers(balancers: Iterable[tuple[Any, ...]]) -> str:
+    """Describe load balancers, each of which is a Service, the nodes behind it, and its addresses."""
+    texts = [
+        f"a load balancer for {service} at {', '.join(addresses) or 'no address'} with the nodes {', '.join(nodes) or '(none)'}"
+        for service, nodes, *addresses in sorted(balancers)
+    ]
+    return " and ".join(texts) or "no load balancer"
 
 
 @on(CLOUD, reads="nodes", needs=(CLOUD, FLAGS), source=ROUTES)

@@ -241,7 +241,7 @@ class Execution(Processes):
                 self._act(action.request)
                 self._rivals = []
             case Wait():
-                self._record_step("wait", f"{action.seconds:g} s begin to pass")
+                self._record_step("wait", f"the user waits for {action.seconds:g} s, while the components go on")
                 self._pass_time(action.seconds)
             case Change():
                 action.apply(self.history)

@@ -38,6 +38,7 @@ from kubeproof.impl.release import MIXED, Release
 from kubeproof.impl.scheduler import bugs as scheduler_bugs
 
 FAULTS = "faults"
+ONLY_A_FIX = "no setting of Kubernetes; --set fixed=true explores the components with a fix"
 
 
 class Position(NamedTuple):
@@ -137,6 +138,7 @@ def model(
         explored._replace(release=release), frozenset([kind for kind, is_on in chosen.items() if is_on]), faults
     )
     rules = {rule.id: rule.sentence for rule in executions.script.rules}
+    prevention = explored.prevention or (ONLY_A_FIX if explored.fixed else "")
     idle = {QUIESCENT: "The processes run out of work when nothing changes."}
     return Model(
         executions,
@@ -145,11 +147,7 @@ def model(
         always=tuple([_make_invariant(id_, sentence) for id_, sentence in (rules | idle).items()]),
         sometimes=tuple(map(_make_coverage_goal, rules)),
         observable=tuple([_make_hazard(rule) for rule in executions.script.hazards]),
-        preventions={
-            rule.id: "no setting of Kubernetes; --set fixed=true explores the components with a fix"
-            for rule in explored.hazards
-            if explored.fixed
-        },
+        preventions={rule.id: prevention for rule in explored.hazards if prevention},
         describe=executions.describe,
         narrate=executions.narrate,
         bounds={FAULTS: faults},

@@ -136,6 +136,8 @@ class Script(NamedTuple):
     flags: Flags = Flags()
     hazards: Sequence[Rule] = ()
     """The rules that Kubernetes does not keep under this script. They are reported as hazards, and never as holding."""
+    prevention: str = ""
+    """What prevents these hazards in a real cluster, if that is known."""
     fixed: Script | None = None
     """The same script with processes that are better than the release, and keep these rules as well."""
     release: Release = MIXED

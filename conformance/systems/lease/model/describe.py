@@ -93,24 +93,30 @@ def _describe_client(state: Client) -> Iterator[str]:
     if state.since_granted is None:
         yield "no lease"
     else:
-        yield f"lease granted {state.since_granted} ago" + ("" if state.end is End.LIVES else f", {state.end.value}")
+        yield f"lease granted {_count_ticks(state.since_granted)} ago" + (
+            "" if state.end is End.LIVES else f", {state.end.value}"
+        )
     for keepalive in state.keepalives:
-        since = "" if keepalive.since_ensured is None else f", leader confirmed {keepalive.since_ensured} ago"
+        since = "" if keepalive.since_ensured is None else f", leader confirmed {_count_ticks(keepalive.since_ensured)} ago"
         yield f"keepalive {keepalive.result.value}{since}"
     if state.token:
         yield f"{'works' if state.works else 'has stopped'} with token {state.token}"
 
 
+def _count_ticks(ticks: int) -> str:
+    return "1 tick" if ticks == 1 else f"{ticks} ticks"
+
+
 def _describe_entry(entry: Entry) -> str:
-    return f"{'empty' if entry.request is None else _describe_request(entry.request)} in term {entry.term}"
+    return f"{'an empty entry' if entry.request is None else _describe_request(entry.request)} in term {entry.term}"
 
 
 def _describe_request(request: Request) -> str:
     match request:
         case LeaseGrantRequest(_, id_):
-            return f"grant {id_}"
+            return f"grant of lease {id_}"
         case LeaseRevokeRequest(id_):
-            return f"revoke {id_}"
+            return f"revocation of lease {id_}"
         case LeaseCheckpointRequest(checkpoints):
             return ", ".join(f"checkpoint {left} s of {id_}" for id_, left in checkpoints)
     return "lock"

@@ -7,7 +7,7 @@ which the members' clocks may advance by different amounts.
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator
+from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass
 from functools import partial
 from itertools import product
@@ -55,6 +55,25 @@ from kubeproof.impl.store.lessor import CHECKPOINT_INTERVAL_MS
 T = TypeVar("T")
 
 SECOND_MS = 1000
+
+VERBS = {
+    "campaign": "$actor is elected leader",
+    "hear_of_newer_term": "$actor hears of a newer term",
+    "apply": "$actor applies the next entry",
+    "replay": "$actor applies an entry again after its restart",
+    "lessor_tick": "$actor looks for leases that have expired or need a checkpoint",
+    "read_index": "a quorum confirms that $actor is leader",
+    "leader_confirmed": "$actor goes on with a request that has waited for that confirmation",
+    "backend_commit": "$actor commits its backend to disk",
+    "crash": "$actor crashes and restarts",
+    "lease_grant": "$actor asks member $argument for a lease",
+    "lease_keep_alive": "$actor sends a keepalive to member $argument",
+    "lease_revoke": "$actor asks member $argument to revoke its lease",
+    "lock": "$actor asks member $argument for the lock",
+    "work_stop": "$actor stops its work",
+    "work_write": "$actor writes to the resource",
+}
+"""The sentence for each kind of step."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -174,6 +193,7 @@ def model(
         (labels.OF_CRASHES, crashes),
         ((labels.LOCKED, *RESOURCE_LABELS), fencing),
     )
+    ticking = tuple(_generate_ticks(members, clients, range(0 if slow_clocks else 1, clock_ratio + 1), lock=lock))
     return Model(
         LeaseSystem(
             tuple(
@@ -207,7 +227,7 @@ def model(
             KEEPALIVES: keepalives * clients,
             REVOCATIONS: revocations,
         },
-        joint_events=tuple(_generate_ticks(members, clients, range(0 if slow_clocks else 1, clock_ratio + 1), lock=lock)),
+        joint_events=ticking,
         always=tuple(invariant for id_, invariant in invariants.items() if not is_omitted.get(id_)),
         sometimes=tuple(
             _select(
@@ -224,12 +244,21 @@ def model(
         recoverable=(properties.CAN_ANSWER, properties.CAN_REVOKE) if recovery else (),
         labels=tuple(label for group in label_groups for label in group),
         describe=describe,
+        verbs=VERBS | {tick.name: _word_tick(tick.parts[:members]) for tick in ticking},
     )
 
 
 def find_keepalive_sender(first_client: int, keepalives: int, context: int) -> int:
     """Return the component of the client that sent a keepalive."""
     return first_client + (context - 1) // keepalives
+
+
+def _word_tick(clocks: Sequence[Event | None]) -> str:
+    """Return the sentence for a tick, given its event at each member."""
+    amounts = [str(clock.argument) for clock in clocks if clock]
+    if {*amounts} == {"1"}:
+        return "one tick passes"
+    return f"one tick passes, in which the clocks of the members advance by {', '.join(amounts)}"
 
 
 def _generate_ticks(members: int, clients: int, advances: range, *, lock: bool) -> Iterator[JointEvent]:

@@ -76,9 +76,10 @@ class Running(NamedTuple):
     def __str__(self) -> str:
         first, *log = self.log
         compacted = f"..{first.index} " if first.index else ""
-        text = f"{self.role.name} term {self.term} commit {self.commit} log [{compacted}{' '.join(map(_format_entry, log))}]"
+        entries = f"{compacted}{' '.join(map(_format_entry, log))}"
+        text = f"{self.role.name} term {self.term}, commit index {self.commit}, log as term/index [{entries}]"
         if self.config.is_joint:
-            text += f" voters {self.config.voters}"
+            text += f", voters {self.config.voters}"
         for queue, what in self.list_queues():
             if queue:
                 text += f", {len(queue)} {what}"

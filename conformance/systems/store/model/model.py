@@ -19,6 +19,20 @@ from kubeproof.conformance.systems.store.model.member import CRASHES, Entry, Fet
 from kubeproof.impl.store import KNOWN_BUGS, Bugs, Options, Server, StoreError
 from kubeproof.impl.store.requests import DeleteRangeRequest, PutRequest, Request
 
+VERBS = {
+    "propose": "a client's write is committed to the log",
+    "propose_compaction": "a compaction is committed to the log",
+    "apply": "$actor applies the next entry",
+    "replay": "$actor applies an entry again after its restart",
+    "backend_commit": "$actor commits its backend to disk",
+    "compact_remove_batch": "$actor removes a batch of compacted records",
+    "crash": "$actor crashes and restarts",
+    "read": "$actor serves a read at revision $argument",
+    "tell_revision": "$actor tells a client its revision",
+    "read_sorted": "$actor gets a read with an unknown sort target",
+}
+"""The sentence for each kind of step."""
+
 
 @dataclass(frozen=True, slots=True)
 class StoreSystem:
@@ -143,6 +157,7 @@ def model(
         sometimes=tuple(witnesses),
         labels=tuple(expected_labels),
         describe=describe,
+        verbs=VERBS,
     )
 
 
@@ -151,7 +166,7 @@ def describe(value: object) -> str:
     match value:
         case Member(server, log, panic):
             records = ", ".join(f"{main}.{sub}" for (main, sub), _ in server.written.key)
-            at = f"revision {server.revision}, compacted {server.compact_revision}"
+            at = describe_revisions(server.revision, server.compact_revision)
             kept = f"records {records or 'none'} ({len(server.committed.key)} committed)"
             return f"panicked: {panic}" if panic else f"{at}, {value.applied} of {len(log)} applied, {kept}"
         case Proposed(log):
@@ -161,6 +176,11 @@ def describe(value: object) -> str:
         case Entry(request):
             return menu.describe_request(request)
     return "checks whether it has the complete log"
+
+
+def describe_revisions(revision: int, compact_revision: int) -> str:
+    """Describe a store's revision, and that of its compaction if it has had one."""
+    return f"revision {revision}, compacted {compact_revision}" if compact_revision > 0 else f"revision {revision}"
 
 
 def _filter_accepted(options: Options, requests: Collection[Request]) -> Iterator[Request]:

@@ -14,8 +14,9 @@ from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.store.model import labels as store_labels
 from kubeproof.conformance.systems.store.model.log import COMPACTIONS, PROPOSALS, Proposed, Script
 from kubeproof.conformance.systems.store.model.member import CRASHES, Entry, Fetch, Member, MemberComponent
+from kubeproof.conformance.systems.store.model.model import VERBS as STORE_VERBS
 from kubeproof.conformance.systems.store.model.model import describe as describe_store
-from kubeproof.conformance.systems.store.model.model import select_store_bugs
+from kubeproof.conformance.systems.store.model.model import describe_revisions, select_store_bugs
 from kubeproof.conformance.systems.watch.model import labels, menu, properties
 from kubeproof.conformance.systems.watch.model.client import PROGRESS, Client, ClientComponent, Watched
 from kubeproof.conformance.systems.watch.model.member import BREAKS, SNAPSHOTS, WatchedMember
@@ -24,6 +25,19 @@ from kubeproof.impl import store
 from kubeproof.impl.store import Options, StreamState, WatchOptions
 from kubeproof.impl.store.requests import WatchResponse
 from kubeproof.impl.store.watch_state import Queued
+
+VERBS = {
+    **STORE_VERBS,
+    "sync_unsynced": "$actor catches up its watchers that are behind",
+    "retry_victims": "$actor retries the watchers whose stream was full",
+    "send": "$actor sends the next response of a stream",
+    "notify_progress": "$actor queues a progress notification",
+    "stream_ends": "a stream of $actor breaks",
+    "restore_snapshot": "$actor restores a snapshot of member $argument",
+    "open_stream": "$actor opens a watch stream to member $argument",
+    "request_progress": "$actor requests a progress notification",
+}
+"""The sentence for each kind of step."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -166,6 +180,7 @@ def model(
         sometimes=tuple(witness for is_possible, witness in witnesses if is_possible),
         labels=tuple(label for is_possible, group in label_groups if is_possible for label in group),
         describe=describe,
+        verbs=VERBS,
     )
 
 
@@ -173,7 +188,7 @@ def describe(value: object) -> str:
     """Describe a local state or a message in one line."""
     match value:
         case Member(server, log):
-            at = f"revision {server.revision}, compacted {server.compact_revision}, {value.applied} of {len(log)} applied"
+            at = f"{describe_revisions(server.revision, server.compact_revision)}, {value.applied} of {len(log)} applied"
             return "; ".join([at, *map(_describe_stream, server.watches)])
         case Client(watches, member):
             at = "no stream" if member is None else f"stream at member {member}"
@@ -195,7 +210,7 @@ def describe(value: object) -> str:
 
 
 def _describe_stream(state: StreamState) -> str:
-    """Describe a stream, like `watch 1 unsynced from 3, waiting: 2 a`."""
+    """Describe a stream, like `watch 1 unsynced from 3, waiting: a at revision 2`."""
     watchers = ", ".join(
         f"watch {watcher.watch.id} {watcher.group.name.lower()} from {watcher.min_revision}" for watcher in state.watchers
     )
@@ -208,7 +223,7 @@ def _describe_stream(state: StreamState) -> str:
 
 
 def _describe_watched(watched: Watched) -> str:
-    """Describe what a watch has received, like `has 2 a, 3 a, progress 4`."""
+    """Describe what a watch has received, like `has a at revision 2, progress 4`."""
     progress = f", progress {watched.progress}" if watched.progress else ""
     canceled = f", canceled at {watched.compacted}" if watched.compacted else ""
     return f"has {_describe_events(watched.got) or 'nothing'}{progress}{canceled}"
@@ -219,7 +234,7 @@ def _describe_contents(events: Sequence[store.Event], revision: int, compact_rev
 
 
 def _describe_events(events: Sequence[store.Event]) -> str:
-    return ", ".join(f"{event.kv.mod_revision} {event.kv.key.decode()}" for event in events)
+    return ", ".join(f"{event.kv.key.decode()} at revision {event.kv.mod_revision}" for event in events)
 
 
 def _get_revision(response: WatchResponse) -> int:

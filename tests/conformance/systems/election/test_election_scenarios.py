@@ -101,10 +101,10 @@ def test_a_counterexample_is_readable() -> None:
     evidence = result.details["evidence"]
     assert isinstance(evidence, list)
     lines = [each["what"] for each in evidence]
-    assert "1. a: elector_start -> requests the lease, get in flight" in lines
-    assert any("a: process_pause -> paused, is leader" in line for line in lines)
+    assert "1. candidate a starts (a: requests the lease, get in flight)" in lines
+    assert any("candidate a is paused (a: paused, is leader" in line for line in lines)
     assert any("remembers lease v1 of a, age" in line for line in lines)
-    assert "a: work_write" in lines[-1]
+    assert "the work of candidate a writes to the resource" in lines[-1]
     assert "written with token 2, then by a former leader" in lines[-1]
 
 
@@ -134,7 +134,7 @@ def test_states_are_described_in_short_lines() -> None:
         "ok to a",
         "stopped",
         "is still active (for 0), stopped",
-        "is leader, has renewed (0 ago), remembers lease of a, age 0",
-        "is leader, renews (2 left), get in flight, remembers lease of b, age 0, abandoned: update to b by b",
-        "waits for the lease (1 ago), remembers old lease of a, age 1",
+        "is leader, has renewed (has waited 0), remembers lease of a, age 0",
+        "is leader, renews (deadline in 2), get in flight, remembers lease of b, age 0, abandoned: update to b by b",
+        "waits for the lease (has waited 1), remembers old lease of a, age 1",
     }

@@ -18,7 +18,7 @@ def test_a_vote_is_a_sentence():
     steps = [each["what"].partition(". ")[2] for each in result.details["evidence"]]
     votes = [each for each in steps if each.startswith("member 3 votes for member ")]
     assert sorted(each.partition(" (")[0] for each in votes) == [f"member 3 votes for member {k} in term 1" for k in (1, 2)]
-    assert ", and becomes leader in term 1 (leader, term 1 " in steps[-1]
+    assert ", and becomes leader in term 1 (leader, term 1, commit index 0, " in steps[-1]
     assert "at" not in result.details  # the lines of its Run are events of Raft, not steps
 
 

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import json
 from collections import Counter
+from pathlib import Path
 from typing import Any
 
 import pytest
@@ -43,8 +45,8 @@ def test_every_bug_of_watches_has_a_scenario() -> None:
 def test_a_bug_comes_about_as_it_was_reported(name: str, story: list[str]) -> None:
     result = explore(name, (), Limits())
     assert result.details["as_expected"], result.message
-    evidence: Any = result.details["evidence"]
-    actions = iter([each["what"].split(": ")[1].split(" -> ")[0] for each in evidence])
+    _, *events = Path(result.details["counterexample"]).read_text().splitlines()
+    actions = iter([json.loads(event)["action"] for event in events])
     assert all(action in actions for action in story)
     assert list(actions) == []
 

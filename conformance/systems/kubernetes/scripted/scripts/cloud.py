@@ -110,14 +110,20 @@ def slow_balancers() -> Script:
     """A node joins just after a Service is created. If the cloud is slow, the load balancer lacks that node."""
     actions = _create_service("web"), node("b"), Converge(BEYOND_RESYNCS_S)
     hazards = cloud.services_have_their_balancer, resync_changes_nothing
-    return Script([cloud.balancers_have_a_service], [node("a")], actions, cloud_controllers=services.controllers, hazards=hazards)
+    prevention = "a cloud provider that serializes the calls for each Service; changing an annotation of the Service repairs it"
+    rules = [cloud.balancers_have_a_service]
+    return Script(rules, [node("a")], actions, cloud_controllers=services.controllers, hazards=hazards, prevention=prevention)
 
 
 def late_balancers() -> Script:
     """A Service is created and deleted. If the cloud applies a call after its timeout, the load balancer leaks."""
     actions = _create_service("web"), Wait(6), delete(SERVICES, "web"), Converge(BEYOND_RESYNCS_S)
     hazards = cloud.balancers_have_a_service, cloud.services_have_their_balancer
-    return Script([], [node("a")], actions, cloud_controllers=services.controllers, hazards=hazards)
+    prevention = (
+        "a cloud provider that waits for its earlier operations on a load balancer, or cancels them, before it reports it as"
+        " deleted; until then, delete load balancers without a Service in the cloud"
+    )
+    return Script([], [node("a")], actions, cloud_controllers=services.controllers, hazards=hazards, prevention=prevention)
 
 
 def _make_route_controllers(provider: Cloud, bugs: Bugs = AS_RELEASED) -> list[Controller]:
