@@ -28,7 +28,8 @@ _LABELS = {
     "local_transitions": "compared steps",
 }
 _SINGULAR = {"entries committed": "entry committed"} | {
-    label: label[:-1] for label in ("states", "steps", "events", "tests", "elections", "attempts", "obligations", "directives")
+    label: label[:-1]
+    for label in ("states", "steps", "walks", "events", "tests", "elections", "attempts", "obligations", "directives")
 }
 
 

@@ -14,12 +14,28 @@ from kubeproof.conformance.explore.plain import generate_successors, make_initia
 from kubeproof.conformance.explore.predicates import get_arity
 from kubeproof.conformance.explore.system import LINK, MESSAGES, Default, Model
 from kubeproof.conformance.explore.whole import WholeExploration
-from kubeproof.conformance.run.details.exploration import SearchBound
+from kubeproof.conformance.run.details.exploration import ExploredScenario, SearchBound
 from kubeproof.conformance.run.names import suggest_similar
 from kubeproof.conformance.scenarios.own_model import is_own
 from kubeproof.conformance.scenarios.scenario import Scenario
 
 Search = Exploration | WholeExploration
+
+
+def describe_scenario(scenario: Scenario, model: Model) -> ExploredScenario:
+    """Describe what is explored, for the text of the result."""
+    is_custom = is_own(scenario.system)
+    deadlock = () if model.may_end is None else (DEADLOCK,)
+    claims = {each.id: each.sentence for each in (*model.always, *model.recoverable, *model.eventually, *deadlock)}
+    claims |= {witness.id: f"This must be possible: {witness.sentence}" for witness in model.sometimes}
+    return ExploredScenario(
+        scenario.system,
+        origin="model" if is_custom else "file",
+        options={} if is_custom else dict(scenario.options),
+        bugs=[*scenario.bugs],
+        has_node=scenario.node is not None,
+        claims=claims,
+    )
 
 
 def describe_bounds(scenario: Scenario, model: Model, dropped: Mapping[str, int]) -> dict[str, SearchBound]:

@@ -48,13 +48,13 @@ from kubeproof.conformance.run.names import explain_unknown_value
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict, format_step_count
 from kubeproof.conformance.scenarios import coverage, recorded
 from kubeproof.conformance.scenarios.coverage import Search
-from kubeproof.conformance.scenarios.findings import SearchAccount
+from kubeproof.conformance.scenarios.findings import NOT_AS_PINNED, NOT_REFINED, NOT_WITNESSED, SearchAccount
 from kubeproof.conformance.scenarios.goals import check_theorems
 from kubeproof.conformance.scenarios.kept import PackedResult, is_final, pack_result, unpack_result
 from kubeproof.conformance.scenarios.own_mapping import import_mapping
 from kubeproof.conformance.scenarios.own_model import is_own
 from kubeproof.conformance.scenarios.refine import explain_hypotheses, find_refinement_map, refine
-from kubeproof.conformance.scenarios.scenario import Scenario, is_goal, load
+from kubeproof.conformance.scenarios.scenario import Scenario, find_shipped, is_goal, load, read_comment
 from kubeproof.conformance.workers.executor import WorkerLost
 from kubeproof.conformance.workers.interruptions import make_gap
 from kubeproof.impl.release import MIXED
@@ -62,9 +62,6 @@ from kubeproof.impl.release import MIXED
 if TYPE_CHECKING:
     from kubeproof.conformance.workers.cluster import Cluster
 
-NOT_AS_PINNED = "pinned_count"
-NOT_WITNESSED = "sometimes"
-NOT_REFINED = "refinement"
 UNCHECKED_GOAL_HINT = "explore another size, or list the goal under leaves_out in the scenario"
 OUTSIDE_FAILOVER = (
     "a standby scheduler has observed all bindings when it takes over; otherwise it can overcommit a node in any release",
@@ -147,6 +144,13 @@ def explore(name: str, settings: Iterable[str], limits: Limits, how: How = How()
     if not settings and how.node is None:
         how = replace(how, refines=(*scenario.refines, *how.refines))
     result = explore_scenario(name, scenario, limits, how)
+    if (explored := result.get_details(ExplorationDetails).scenario) and (path := find_shipped(name)):
+        if settings or how.node:
+            explored.origin = "changed"
+        else:
+            explored.origin = "shipped"
+            explored.description = read_comment(path)
+            explored.control = scenario.format_control()
     if (settings or how.forbids or how.invariants) and not result.get_details(ExplorationDetails).as_expected:
         message = "" if result.verdict is Verdict.HOLDS else result.message
         return replace(result, message=message, details=result.details | ExplorationDetails(as_expected=None))
@@ -251,6 +255,7 @@ def _search_scenario(name: str, scenario: Scenario, limits: Limits, how: How) ->
         account.details.assumed = [*OUTSIDE_FAILOVER] if model.is_whole else UNSET
     else:
         account.details.sizes = dict(scenario.size)
+        account.details.scenario = coverage.describe_scenario(scenario, model)
     if release := scenario.find_release():
         account.details.release = release.label
     result = account.make_result(name, [*coverage.list_property_ids(model), *specs, *goals], time.perf_counter() - started)
@@ -301,8 +306,9 @@ def _open_checkpoint(scenario: Scenario, how: How) -> Checkpoint | None:
 
 def _make_search(name: str, model: Model, limits: Limits, how: How, checkpoint: Checkpoint | None) -> Search:
     if model.symmetry is not None and (how.exact or model.eventually):
-        reason = "whole states are kept" if how.exact else "fair runs are looked for"
-        raise InvalidInput(name, None, f"expected no symmetry, as {reason} among all states: set symmetry=false")
+        reason = "--exact" if how.exact else "a liveness property"
+        problem = f"expected no symmetry, which merges states that {reason} must keep apart: use --set symmetry=false"
+        raise InvalidInput(name, None, problem)
 
     def finish_level(exploration: Exploration) -> None:
         if checkpoint is not None:

@@ -14,6 +14,10 @@ from kubeproof.conformance.run.details.exploration import ExplorationDetails
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.verdict import Result
 
+NOT_AS_PINNED = "pinned_count"
+NOT_WITNESSED = "sometimes"
+NOT_REFINED = "refinement"
+
 
 @dataclass(slots=True)
 class SearchAccount(Account):

@@ -15,6 +15,7 @@ from __future__ import annotations
 import inspect
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import replace
+from itertools import takewhile
 from pathlib import Path
 from typing import Any
 
@@ -109,7 +110,13 @@ class Scenario(msgspec.Struct, forbid_unknown_fields=True):
         if find_effective_sizes := getattr(self.maker(), "find_effective_sizes", None):
             sizes = {key: parameter.default for key, parameter in parameters.items() if type(parameter.default) is int}
             settings |= find_effective_sizes(sizes | self.size, self.options)
-        return " ".join(f"{key}={str(value).lower() if isinstance(value, bool) else value}" for key, value in settings.items())
+        return _format_assignments(settings)
+
+    def format_control(self) -> str:
+        """Return the settings that remove the documented bug, as `--set` takes them, or nothing if that needs another node."""
+        if self.bug is None or self.bug.node:
+            return ""
+        return _format_assignments(self.bug.control)
 
     def find_release(self) -> Release | None:
         """Return the release that is explored, or None if the system is not Kubernetes. Raises InvalidInput."""
@@ -196,6 +203,10 @@ class Scenario(msgspec.Struct, forbid_unknown_fields=True):
             leaves_out=[],
             bug=None,
         )
+
+
+def _format_assignments(settings: Mapping[str, object]) -> str:
+    return " ".join(f"{key}={str(value).lower() if isinstance(value, bool) else value}" for key, value in settings.items())
 
 
 def is_goal(id_: str) -> bool:
@@ -290,6 +301,18 @@ def load(name: str, settings: Iterable[str] = (), node: str | None = None, files
 
 def _is_shipped(path: Path) -> bool:
     return path.resolve().parent.parent == FOLDER.resolve()
+
+
+def find_shipped(name: str) -> Path | None:
+    """Return the file of the scenario with this name, if it ships."""
+    path = _resolve_path(name)
+    return path if _is_shipped(path) else None
+
+
+def read_comment(path: Path) -> str:
+    """Return the sentences with which a scenario's file begins."""
+    comment = takewhile(lambda line: line.startswith("#"), path.read_text("utf-8").splitlines())
+    return " ".join(line.removeprefix("#").strip() for line in comment)
 
 
 def list_stated(name: str, settings: Iterable[str]) -> list[str]:

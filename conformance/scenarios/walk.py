@@ -28,7 +28,7 @@ def walk(name: str, scenario: Scenario, walks: int, seed: int, limits: Limits, f
     model = scenario.model()
     walker = Walker(model, seed, limits)
     account = SearchAccount(outside=coverage.find_inapplicable(scenario, model))
-    reason = f"nothing found in {walks} walks of {LENGTH} steps, which proves nothing"
+    reason = f"nothing found in {walks} {'walk' if walks == 1 else 'walks'} of {LENGTH} steps, which proves nothing"
     try:
         found = walker.walk(walks)
         if found is not None:
@@ -46,6 +46,8 @@ def walk(name: str, scenario: Scenario, walks: int, seed: int, limits: Limits, f
         account.gaps.append(Gap(GapKind.LIMIT, reason))
     account.details.bounds = coverage.describe_bounds(scenario, model, walker.dropped)
     account.details |= ExplorationDetails(walked=walker.taken, local_steps=walker.local_steps, seed=seed)
+    if scenario.system != "failover":
+        account.details.scenario = coverage.describe_scenario(scenario, model)
     if release := scenario.find_release():
         account.details.release = release.label
     return account.make_result(name, [*coverage.list_property_ids(model), *scenario.refines], time.perf_counter() - started)

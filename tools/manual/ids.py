@@ -18,6 +18,7 @@ from kubeproof.conformance.explore.system import DEADLOCK
 from kubeproof.conformance.proofs.describe import state_claim
 from kubeproof.conformance.proofs.work import CONTROLS
 from kubeproof.conformance.run.findings import Excuse
+from kubeproof.conformance.scenarios.scenario import read_comment
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.same_answers import SAME_ANSWERS
 from kubeproof.conformance.systems.kubernetes.answers.controllers.checker import SAME_AT_REST
 from kubeproof.conformance.systems.kubernetes.answers.scheduler.checker import SAME_DECISIONS
@@ -27,7 +28,7 @@ from kubeproof.conformance.systems.kubernetes.model.failover.properties import H
 from kubeproof.conformance.systems.kubernetes.simulation.fencing import UNFENCED
 from kubeproof.models import catalogue
 from tools.manual.markdown import code, table
-from tools.manual.scenarios import list_models, read_comment
+from tools.manual.scenarios import list_models
 
 
 def tabulate_failover_hazards() -> str:

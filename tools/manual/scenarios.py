@@ -3,13 +3,12 @@
 from __future__ import annotations
 
 import inspect
-import re
 from collections.abc import Iterator
 from functools import cache
 from pathlib import Path
 
 from kubeproof.conformance.explore.system import Model
-from kubeproof.conformance.scenarios.scenario import Scenario, list_shipped, load
+from kubeproof.conformance.scenarios.scenario import Scenario, list_shipped, load, read_comment
 from kubeproof.conformance.scenarios.track_record import get_bug_reference
 from tools.manual.markdown import code, table
 from tools.manual.raft import as_typed
@@ -83,10 +82,3 @@ def properties(*systems: str) -> str:
         for each in getattr(model, kind)
     }
     return table(("property", "what it says", "checked"), rows.values())
-
-
-def read_comment(path: Path) -> str:
-    """Return the sentences with which a file begins."""
-    start = re.match(r"(?:#.*\n)*", path.read_text())
-    assert start is not None
-    return " ".join(line.removeprefix("#").strip() for line in start[0].splitlines())

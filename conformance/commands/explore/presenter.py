@@ -10,6 +10,9 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING
 
+from msgspec import UNSET
+
+from kubeproof.conformance.commands.explore.advice import AFTER_LIMIT, choose_next_step
 from kubeproof.conformance.commands.explore.failover_bounds import (
     advise_on_limit,
     format_bounds,
@@ -20,10 +23,11 @@ from kubeproof.conformance.commands.explore.failover_bounds import (
 )
 from kubeproof.conformance.commands.explore.hazards import list_forbidden_hazards, list_reachable_hazards, summarize_hazards
 from kubeproof.conformance.commands.explore.searches import format_notes, format_searches, list_rows
+from kubeproof.conformance.commands.explore.sizes import format_sizes
 from kubeproof.conformance.commands.requirements import decide_expectation
 from kubeproof.conformance.report.hazards import explain_hazard, tabulate_hazards
 from kubeproof.conformance.report.headings import Heading
-from kubeproof.conformance.report.lines import abridge, detail, indent
+from kubeproof.conformance.report.lines import abridge, detail, indent, keep_first
 from kubeproof.conformance.report.opening import AFTER_RANDOM_WALKS, point_to_help
 from kubeproof.conformance.report.presenter import Presenter
 from kubeproof.conformance.report.results import format_heading, format_unchecked, make_printable
@@ -36,13 +40,15 @@ from kubeproof.conformance.run.details.exploration import (
 )
 from kubeproof.conformance.run.details.manifests import Place
 from kubeproof.conformance.run.gaps import GapKind
-from kubeproof.conformance.run.properties import list_checked
+from kubeproof.conformance.run.properties import list_checked, list_violated
 from kubeproof.conformance.run.verdict import Result, Verdict, format_step_count
+from kubeproof.conformance.scenarios.findings import NOT_WITNESSED
 
 if TYPE_CHECKING:
     from kubeproof.conformance.report.pictures import Picture
 
 
+CLAIMS_SHOWN = 3
 AS_USUAL = frozenset({"resumed", "local_step_seconds", "expected", "expected_property", "as_expected"})
 """These details matter only to programs, if the verdict is the expected one."""
 
@@ -96,30 +102,24 @@ class ExplorationPresenter(Presenter[ExplorationDetails]):
     def state_claim(self) -> str:
         if is_failover(self.details):
             return state_guarantees([*list_checked(self.result)], has_hazards=bool(self.hazards))
-        bounds = self.details.bounds
-        sizes = dict(self.details.sizes or {})
-        of_model: dict[str, int] = {}
-        for name, bound in (bounds or {}).items():
-            (sizes if bound.is_size else of_model)[name] = bound.value
-        parts = []
-        if sizes:
-            parts.append(f"{_format_values(sizes)} (--set raises them)")
-        if of_model:
-            parts.append(f"{_format_values(of_model)} (written in the model)")
-        if not parts:
-            return "no reachable state violates a checked property"
-        return f"no violation within the bounds {' and '.join(parts)}"
+        scope = " within the bounds below" if any(format_sizes(self.details)) else " in any state of this model"
+        return f"no checked property is violated{scope}"
 
     def advise_on_gaps(self) -> str:
         if any(gap.kind is GapKind.LIMIT for gap in self.result.gaps) and (advice := advise_on_limit(self.details)):
             return advice
         if self.details.control_plane and not self.details.searches:
             return "next: give the manifests of a Deployment, StatefulSet, DaemonSet, Job or CronJob that can be searched"
-        return AFTER_RANDOM_WALKS if self.details.walked else ""
+        if self.details.walked:
+            return AFTER_RANDOM_WALKS
+        is_stopped = not self.details.complete and any(gap.kind is GapKind.LIMIT for gap in self.result.gaps)
+        return AFTER_LIMIT if is_stopped and self.details.sizes is not UNSET else ""
 
     def advise_on_violation(self) -> str:
         if self.details.prevention:
             return f"prevented by: {self.details.prevention}"
+        if self.details.scenario:
+            return f"next: {choose_next_step(self.result, self.details.scenario)}"
         if self.details.as_expected:
             return f"next: nothing to fix, as this scenario demonstrates the violation; {point_to_help(self.result)}"
         if self.details.searches and not any(search.property for search in self.details.searches):
@@ -127,6 +127,20 @@ class ExplorationPresenter(Presenter[ExplorationDetails]):
         if self.details.searches:
             return "next: change your manifests or your cluster so that these steps cannot happen, and search again"
         return "next: change the system or its settings so that these steps cannot happen, and explore it again"
+
+    def format_evidence(self) -> Iterator[str]:
+        yield from super().format_evidence()
+        details = self.details
+        if not details.scenario:
+            return
+        claims = details.scenario.claims
+        # A loop has its own line, and the message about a specification's goal says how the run ends.
+        if details.needs_all_steps and not details.loop and self.result.property in claims:
+            yield "then the system is stuck: it does not get to what the property requires"
+        if self.result.property == NOT_WITNESSED:
+            yield from (f"{id_}: {claims[id_]}" for id_ in list_violated(self.result) if id_ in claims)
+        if details.scenario.description:
+            yield f"scenario: {details.scenario.description}"
 
     def format_text(self) -> list[str]:
         lines = [*self.format_findings(), *_format_coverage(self.result, self.details)]
@@ -154,7 +168,7 @@ class ExplorationPresenter(Presenter[ExplorationDetails]):
     def list_limits(self) -> list[str]:
         """Return what was searched, and what was not."""
         plane = [f"control plane: {self.details.control_plane}"] if self.details.control_plane else []
-        return [*plane, *format_notes(self.details), *format_bounds(self.details)]
+        return [*plane, *format_notes(self.details), *format_bounds(self.details), *format_sizes(self.details)]
 
     def select_figures(self) -> dict[str, object]:
         figures = super().select_figures()
@@ -187,12 +201,13 @@ def _format_coverage(result: Result, details: ExplorationDetails) -> list[str]:
     lines += format_unchecked(result)
     is_scenario = ".py" not in result.subject  # A custom model expects no verdict.
     if result.verdict is Verdict.VIOLATED and details.as_expected is False and is_scenario:
-        which = f" ({details.expected_property})" if details.expected_property else ""
-        lines.append(f"expected: {details.expected}{which}")
+        lines.append(f"the scenario expects {_name_expectation(details)}")
     bounds = _format_bounds(details.bounds or {})
     if not details.counterexample:
         lines += _format_reachable(list_reachable_hazards(result))
+        lines += _format_claims(result, details)
         lines += format_bounds(details)
+        lines += format_sizes(details)
         lines += detail(_format_unreached(details), "unreached hazard")
         lines += detail([f"assumed: {text}" for text in details.assumed or ()], "assumption")
         lines += detail([*bounds, *_format_statistics(details)])
@@ -201,8 +216,23 @@ def _format_coverage(result: Result, details: ExplorationDetails) -> list[str]:
     return lines
 
 
-def _format_values(values: Mapping[str, int]) -> str:
-    return " ".join(f"{name}={value}" for name, value in values.items())
+def _name_expectation(details: ExplorationDetails) -> str:
+    if details.expected is Verdict.VIOLATED:
+        return f"a violation of {details.expected_property or 'a property'}"
+    return "no violation" if details.expected is Verdict.HOLDS else f"the verdict {details.expected}"
+
+
+def _format_claims(result: Result, details: ExplorationDetails) -> list[str]:
+    """Return what the properties that hold say. Where hazards are the news, only -v prints them."""
+    if result.verdict is not Verdict.HOLDS or not details.scenario:
+        return []
+    claims = details.scenario.claims | dict.fromkeys(details.refines or (), "Each step is one that this specification allows.")
+    checked = details.properties or {}
+    lines = [f"checked: {id_}: {sentence}" for id_, sentence in claims.items() if id_ in checked]
+    lines += [f"checked: {id_}, a liveness property of that specification" for id_ in checked if id_ not in claims]
+    if list_reachable_hazards(result):
+        return detail(lines, "checked property")
+    return keep_first(lines, CLAIMS_SHOWN, "more checked property")
 
 
 def _format_statistics(details: ExplorationDetails) -> Iterator[str]:
@@ -259,6 +289,6 @@ def _format_bounds(bounds: Mapping[str, SearchBound]) -> list[str]:
 def _format_refinement(spec: str, counts: RefinementCounts) -> str:
     line = f"{spec}: {counts.local_steps:,} local steps checked, {counts.refused:,} rejected"
     if counts.refused_by:
-        return f"{line}: {', '.join(f'{reason} {count:,}' for reason, count in counts.refused_by.items())}"
+        return f"{line}: {', '.join(f'{count:,} by {reason}' for reason, count in counts.refused_by.items())}"
     unused = [name for name, count in counts.actions.items() if not count]
     return f"{line}; actions never taken: {', '.join(unused) or 'none'}"

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from typing import Literal
+
 from msgspec import UNSET, Struct, UnsetType
 
 from kubeproof.conformance.run.details.evidence import EvidenceDetails
@@ -64,6 +66,27 @@ class ExploredHazard(Struct):
     """The line of the last step in the Run."""
     prevention: str | None = None
     """What prevents it; null if that is not known."""
+
+
+class ExploredScenario(Struct):
+    """What a search is about, apart from its sizes."""
+
+    system: str
+    """The name of the system."""
+    origin: Literal["shipped", "changed", "file", "model"] = "file"
+    """A scenario that ships, one of these with other settings or another node, the user's scenario, or a custom model."""
+    description: str = ""
+    """What happens in a scenario that ships, if it is unchanged."""
+    options: dict[str, bool | str] = {}
+    """The options of a system that ships."""
+    bugs: list[str] = []
+    """The injected bugs."""
+    control: str = ""
+    """For a documented bug that ships, the settings with which the scenario holds."""
+    has_node: bool = False
+    """Whether the system is a cluster of third-party nodes."""
+    claims: dict[str, str] = {}
+    """What each property of the model says."""
 
 
 class WorkloadSearch(Struct):
@@ -145,6 +168,8 @@ class ExplorationDetails(EvidenceDetails):
     """The bounds that have pruned transitions, by the names of their settings."""
     sizes: dict[str, int] | UnsetType = UNSET
     """For other systems than `failover`, all sizes that `--set` changes, also those that have pruned no transition."""
+    scenario: ExploredScenario | UnsetType = UNSET
+    """For other systems than `failover`, what was explored."""
     distinct: int | UnsetType = UNSET
     """The number of distinct states."""
     generated: int | UnsetType = UNSET

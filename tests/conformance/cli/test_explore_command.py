@@ -24,7 +24,10 @@ def kubeproof(folder: Path, *arguments: str) -> subprocess.CompletedProcess[str]
 def test_people_read_what_happened_and_what_never_did(tmp_path: Path) -> None:
     done = kubeproof(tmp_path, "explore", "election-failover", "--verbose")
     assert done.returncode == 0, done.stderr
-    first, scope, judged, dropped, events, never, missed = (line.strip() for line in done.stdout.splitlines())
+    first, scope, story, judged, *claims, bounds, untried, dropped, events, never, missed = map(
+        str.strip, done.stdout.splitlines()
+    )
+    assert len(claims) == 10
     assert first.startswith("HOLDS     election-failover  (479 states, ")
     assert judged.startswith("election: 450 local steps checked, 0 rejected; actions never taken: ")
     assert "10 properties checked, 0 not checked" in first
@@ -34,7 +37,8 @@ def test_people_read_what_happened_and_what_never_did(tmp_path: Path) -> None:
     assert never == "never under these bounds: conflict, fell back from the fast path"
     assert missed == "probability that a state was missed: at most 6.2e-15"
     short, *others = (line.strip() for line in kubeproof(tmp_path, "explore", "election-failover").stdout.splitlines())
-    assert ("generated" in first, "generated" in short, others) == (True, False, [scope, "-v also prints: 1 refinement check"])
+    assert ("generated" in first, "generated" in short) == (True, False)
+    assert others == [scope, story, *claims[:3], bounds, untried, "-v also prints: 1 refinement check, 7 more checked properties"]
 
 
 @pytest.mark.long

@@ -28,8 +28,8 @@ SOUND, BROKEN = "system: register\nsize: {servers: 1}\n", "system: register\nsiz
         (SOUND + "expected: violated\nproperty: p\n", "holds", False, "expected a violation of p, found none", 1),
         (BROKEN + "expected: violated\nproperty: reads_a_write\n", "violated", True, None, 1),
         (BROKEN + "expected: violated\n", "violated", True, None, 1),
-        (BROKEN + "expected: violated\nproperty: p\n", "violated", False, "expected: violated (p)", 1),
-        (BROKEN + "expected: holds\n", "violated", False, "expected: holds", 1),
+        (BROKEN + "expected: violated\nproperty: p\n", "violated", False, "the scenario expects a violation of p", 1),
+        (BROKEN + "expected: holds\n", "violated", False, "the scenario expects no violation", 1),
     ],
 )
 def test_an_unexpected_outcome_is_visible(
@@ -49,7 +49,8 @@ def test_an_unexpected_outcome_is_visible(
     path = tmp_path / "own.yaml"
     path.write_text(text)
     assert Report(as_json=False).run_all(Job("exploration", str(path), judge)) == code
-    lines = [each.strip() for each in capsys.readouterr().out.splitlines() if each.strip().startswith("expected")]
+    printed = [each.strip() for each in capsys.readouterr().out.splitlines()]
+    lines = [each for each in printed if each.startswith(("expected", "the scenario expects"))]
     assert lines == ([] if line is None else [line])
     junit = tmp_path / "junit.xml"
     with junit.open("wb") as file:

@@ -1,0 +1,41 @@
+"""Says what to do about a violation that a search has found. That depends on whose system was explored, and why."""
+
+from __future__ import annotations
+
+from kubeproof.conformance.report.opening import point_to_help
+from kubeproof.conformance.run.details.exploration import ExplorationDetails, ExploredScenario
+from kubeproof.conformance.run.verdict import Result, Verdict
+from kubeproof.conformance.scenarios.findings import NOT_AS_PINNED, NOT_REFINED, NOT_WITNESSED
+
+AFTER_LIMIT = "no violation so far; smaller bounds finish sooner, and with --checkpoint DIR a later search resumes"
+_WITHOUT_COUNTEREXAMPLE = {
+    NOT_AS_PINNED: "if the system was meant to change, update the number of states under `distinct` in the scenario's file",
+    NOT_WITNESSED: "raise the bounds if they keep this from happening; otherwise a step is missing, or is never enabled",
+    NOT_REFINED: "correct the rejected step; if it is right, the specification does not describe this system or these settings",
+}
+
+
+def choose_next_step(result: Result, scenario: ExploredScenario) -> str:
+    """Return what the user should do about a violation for which no prevention is known."""
+    details = result.get_details(ExplorationDetails)
+    bugs = " and ".join(scenario.bugs)
+    if scenario.origin == "model":
+        step = "correct the model if one of these steps is wrong, or else the property, and explore it again"
+        return _WITHOUT_COUNTEREXAMPLE.get(result.property or "", step)
+    if details.as_expected and bugs:
+        return f"nothing to fix, as this scenario demonstrates the bug {bugs}; `kubeproof help {scenario.bugs[0]}` has its source"
+    if details.as_expected and scenario.control:
+        return f"this scenario demonstrates the violation; with --set {scenario.control} it holds"
+    if details.as_expected and scenario.has_node:
+        return "this scenario expects the violation; if you use this implementation, look for a version or an option with a fix"
+    if details.as_expected:
+        return f"nothing to fix, as this scenario demonstrates the violation; {point_to_help(result)}"
+    if result.property in _WITHOUT_COUNTEREXAMPLE:
+        return _WITHOUT_COUNTEREXAMPLE[result.property]
+    if bugs:
+        return f"explore the scenario without the injected bug {bugs}, to confirm that it is the cause"
+    if scenario.has_node:
+        return "find the step in which the node reacts wrongly, correct its code or options, and explore it again"
+    if scenario.origin == "changed" and details.expected is Verdict.HOLDS:
+        return "the scenario holds with its own settings, so undo yours one at a time to find which allows these steps"
+    return "change the system or its settings so that these steps cannot happen, and explore it again"

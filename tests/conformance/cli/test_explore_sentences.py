@@ -1,0 +1,86 @@
+"""The text of `kubeproof explore` says what was checked, how far, and what to do."""
+
+from __future__ import annotations
+
+import inspect
+from pathlib import Path
+
+import pytest
+
+from kubeproof.conformance.catalogue import MODELS, load_model_factory
+from kubeproof.conformance.commands.explore.sizes import AMOUNTS
+from kubeproof.conformance.commands.table import present
+from kubeproof.conformance.report.lines import list_brief
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.scenarios.explore import explore
+from kubeproof.conformance.scenarios.scenario import load
+from tests.timing import expire_after
+
+
+def tell(name: str, *settings: str, limits: Limits | None = None) -> list[str]:
+    result = explore(name, settings, limits or Limits())
+    return [line.strip() for line in list_brief(present(result).format_text())]
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("system", sorted(MODELS.keys() - {"failover"}))
+def test_each_size_has_words(system: str) -> None:
+    parameters = inspect.signature(load_model_factory(system)).parameters
+    sizes = {name for name, parameter in parameters.items() if type(parameter.default) is int}
+    assert sizes <= AMOUNTS.get(system, {}).keys()
+
+
+def test_a_search_that_holds_says_what_and_how_far() -> None:
+    lines = tell("raft-read-alone")
+    assert "checked: election_safety: No two members are leader in the same term." in lines
+    assert "bounds (--set changes them): 1 member, 2 terms, 1 proposal, 1 crash, 4 messages in flight and 1 read" in lines
+    assert any(line.startswith("faults not tried: drops (lost messages), ") for line in lines)
+    assert any(line.startswith("scenario: A single member serves a read") for line in lines)
+
+
+def test_a_changed_scenario_is_not_described_as_the_shipped_one() -> None:
+    lines = tell("register", "servers=2")
+    assert not any(line.startswith("scenario:") for line in lines)
+    assert any(line.startswith("next: the scenario holds with its own settings") for line in lines)
+
+
+def test_a_documented_bug_names_the_settings_without_it() -> None:
+    lines = tell("backup-without-bump")
+    assert lines[3].startswith("2. an administrator takes a backup (")
+    [advice] = [line for line in lines if line.startswith("next:")]
+    settings = advice.partition("--set ")[2].removesuffix(" it holds").split()
+    assert load("backup-without-bump", settings).size == load("backup-without-bump").control().size
+
+
+def test_another_number_of_states_is_not_blamed_on_steps(tmp_path: Path) -> None:
+    path = tmp_path / "own.yaml"
+    path.write_text("system: register\ndistinct: [{size: {}, states: 1}]\n")
+    assert any("update the number of states under `distinct`" in line for line in tell(str(path)))
+
+
+def test_what_no_state_reaches_is_explained() -> None:
+    lines = tell("monitored-etcd-store", "steps=30", "seeds=1")
+    assert any(line.startswith("many_keys: This must be possible: ") for line in lines)
+    assert any(line.startswith("next: raise the bounds") for line in lines)
+
+
+def test_a_stopped_search_names_its_bounds() -> None:
+    lines = tell("two-phase-commit", "managers=5", limits=expire_after(checks=2))
+    assert any(line.startswith("no violation so far; smaller bounds finish sooner") for line in lines)
+    assert "bounds (--set changes them): 5 resource managers" in lines
+
+
+@pytest.mark.long
+def test_a_goal_that_is_never_reached_is_told_as_such() -> None:
+    assert "then the system is stuck: it does not get to what the property requires" in tell("node-eviction-rate")
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(
+    "name",
+    ["election-failed-update-forgets-lease", "lease-granted-not-found", "store-unknown-sort-target", "watch-event-duplicated"],
+)
+def test_steps_are_sentences(name: str) -> None:
+    steps = [line for line in tell(name) if line[0].isdigit()]
+    assert steps
+    assert not [step for step in steps if "->" in step or "$" in step]
