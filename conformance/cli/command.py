@@ -105,6 +105,10 @@ class Command(click.Command):
             if option in given:
                 yield "/".join([option.opts[0], *option.secondary_opts]), values[str(option.name)]
 
+    def get_short_help_str(self, limit: int = 45) -> str:  # noqa: ARG002
+        """Return the whole first sentence for the list of a group, which wraps it."""
+        return super().get_short_help_str(sys.maxsize)
+
     def list_aliases(self) -> Iterator[tuple[str, str]]:
         """Yield each other spelling with the one that it stands for."""
         for option in self.params:

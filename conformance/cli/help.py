@@ -31,8 +31,8 @@ LISTS = (manual.PROPERTIES, manual.BUGS, manual.SCENARIOS)
 """The pages that are printed with their entries of the glossary."""
 SENTENCES = ("what it says", "what happens")
 """The headings under which an entry has its meaning."""
-UNPRINTED = ("aliases", "strength", "kind")
-"""Only --json has these headings of a property. The text has the first two in its title and under "about"."""
+UNPRINTED = {"property": ("aliases", "strength", "kind"), "guard": ("remark",)}
+"""Only --json has these headings. The text has aliases in its title, and the others matter only to authors of proofs."""
 LABELS = {
     "about": "it is about",
     "also violated by": "other causes",
@@ -152,7 +152,7 @@ def _format_title(entry: Entry) -> str:
 
 
 def _format_cells(entry: Entry) -> list[str]:
-    unprinted = UNPRINTED if entry.kind == "property" else ()
+    unprinted = UNPRINTED.get(entry.kind, ())
     return [f"  {LABELS.get(heading, heading)}: {cell}" for heading, cell in entry.cells.items() if heading not in unprinted]
 
 

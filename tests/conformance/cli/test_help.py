@@ -168,6 +168,10 @@ def test_the_list_of_commands_has_their_first_sentences():
         assert summaries == {name: cli.commands[name].get_short_help_str(sys.maxsize) for name in summaries}
 
 
+def test_a_group_cuts_off_no_sentence():
+    assert "..." not in run("conform --help").partition("Commands:")[2]
+
+
 def test_the_first_screen_has_the_three_jobs_first():
     lines = run("--help").splitlines()
     listed = [words[0] for words in map(str.split, lines) if words and words[0] in cli.commands]
