@@ -349,6 +349,8 @@ def _serve_command(options: Options, command: Sequence[str]) -> int:
         print_text(select_brief(present(result).format_text(), Counter()), sys.stderr)
     if ended.code:
         click.echo(f"kubeproof serve: the command has failed with exit code {ended.code}", err=True)
+    else:
+        click.echo("kubeproof serve: the command has succeeded; the verdict above is about the cluster's responses", err=True)
     return ended.code or exit_code([result.verdict])
 
 
