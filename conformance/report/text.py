@@ -16,15 +16,17 @@ from kubeproof.conformance.report.history import History
 
 def format_trace(history: History) -> Iterator[str]:
     """Yield the header, and for each event its line number, time, actor, action, arguments and changes."""
-    yield f"{history.header.system}: {history.header.source}"
+    source = f", from {history.header.source}" if history.header.source else ""
+    yield f"the events of the system {history.header.system}{source}, by their line in the file:"
     if history.first:
         yield f"({history.first:,} events before)"
     last_states: dict[str, Any] = {}
     width = max(map(len, history.actors), default=0)
+    action_width = max((len(event.action) for event in history.events), default=0)
     for line, event in zip(history.lines, history.events, strict=True):
         time = "" if event.time_ms is None else f"{event.time_ms} ms"
         if sentence := history.sentence(event):
-            yield f"{line:>6}  {f'{time:>9}  ' if time else ''}{event.action:<10}  {sentence}"
+            yield f"{line:>6}  {f'{time:>9}  ' if time else ''}{event.action:<{action_width}}  {sentence}"
             continue
         parts = [_format_value(part) for part in (event.args, event.message) if part]
         for actor, state in history.state_after(event).items():

@@ -143,7 +143,7 @@ def peek_header(path: str) -> Header | None:
         return None
 
 
-_HEADER = 'the header of a Run, {"kubeproof":"run","version":1,"system":...}'
+_HEADER = 'a trace that kubeproof has saved, which starts with {"kubeproof":"run","version":1,"system":...}'
 
 
 def _read_header(path: str, number: int, line: bytes) -> Header:

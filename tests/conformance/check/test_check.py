@@ -182,7 +182,7 @@ def test_what_follows_a_violation_of_a_trace_does_not_hide_it(tmp_path: Path, ba
         (b"{}\n{}\n", 1, "got '{}'"),
         (HEADER, None, "expected events after the first line, found none"),
         (HEADER + b"\n\n", None, "expected events after the first line, found none"),
-        (START, 1, "expected the header of a Run"),
+        (START, 1, "expected a trace that kubeproof has saved"),
         (
             HEADER.replace(b"raft", b"rift") + START,
             1,

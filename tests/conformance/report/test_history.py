@@ -57,6 +57,7 @@ def test_components_that_are_described_in_words(tmp_path: Path) -> None:
     )
     assert history.arrows == [Arrow(0, 1, "b", False)]
     assert {phase[:4] for phase in history.phases} == {("a", "leader", 0, 1), ("a", "paused", 0, 1)}
+    assert next(format_trace(history)).endswith("by their line in the file:")
     assert [*format_trace(history)][2].endswith("a: -> waits  -> waits")
 
 

@@ -108,11 +108,11 @@ def test_the_order_of_fields_spaces_and_blank_lines_do_not_matter() -> None:
 @pytest.mark.parametrize(
     ("header", "what"),
     [
-        (b"", "expected the header of a Run"),
-        (START, "expected the header of a Run"),
-        (b"[]\n", "expected the header of a Run"),
-        (b"\xff\n", "expected the header of a Run"),
-        (b'{"system":"raft"}\n', "expected the header of a Run"),
+        (b"", "expected a trace that kubeproof has saved"),
+        (START, "expected a trace that kubeproof has saved"),
+        (b"[]\n", "expected a trace that kubeproof has saved"),
+        (b"\xff\n", "expected a trace that kubeproof has saved"),
+        (b'{"system":"raft"}\n', "expected a trace that kubeproof has saved"),
         (b'{"kubeproof":"trace","version":1,"system":"raft"}\n', "kubeproof: expected run, got 'trace'"),
         (b'{"kubeproof":null,"version":1,"system":"raft"}\n', "kubeproof: expected `str`"),
         (b'{"kubeproof":"run","version":2,"system":"raft"}\n', "version: expected 1, got 2"),
@@ -125,7 +125,7 @@ def test_the_order_of_fields_spaces_and_blank_lines_do_not_matter() -> None:
         (b'{"kubeproof":"run","version":1,"system":"raft","options":[]}\n', "options: expected `object`, got `array`"),
         (b'{"kubeproof":"run","version":1,"version":1,"system":"raft"}\n', "each field once, got 'version' twice"),
         (b'{"kubeproof":"run","version":1,"system":"raft","options":{"a":1,"a":2}}\n', "each field once, got 'a' twice"),
-        (b'{"kubeproof":"run","version":1,"system":"raft","options":' + b'{"a":' * 5000, "expected the header"),
+        (b'{"kubeproof":"run","version":1,"system":"raft","options":' + b'{"a":' * 5000, "expected a trace that"),
     ],
 )
 def test_another_header_is_refused(header: bytes, what: str) -> None:
