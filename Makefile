@@ -73,8 +73,9 @@ pytest-long: compiled test-adapters
 
 CI_TARGETS := test test-slice test-long
 
+# Here the other targets wait for the slice, so it is shorter than in a job of its own.
 ci:  ## run all that continuous integration does
-	@$(MAKE) --no-print-directory --keep-going $(CI_TARGETS)
+	@$(MAKE) --no-print-directory --keep-going $(CI_TARGETS) SLICE_SECONDS=60
 
 SEED = $(shell git rev-parse HEAD)
 SLICE_SECONDS = 120
