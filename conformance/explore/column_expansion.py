@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from array import array
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from types import SimpleNamespace
 from typing import Any, NamedTuple, Protocol, runtime_checkable
 
@@ -56,7 +56,7 @@ class Columnar(Protocol):
 
 
 class _UnreadField(BaseException):
-    """A property reads a field that it has not read before."""
+    """A property reads a field that it has not been given."""
 
 
 class _PartialState(SimpleNamespace):
@@ -66,15 +66,21 @@ class _PartialState(SimpleNamespace):
 
 @dataclass(frozen=True)
 class _Predicate:
-    """The function of a property, which gets only these fields of a state. So its result cannot depend on any other."""
+    """The function of a property, which gets only these fields of a state. So its result cannot depend on any other.
+
+    If it reads one more, the name of that field is returned instead.
+    """
 
     id: str
     function: Callable[..., bool]
     fields: tuple[str, ...] = ()
 
-    def __call__(self, *values: Any) -> bool:
+    def __call__(self, *values: Any) -> bool | str:
         state: Any = _PartialState(**dict(zip(self.fields, values, strict=False)))
-        return evaluate_predicate(self.id, self.function, [(state,)])[0]
+        try:
+            return bool(evaluate_predicate(self.id, self.function, [(state,)])[0])
+        except _UnreadField as unread:
+            return str(unread)
 
 
 class _States:
@@ -120,7 +126,6 @@ class ColumnExpansion:
         self.edges = found.edges
         self.dropped = found.dropped
         self.ends = found.ends
-        self._predicates: dict[Callable[..., bool], _Predicate] = {}
         self._rows = Rows(len(self.states.kind.__struct_fields__))
         # Covered states have rows, but no numbers of their own.
         self._numbers = GrowingArray()
@@ -138,21 +143,26 @@ class ColumnExpansion:
         """Return the result of a property's function for each state from this number on."""
         results = [np.empty(0, np.bool_)]
         for first in range(start, len(self.states), BATCH):
-            results.append(self._evaluate_batch(id_, function, self.states.read(first, first + BATCH)))
+            results.append(self._evaluate_batch(_Predicate(id_, function), self.states.read(first, first + BATCH)))
         return np.concatenate(results)
 
-    def _evaluate_batch(self, id_: str, function: Callable[..., bool], states: dict[str, Column]) -> Mask:
-        """Call a function once for each distinct combination of the fields that it reads, which are learned by trying."""
-        nothing = np.full_like(next(iter(states.values())), NONE)
-        while True:
-            predicate = self._predicates.setdefault(function, _Predicate(id_, function))
-            try:
-                return self._columns.test(predicate, *[self._read(states, name) for name in predicate.fields] or [nothing])
-            except _UnreadField as unread:
-                (name,) = unread.args
-                if name not in states and name not in self.states.derived:
-                    raise AttributeError(f"{id_}: a state has no field {name}") from None
-                self._predicates[function] = _Predicate(id_, function, (*predicate.fields, name))
+    def _evaluate_batch(self, predicate: _Predicate, states: dict[str, Column]) -> Mask:
+        """Call a predicate once for each distinct combination of its fields. Where it needs one more, repeat that with it."""
+        columns = self._columns
+        arguments = [self._read(states, name) for name in predicate.fields] or [np.full_like(next(iter(states.values())), NONE)]
+        outcomes = columns.apply(predicate, *arguments)
+        results = np.empty(len(outcomes), np.bool_)
+        for integer in np.unique(outcomes).tolist():
+            rows = outcomes == integer
+            outcome = columns.values[integer]
+            if isinstance(outcome, bool):
+                results[rows] = outcome
+                continue
+            if outcome not in states and outcome not in self.states.derived:
+                raise AttributeError(f"{predicate.id}: a state has no field {outcome}")
+            wider = replace(predicate, fields=(*predicate.fields, outcome))
+            results[rows] = self._evaluate_batch(wider, {name: column[rows] for name, column in states.items()})
+        return results
 
     def _read(self, states: dict[str, Column], name: str) -> Column:
         if derived := self.states.derived.get(name):

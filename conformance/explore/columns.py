@@ -93,7 +93,7 @@ class Columns:
         self, function: Pure, columns: Sequence[Column], encode: Callable[[list[Any]], list[list[int]]], width: int
     ) -> list[Column]:
         # The memo is put back only at the end: after an exception it has rows without results.
-        memo = self._memos.pop((function, encode), None)
+        memo = self._memos.pop((function, encode, width), None)
         rows, results = memo or (
             Rows(len(columns)) if columns[1:] else Singles(),
             [GrowingArray(dtype=np.int64) for _ in range(width)],
@@ -103,7 +103,7 @@ class Columns:
             arguments = self.decode(*[column[firsts] for column in columns])
             for known, new in zip(results, encode([function(*row) for row in arguments]), strict=True):
                 known.extend(new)
-        self._memos[function, encode] = rows, results
+        self._memos[function, encode, width] = rows, results
         return [take(known.array, numbers) for known in results]
 
     def _encode_values(self, results: Iterable[Hashable]) -> list[list[int]]:
@@ -130,6 +130,15 @@ def _encode_truth(results: Iterable[object]) -> list[list[int]]:
 def select(table: Table, rows: Column | Mask) -> Table:
     """Return the rows of a table that are at these positions, or for which a mask is true."""
     return type(table)(*[column[rows] for column in table])
+
+
+def insert_after(table: Table, positions: Column, rows: Table) -> Table:
+    """Return a table in which each of some rows follows the one at its position. The positions must be sorted."""
+    if not len(positions):
+        return table
+    count = len(table[0])
+    order = np.insert(np.arange(count), positions + 1, np.arange(count, count + len(positions)))
+    return type(table)(*[take(np.concatenate(pair), order) for pair in zip(table, rows, strict=True)])
 
 
 def merge(*tables: Table) -> Table:

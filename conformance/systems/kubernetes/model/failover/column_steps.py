@@ -2,32 +2,34 @@
 
 This module decides nothing. It passes the same values between the same functions as `steps`, `faults` and `delays` do for one
 state, but in columns of integers, so that Python runs only for arguments that are new. Each function gets the narrowest scope of
-objects that it needs. A new workload needs no change here, and neither does a new fault: it is a `Strike`, or else `Faults` makes
+objects that it needs. A new workload needs no change here, and neither does a new fault: it is a `Strike`, or else `Fault` makes
 its moves for one state at a time. Tests compare the two searches state by state.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Hashable, Sequence
+from functools import partial
 from operator import add
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 import numpy as np
 from msgspec.structs import astuple, replace
 
 from kubeproof.conformance.explore.column_expansion import Dropped
-from kubeproof.conformance.explore.columns import NONE, Columns, merge, select
+from kubeproof.conformance.explore.columns import NONE, Columns, insert_after, merge, select
 from kubeproof.conformance.explore.rows import Column
 from kubeproof.conformance.systems.kubernetes.model.failover import scopes
 from kubeproof.conformance.systems.kubernetes.model.failover.delays import are_caches
 from kubeproof.conformance.systems.kubernetes.model.failover.effects import (
+    NO_EFFECT,
     Difference,
     Outcomes,
     apply_difference,
     join_state,
     split_state,
 )
-from kubeproof.conformance.systems.kubernetes.model.failover.faults import Faults, Strike
+from kubeproof.conformance.systems.kubernetes.model.failover.faults import Fault, Faults, Strike
 from kubeproof.conformance.systems.kubernetes.model.failover.history import History, is_recorded
 from kubeproof.conformance.systems.kubernetes.model.failover.items import Items, Renaming
 from kubeproof.conformance.systems.kubernetes.model.failover.sharing import share
@@ -56,6 +58,7 @@ from kubeproof.conformance.systems.kubernetes.model.failover.steps import (
     update_past,
 )
 from kubeproof.conformance.systems.kubernetes.model.failover.syncs import Sync
+from kubeproof.conformance.systems.kubernetes.model.failover.work_queue import WorkQueue, wake
 
 
 class _States(NamedTuple):
@@ -88,10 +91,10 @@ class _Planned(NamedTuple):
 
 
 class _Moves(NamedTuple):
-    """Complete moves, in the form of `Stepper.take_moves`."""
+    """Complete moves, each with the position of its state, the bound that it exceeds, and the fields of the next state."""
 
     source: Column
-    event: Column
+    plan: Column
     beyond: Column
     items: Column
     delays: Column
@@ -101,15 +104,22 @@ class _Moves(NamedTuple):
 
 
 class ColumnSteps:
-    """The moves of a cluster without a work queue."""
+    """The moves of a cluster."""
 
-    def __init__(self, steps: Steps, faults: Faults, history: History) -> None:
+    def __init__(self, steps: Steps, faults: Faults, history: History, queue: WorkQueue | None) -> None:
         self.columns = share(Columns)
         self._steps = steps
         self._faults = faults
-        self._history = history
+        self._queue = queue
+        # A function is the key of its memo. These are the same for searches that differ only in their faults.
+        self._list_affordable = share(partial, _list_affordable, steps)
+        self._list_missing = share(partial, _list_missing, steps)
+        self._list_fault_moves = share(partial, _list_fault_moves, history)
+        self._record = share(partial, _record, history)
 
-    def take_moves(self, items: Column, delays: Column, left: Column, past: Column, _marks: Column) -> tuple[_Moves, Dropped]:
+    def take_moves(
+        self, items: Column, delays: Column, left: Column, past: Column, _marks: Column
+    ) -> tuple[Sequence[Column], Dropped]:
         """Return the moves of some states in the order of `Cluster.list_moves`, and those that are over a budget."""
         columns = self.columns
         workloads = columns.apply(scopes.select_for_workloads, items)
@@ -117,7 +127,7 @@ class ColumnSteps:
         of_users = columns.apply(self._steps.list_user_operations, workloads)
         of_environment = columns.apply(self._steps.list_environment_operations, self._filter(select_environment, items))
         operations = columns.apply(add, of_users, of_environment)
-        strikes = columns.apply(self._list_strikes, left, past, delays)
+        strikes, other_faults = columns.unpack(self._faults.list_strikes, delays, left, past, width=2)
         planned = merge(
             self._plan_syncs(states),
             self._plan_delay_moves(states),
@@ -125,8 +135,11 @@ class ColumnSteps:
             self._plan_strikes(states, strikes),
         )
         moves = self._complete(states, self._branch_on_misses(states, planned))
-        other_faults = self._take_other_faults(states, np.flatnonzero(strikes == NONE))
-        return merge(moves, other_faults), Dropped(*columns.expand(self._list_exhausted_budgets, left, operations))
+        moves = merge(moves, self._take_other_faults(states, other_faults))
+        if self._queue is not None:
+            moves = self._track_queue(self._queue, states, moves)
+        dropped = Dropped(*columns.expand(self._list_exhausted_budgets, left, operations))
+        return (moves.source, columns.apply(_name_event, moves.plan), *moves[2:]), dropped
 
     def _plan_syncs(self, states: _States) -> _Planned:
         enabled = self._list_enabled_syncs(states)
@@ -159,7 +172,7 @@ class ColumnSteps:
 
     def _plan_strikes(self, states: _States, strikes: Column) -> _Planned:
         columns = self.columns
-        source, strike = columns.expand(_list_or_nothing, strikes)
+        source, strike = columns.expand(tuple, strikes)
         plan, delays, left, past, blocking, interrupt = columns.unpack(_unpack_strike, strike, width=6)
         # Until the end, the source of a plan is the position of its strike.
         between_syncs = _Planned(np.arange(len(strike), dtype=np.int64), plan, delays, left, past)
@@ -168,15 +181,30 @@ class ColumnSteps:
         planned = merge(between_syncs, select(between_syncs, enabled.source[rows])._replace(plan=plan))
         return planned._replace(source=source[planned.source])
 
-    def _take_other_faults(self, states: _States, sources: Column) -> _Moves:
-        found = []
-        rows = []
-        for source, fields in zip(sources.tolist(), self.columns.decode(*select(states, sources)[:4]), strict=True):
-            for move in self._history.record(self._faults.generate_moves(State(*fields))):
-                found.append(source)
-                rows.append(((move.name, move.costs), move.beyond, *astuple(move.after)))
-        width = len(_Moves._fields) - 1
-        return _Moves(np.array(found, np.int64), *[self.columns.encode([row[at] for row in rows]) for at in range(width)])
+    def _take_other_faults(self, states: _States, faults: Column) -> _Moves:
+        source, fault = self.columns.expand(tuple, faults)
+        rows, move = self.columns.expand(self._list_fault_moves, fault, *select(states, source)[:4])
+        return _Moves(source[rows], *self.columns.unpack(tuple, move, width=len(_Moves._fields) - 1))
+
+    def _track_queue(self, queue: WorkQueue, states: _States, moves: _Moves) -> _Moves:
+        """Do what `WorkQueue.track` does. It overwrites the columns of `moves`."""
+        columns = self.columns
+        is_idle = columns.test(_is_idle, states.past)
+        is_done = ~is_idle & columns.test(queue.is_done, states.workloads, states.delays)
+        is_queued = columns.test(queue.is_queued_by, moves.plan)
+        rows = np.flatnonzero(is_idle[moves.source] & is_queued)
+        moves.past[rows] = columns.apply(wake, moves.past[rows])
+
+        rows = np.flatnonzero(is_done[moves.source] & ~is_queued)
+        workloads = columns.apply(scopes.select_for_workloads, moves.items[rows])
+        rows = rows[columns.test(queue.has_work, workloads, moves.delays[rows])]
+        unnoticed = select(moves, rows)._replace(past=columns.apply(queue.make_idle, moves.past[rows]))
+
+        source = np.flatnonzero(is_idle)
+        idle = select(states, source)
+        plan, beyond, marks = [np.full_like(source, each) for each in columns.encode([queue.resync, None, frozenset()])]
+        resyncs = _Moves(source, plan, beyond, idle.items, idle.delays, idle.left, columns.apply(wake, idle.past), marks)
+        return merge(insert_after(moves, rows, unnoticed), resyncs)
 
     def _branch_on_misses(self, states: _States, planned: _Planned) -> _Planned:
         """Follow each plan by a variant for each cache or backup that can miss its changes."""
@@ -190,15 +218,14 @@ class ColumnSteps:
         scope = self._narrow(before.items[rows], columns.apply(_make_delays, missing))
         positions = positions[rows]
         plan = columns.apply(_begin, planned.plan[positions], columns.apply(fill_delay, scope, missing))
-        variants = select(planned, positions)._replace(plan=plan)
-        return _Planned(*[np.insert(column, positions + 1, new) for column, new in zip(planned, variants, strict=True)])
+        return insert_after(planned, positions, select(planned, positions)._replace(plan=plan))
 
     def _complete(self, states: _States, planned: _Planned) -> _Moves:
         """Do what `Steps.complete_move` and `History.record` do. It overwrites the columns of `planned`."""
         columns = self.columns
         source, plan, delays, left, past = planned
-        parts = columns.unpack(_unpack_plan, plan, width=9)
-        event, plain_change, named_change, changed, marks, successes, begun, kept, recorded = parts
+        parts = columns.unpack(_unpack_plan, plan, width=8)
+        plain_change, named_change, changed, marks, successes, begun, kept, recorded = parts
         plain, named = columns.unpack(split_state, states.items, width=2)
         outcomes = columns.apply(self._steps.choose_outcomes, left)
         named, renaming, same, removed = columns.unpack(_apply_to_named, outcomes, named_change, named[source], width=4)
@@ -220,7 +247,7 @@ class ColumnSteps:
         past[rows] = columns.apply(_update_past, left[rows], past[rows], successes[rows])
         rows = np.flatnonzero(recorded != NONE)
         past[rows], marks[rows] = columns.unpack(self._record, past[rows], plan[rows], items[rows], width=2)
-        return _Moves(source, event, beyond, items, delays, left, past, marks)
+        return _Moves(source, plan, beyond, items, delays, left, past, marks)
 
     def _narrow(self, items: Column, delays: Column) -> Column:
         """Return the objects that concern some delays: those of the workloads for caches, and the targets of requests."""
@@ -239,20 +266,36 @@ class ColumnSteps:
         parts = [columns.apply(function, part, *arguments) for part in columns.unpack(split_state, items, width=2)]
         return columns.apply(add, *parts)
 
-    def _list_strikes(self, left: Left, past: Past, delays: Delays) -> tuple[Strike, ...] | None:
-        return self._faults.list_strikes(State((), delays, left, past))
-
-    def _list_affordable(self, left: Left, operations: Operations) -> Sequence[tuple[Plan, Left]]:
-        return self._steps.charge_operations(operations, left)[0]
-
     def _list_exhausted_budgets(self, left: Left, operations: Operations) -> list[str | None]:
         return [move.beyond for move in (*self._steps.charge_operations(operations, left)[1], *self._faults.list_dropped(left))]
 
-    def _list_missing(self, left: Left, past: Past, caches: Caches, delays: Delays, plan: Plan) -> list[Delay]:
-        return self._steps.list_missing(State((), delays, left, past), caches, plan)
 
-    def _record(self, past: Past, plan: Plan, items: Items) -> tuple[Past, frozenset[str]]:
-        return self._history.note_writes(plan.name, plan.task.kind, plan.effect, items, past, plan.effect.breaches)
+def _list_affordable(steps: Steps, left: Left, operations: Operations) -> Sequence[tuple[Plan, Left]]:
+    return steps.charge_operations(operations, left)[0]
+
+
+def _list_missing(steps: Steps, left: Left, past: Past, caches: Caches, delays: Delays, plan: Plan) -> list[Delay]:
+    return steps.list_missing(State((), delays, left, past), caches, plan)
+
+
+def _list_fault_moves(history: History, fault: Fault, *fields: Any) -> list[tuple[Hashable, ...]]:
+    moves = history.record(fault.list_moves(State(*fields)))
+    return [
+        (Plan(move.name, move.task, move.effect or NO_EFFECT, costs=move.costs), move.beyond, *astuple(move.after))
+        for move in moves
+    ]
+
+
+def _record(history: History, past: Past, plan: Plan, items: Items) -> tuple[Past, frozenset[str]]:
+    return history.note_writes(plan.name, plan.task.kind, plan.effect, items, past, plan.effect.breaches)
+
+
+def _name_event(plan: Plan) -> tuple[str, str | None]:
+    return plan.name, plan.costs
+
+
+def _is_idle(past: Past) -> bool:
+    return past.idle is not None
 
 
 def _make_planned(states: _States, source: Column, plan: Column) -> _Planned:
@@ -282,10 +325,6 @@ def _select_by_key(items: Items, keys: frozenset[str]) -> Items:
     return tuple([item for item in items if item.key in keys])
 
 
-def _list_or_nothing(strikes: tuple[Strike, ...] | None) -> tuple[Strike, ...]:
-    return strikes or ()
-
-
 def _unpack_strike(strike: Strike) -> tuple[Hashable, ...]:
     return strike.plan, strike.after.delays, strike.after.left, strike.after.past, strike.blocking, strike.interrupt
 
@@ -304,10 +343,9 @@ def _begin(plan: Plan, delay: Delay) -> Plan:
 
 def _unpack_plan(plan: Plan) -> tuple[Hashable, ...]:
     effect = plan.effect
-    event = plan.name, plan.costs
     recorded = _flag(is_recorded(plan.name, plan.task))
     successes = effect.successes or None
-    return event, effect.plain, effect.named, effect.changed, effect.breaches, successes, plan.begun, plan.kept, recorded
+    return effect.plain, effect.named, effect.changed, effect.breaches, successes, plan.begun, plan.kept, recorded
 
 
 def _apply_to_named(outcomes: Outcomes, difference: Difference, named: Items) -> tuple[Hashable, ...]:

@@ -22,6 +22,7 @@ from msgspec.structs import replace
 from kubeproof.conformance.run.names import require_known
 from kubeproof.conformance.systems.kubernetes.model.failover.effects import NO_EFFECT, Effect, compute_effect
 from kubeproof.conformance.systems.kubernetes.model.failover.items import Items
+from kubeproof.conformance.systems.kubernetes.model.failover.sharing import share
 from kubeproof.conformance.systems.kubernetes.model.failover.state import (
     BACKUP,
     CURRENT,
@@ -31,6 +32,7 @@ from kubeproof.conformance.systems.kubernetes.model.failover.state import (
     Delay,
     Delays,
     Left,
+    Past,
     State,
     postpone,
     select_stored,
@@ -102,7 +104,8 @@ def accepts_stale_list(bugs: ClientBugs, kind: str, masters: int) -> bool:
 class Strike(NamedTuple):
     """A fault that happens between syncs (`plan`), or within any sync that the delays in `blocking` allow.
 
-    `interrupt` returns what it makes of a sync that was run on some objects. `after` is the provisional next state.
+    `interrupt` returns what it makes of a sync that was run on some objects. `after` is the provisional next state,
+    whose objects do not matter.
     """
 
     plan: Plan
@@ -115,86 +118,117 @@ class Faults:
     """Makes the moves of these kinds of fault. Those of the kind NODE are made by `Steps`."""
 
     def __init__(self, steps: Steps, kinds: tuple[str, ...], masters: int, etcd: str) -> None:
-        self._steps = steps
         self.kinds = kinds
         # A paused leader needs a standby to take over.
-        self._possible = [kind for kind in kinds if kind != NODE and (kind != PAUSE or masters > 1)]
-        self._over_budget = [make_dropped_move(kind, FAULTS, kind) for kind in self._possible]
-        self._with_stale_list = {kind for kind in kinds if accepts_stale_list(steps.syncs.client_bugs, kind, masters)}
-        self._masters = masters
-        self._etcd = etcd
-        self._bind = cache(partial)  # Equal strikes need the same function.
+        possible = [kind for kind in kinds if kind != NODE and (kind != PAUSE or masters > 1)]
+        self._possible = tuple([share(Fault, steps, kind, masters, etcd) for kind in possible])
+        self._over_budget = [make_dropped_move(kind, FAULTS, kind) for kind in possible]
 
     def generate_moves(self, state: State) -> list[Move]:
         """Return the faults that can happen in a state."""
-        if not self._possible or (after := spend_budget(state, FAULTS)) is None:
+        if not state.left.faults:
             return self._over_budget
-        return [replace(move, fault=kind) for kind in self._possible for move in self._generate_moves_of_kind(kind, state, after)]
+        return [move for fault in self._possible for move in fault.list_moves(state)]
 
     def list_dropped(self, left: Left) -> list[Move]:
         """Return the faults that are over these budgets."""
         return [] if left.faults else self._over_budget
 
-    def list_strikes(self, state: State) -> tuple[Strike, ...] | None:
-        """Return the faults of a state without reading its objects, or None if one of them is more than a strike."""
-        if (after := spend_budget(state, FAULTS)) is None:
-            return ()
-        strikes = list[Strike]()
-        for kind in self._possible:
-            if kind in (API_SERVER, ETCD_LEADER):
-                strikes.append(self._plan_lost_response(kind, kind, after))
-            elif kind in (CRASH, PAUSE, PARTITION) and not self._may_start_stale_scheduler(after):
-                strikes += self._plan_takeovers(kind, state, after)
-            else:
-                return None
-        return tuple(strikes)
+    def list_strikes(self, delays: Delays, left: Left, past: Past) -> tuple[tuple[Strike, ...], tuple[Fault, ...]]:
+        """Return the faults of a state as strikes, up to the first kind that is more than that. Also return the other kinds."""
+        if not left.faults:
+            return (), ()
+        strikes: tuple[Strike, ...] = ()
+        for position, fault in enumerate(self._possible):
+            found = fault.list_strikes(delays, left, past)
+            if found is None:
+                return strikes, self._possible[position:]
+            strikes += found
+        return strikes, ()
 
-    def _generate_moves_of_kind(self, kind: str, state: State, after: State) -> Iterator[Move]:
-        if kind == MACHINE:
-            yield from self._lose_machine(state, after)
-        elif kind == RESTORE:
-            yield self._restore_backup(after)
-        elif kind in (API_SERVER, ETCD_LEADER):
-            yield from self._strike(state, self._plan_lost_response(kind, kind, after))
+
+class Fault:
+    """Makes the moves of one kind of fault, in states whose budget allows it."""
+
+    def __init__(self, steps: Steps, kind: str, masters: int, etcd: str) -> None:
+        self._steps = steps
+        self._kind = kind
+        self._accepts_stale_list = accepts_stale_list(steps.syncs.client_bugs, kind, masters)
+        self._masters = masters
+        self._etcd = etcd
+        self._bind = cache(partial)  # Equal strikes need the same function.
+        self.list_strikes = cache(self._plan_strikes)
+        """Returns the strikes of a state without reading its objects, or None if the fault is more than strikes."""
+
+    def list_moves(self, state: State) -> list[Move]:
+        """Return the ways in which the fault can happen."""
+        strikes = self.list_strikes(state.delays, state.left, state.past)
+        if strikes is None:
+            moves = self._generate_other_moves(state)
         else:
-            yield from self._depose_leader(kind, state, after)
+            moves = (move for strike in strikes for move in self._strike(state, strike))
+        return [replace(move, fault=self._kind) for move in moves]
+
+    def _plan_strikes(self, delays: Delays, left: Left, past: Past) -> tuple[Strike, ...] | None:
+        after = _spend_fault(State((), delays, left, past))
+        if self._kind in (API_SERVER, ETCD_LEADER):
+            return (self._plan_lost_response(self._kind, after),)
+        if self._kind == RESTORE or self._may_start_stale_scheduler(after):
+            return None
+        if self._kind != MACHINE:
+            return tuple(self._plan_takeovers(after))
+        lost = past.lost_machines + 1
+        if stops_cluster(self._masters, lost, self._etcd):
+            return None
+        after = replace(after, past=past._replace(lost_machines=lost))
+        return *self._plan_takeovers(after), self._plan_lost_response(API_SERVER, after)
+
+    def _generate_other_moves(self, state: State) -> Iterator[Move]:
+        after = _spend_fault(state)
+        if self._kind == MACHINE:
+            yield from self._lose_machine(state, after)
+        elif self._kind == RESTORE:
+            yield self._restore_backup(after)
+        else:
+            yield from self._depose_leader(state, after)
 
     def _strike(self, state: State, strike: Strike) -> Iterator[Move]:
         steps = self._steps
-        yield from steps.follow(state, strike.after, strike.plan)
+        after = replace(strike.after, items=state.items)
+        yield from steps.follow(state, after, strike.plan)
         for sync in steps.list_enabled_syncs(replace(state, delays=strike.blocking)):
             for plan in strike.interrupt(state.items, sync):
-                yield from steps.follow(state, strike.after, plan)
+                yield from steps.follow(state, after, plan)
 
-    def _depose_leader(self, name: str, state: State, after: State) -> Iterator[Move]:
+    def _depose_leader(self, state: State, after: State) -> Iterator[Move]:
         """Yield the ways in which a leader loses its Lease, also between two of its writes."""
-        for strike in self._plan_takeovers(name, state, after):
+        for strike in self._plan_takeovers(after):
             yield from self._strike(state, strike)
             if strike.plan.task.process == SCHEDULER and self._may_start_stale_scheduler(after):
-                yield from self._start_stale_scheduler(name, state, strike.after)
+                yield from self._start_stale_scheduler(state, strike.after)
 
-    def _plan_takeovers(self, name: str, state: State, after: State) -> Iterator[Strike]:
+    def _plan_takeovers(self, after: State) -> Iterator[Strike]:
         if not can_standby_take_over():
             return
-        steps = self._steps
+        name = self._kind
         for process, task in LEADERS.items():
-            delays = tuple([new for delay in state.delays if (new := self._carry_over(name, delay, process))])
-            if FENCING in steps.settings.fixes:
+            delays = tuple([new for delay in after.delays if (new := self._carry_over(delay, process))])
+            if FENCING in self._steps.settings.fixes:
                 # The store rejects whatever the former leader has sent or will send, so it is as harmless as after a crash.
                 delays = tuple(
                     [delay for delay in delays if delay.task.process != process or delay.holder not in (FORMER, NETWORK)]
                 )
-            former = set(state.past.former)
+            former = set(after.past.former)
             if name == PAUSE:  # Only a paused leader survives the loss of its Lease.
                 former.add(process)
             deposed = replace(after, delays=delays, past=after.past._replace(former=tuple(sorted(former))))
-            yield Strike(Plan(name, task, NO_EFFECT, costs=FAULTS), deposed, state.delays, self._bind(_cut_short, name, process))
+            yield Strike(Plan(name, task, NO_EFFECT, costs=FAULTS), deposed, after.delays, self._bind(_cut_short, name, process))
 
     def _may_start_stale_scheduler(self, after: State) -> bool:
         is_consistent = self._steps.syncs.release.has(Behaviour.SCHEDULER_STARTS_CONSISTENTLY)
         return not is_consistent and self._masters > 1 and after.left.delays > 0
 
-    def _start_stale_scheduler(self, name: str, state: State, deposed: State) -> Iterator[Move]:
+    def _start_stale_scheduler(self, state: State, deposed: State) -> Iterator[Move]:
         """Yield the takeovers in which the new scheduler lists from an API server that lacks the last binding of the old one.
 
         The model has no cache for the scheduler. So its next binding is decided in the state before, and is then in flight.
@@ -204,10 +238,10 @@ class Faults:
             if last.task.name != stale.task.name:
                 _, requests = split_at_writes(stale.effect)[0]
                 delay = Delay(CURRENT, stale.task, "", requests)
-                yield self._steps.complete_move(Move(name, deposed, last.task, last.effect, begun=delay, costs=FAULTS))
+                yield self._steps.complete_move(Move(self._kind, deposed, last.task, last.effect, begun=delay, costs=FAULTS))
 
-    def _plan_lost_response(self, name: str, kind: str, after: State) -> Strike:
-        after = replace(after, delays=tuple([self._reconnect(kind, delay) for delay in after.delays]))
+    def _plan_lost_response(self, name: str, after: State) -> Strike:
+        after = replace(after, delays=tuple([self._reconnect(delay) for delay in after.delays]))
         interrupt = self._bind(self._withhold_responses, name, may_delay=after.left.delays > 0)
         return Strike(Plan(name, A_USER, NO_EFFECT, costs=FAULTS), after, after.delays, interrupt)
 
@@ -239,12 +273,12 @@ class Faults:
             return
         is_last = lost == self._masters
         after = replace(after, past=after.past._replace(lost_machines=0 if is_last else lost))
-        moves = [*self._depose_leader(MACHINE, state, after)]
+        moves = [*self._depose_leader(state, after)]
         if is_last:
             for move in moves:
                 yield replace(move, name=REPLACE, after=replace(move.after, marks=frozenset([OUTAGE])))
         else:
-            moves += self._strike(state, self._plan_lost_response(API_SERVER, MACHINE, after))
+            moves += self._strike(state, self._plan_lost_response(API_SERVER, after))
             yield from moves
 
     def _restore_backup(self, state: State) -> Move:
@@ -261,22 +295,22 @@ class Faults:
         marks = [OUTAGE, WRITES_LOST] if changes else [OUTAGE]
         return replace(move, after=replace(move.after, marks=frozenset(marks)))
 
-    def _carry_over(self, kind: str, delay: Delay, process: str) -> Delay | None:
+    def _carry_over(self, delay: Delay, process: str) -> Delay | None:
         """Return what becomes of a delay when the leader of `process` loses its Lease, or None if it ends with that leader."""
         if delay.task.process != process:
             return delay
         if delay.holder != CURRENT:
-            return self._reconnect(kind, delay)
-        if kind == PAUSE:
+            return self._reconnect(delay)
+        if self._kind == PAUSE:
             return delay._replace(holder=FORMER)
-        if kind != CRASH and delay.is_in_flight:
+        if self._kind != CRASH and delay.is_in_flight:
             # The first request is already on the network. The others are never sent.
             return delay._replace(holder=NETWORK, items=delay.items[:1])
         return None
 
-    def _reconnect(self, kind: str, delay: Delay) -> Delay:
+    def _reconnect(self, delay: Delay) -> Delay:
         """Return a delay after a fault. Only a client with a bug then takes over the state of an API server that lags."""
-        if delay.holder == REPLICA and kind in self._with_stale_list:
+        if delay.holder == REPLICA and self._accepts_stale_list:
             return delay._replace(holder=CURRENT)
         return delay
 
@@ -284,6 +318,10 @@ class Faults:
 def loses_quorum(masters: int, lost: int, etcd: str) -> bool:
     """Whether etcd has no majority without so many control-plane nodes."""
     return etcd == STACKED and masters - lost <= masters // 2
+
+
+def _spend_fault(state: State) -> State:
+    return State(state.items, state.delays, spend_budget(state.left, FAULTS), state.past)
 
 
 def _cut_short(name: str, process: str, _items: Items, sync: Sync) -> list[Plan]:

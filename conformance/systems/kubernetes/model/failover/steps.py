@@ -371,7 +371,7 @@ class Steps:
             if costs is None or costs == UPDATES:
                 affordable.append((plan, left))
             elif getattr(left, costs):
-                affordable.append((plan, _decrement(left, costs)))
+                affordable.append((plan, spend_budget(left, costs)))
             else:
                 over_budget.append(make_dropped_move(name, costs, plan.fault))
         if not left.delays:
@@ -476,8 +476,8 @@ def begin_delay(left: Left, kept: Delay | None, begun: Delay | None, delays: Del
     if begun is None:
         return left, delays, kept
     if begun.is_in_flight:
-        return _decrement(left, DELAYS), delays, begun
-    return _decrement(left, DELAYS), (*delays, begun), kept
+        return spend_budget(left, DELAYS), delays, begun
+    return spend_budget(left, DELAYS), (*delays, begun), kept
 
 
 def fill_delay(items: Items, missing: Delay) -> Delay:
@@ -501,13 +501,9 @@ def make_dropped_move(name: str, bound: str, fault: str | None = None) -> Move:
     return Move(name, State((), (), Left(0, 0, 0, 0, 0)), beyond=bound, fault=fault)
 
 
-def spend_budget(state: State, budget: str) -> State | None:
-    """Return the state with a budget decremented, or None if that budget is used up."""
-    return State(state.items, state.delays, _decrement(state.left, budget), state.past) if getattr(state.left, budget) else None
-
-
 @cache
-def _decrement(left: Left, budget: str) -> Left:
+def spend_budget(left: Left, budget: str) -> Left:
+    """Return the budgets with one of them decremented."""
     return left._replace(**{budget: getattr(left, budget) - 1})
 
 

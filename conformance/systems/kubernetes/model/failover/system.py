@@ -74,7 +74,7 @@ class Cluster:
         self._last: tuple[State | None, list[Move]] = None, []
         # Only with claims does a controller depend on objects that others change, and for which it has no event handler.
         has_claims = isinstance(self.settings.workload, StatefulSetWithClaims)
-        self._queue = WorkQueue(steps.syncs, Task("statefulsets", self.settings.workload.name)) if has_claims else None
+        self._queue = share(WorkQueue, steps.syncs, Task("statefulsets", self.settings.workload.name)) if has_claims else None
 
     @cached_property
     def _first(self) -> State:
@@ -100,13 +100,13 @@ class Cluster:
         return self._priorities.select_moves(state, moves) if self._priorities else moves
 
     def make_column_steps(self, *, is_reduced: bool) -> ColumnSteps | None:
-        """Return what takes moves in columns. A work queue and priorities need all moves of one state together."""
-        if self._queue is not None or (is_reduced and self._priorities is not None):
+        """Return what takes moves in columns. Priorities need all moves of one state together."""
+        if is_reduced and self._priorities is not None:
             return None
         # It imports numpy, which stepping by hand does not need.
         from kubeproof.conformance.systems.kubernetes.model.failover.column_steps import ColumnSteps
 
-        return ColumnSteps(self.steps, self._faults, self._history)
+        return ColumnSteps(self.steps, self._faults, self._history, self._queue)
 
     def get_locality(self, state: State) -> Items:
         """Return the objects of a state, by which its syncs are memoized."""

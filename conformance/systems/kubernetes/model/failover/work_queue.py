@@ -9,15 +9,16 @@ sync until another event, a restart or a periodic resync queues it.
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from functools import cache
 
 from msgspec.structs import replace
 
 from kubeproof.conformance.systems.kubernetes.model.failover import faults
 from kubeproof.conformance.systems.kubernetes.model.failover.effects import NO_EFFECT, Effect
-from kubeproof.conformance.systems.kubernetes.model.failover.state import CURRENT, Delays, State
-from kubeproof.conformance.systems.kubernetes.model.failover.steps import Move
+from kubeproof.conformance.systems.kubernetes.model.failover.items import Items
+from kubeproof.conformance.systems.kubernetes.model.failover.state import CURRENT, Delays, Past, State
+from kubeproof.conformance.systems.kubernetes.model.failover.steps import Move, Plan
 from kubeproof.conformance.systems.kubernetes.model.failover.syncs import MANAGER, Syncs, Task
 from kubeproof.conformance.systems.kubernetes.model.objects import DEFAULT
 from kubeproof.impl.client.controller import Change
@@ -34,33 +35,40 @@ class WorkQueue:
         self._syncs = syncs
         self._task = task
         self._watches = {watch.resource.plural: watch for watch in syncs.make_controller(task.kind).watches}
-        self._is_queued_by = cache(self._notify)
+        self._is_notified_by = cache(self._notify)
+        self.resync = Plan(RESYNC, task, NO_EFFECT)
 
     def track(self, state: State, moves: Iterable[Move]) -> list[Move]:
         """Return the moves of a state, with what they do to the queue."""
         if state.past.idle:
-            tracked = [_set_idle(move, None) if self._queues(move) else move for move in moves]
-            return [*tracked, _set_idle(Move(RESYNC, replace(state, marks=frozenset()), self._task, NO_EFFECT), None)]
-        if not self._is_done(state):
+            tracked = [_change_past(move, wake) if self.is_queued_by(move) else move for move in moves]
+            resync = Move(RESYNC, replace(state, marks=frozenset()), self._task, NO_EFFECT)
+            return [*tracked, _change_past(resync, wake)]
+        if not self.is_done(state.items, state.delays):
             return [*moves]
         tracked = []
         for move in moves:
             tracked.append(move)
             # The key may still be in the queue for an earlier event, so a move that does not queue it has both outcomes.
-            if move.effect is not None and not self._queues(move) and self._has_work(move.after):
-                tracked.append(_set_idle(move, self._task))
+            if move.effect is not None and not self.is_queued_by(move) and self.has_work(move.after.items, move.after.delays):
+                tracked.append(_change_past(move, self.make_idle))
         return tracked
 
-    def _queues(self, move: Move) -> bool:
-        return move.effect is not None and (self._is_queued_by(move.effect) or _restarts_manager(move))
+    def is_queued_by(self, move: Move | Plan) -> bool:
+        """Whether a move queues the key."""
+        return move.effect is not None and (self._is_notified_by(move.effect) or _restarts_manager(move))
 
-    def _is_done(self, state: State) -> bool:
-        """Whether a sync in this state would be the last one."""
-        return not _is_delayed(self._task, state.delays) and self._syncs.is_done(state.items, self._task)
+    def is_done(self, items: Items, delays: Delays) -> bool:
+        """Whether a sync in a state would be the last one."""
+        return not _is_delayed(self._task, delays) and self._syncs.is_done(items, self._task)
 
-    def _has_work(self, state: State) -> bool:
-        """Whether the controller has work in this state, and is not at it."""
-        return not _is_delayed(self._task, state.delays) and not self._syncs.is_done(state.items, self._task)
+    def has_work(self, items: Items, delays: Delays) -> bool:
+        """Whether the controller has work in a state, and is not at it."""
+        return not _is_delayed(self._task, delays) and not self._syncs.is_done(items, self._task)
+
+    def make_idle(self, past: Past) -> Past:
+        """Note that the task has work, but is not queued."""
+        return past._replace(idle=self._task)
 
     def _notify(self, effect: Effect) -> bool:
         """Pass the writes of an effect to the event handlers, and return whether they queue the key."""
@@ -79,10 +87,15 @@ def _is_delayed(task: Task, delays: Delays) -> bool:
     return any(delay.holder == CURRENT and delay.task == task for delay in delays)
 
 
-def _restarts_manager(move: Move) -> bool:
+def _restarts_manager(move: Move | Plan) -> bool:
     """Whether a new leader lists all objects, which queues all keys."""
     return move.name == faults.RESTORE or (move.name in _TAKEOVERS and move.task.process == MANAGER)
 
 
-def _set_idle(move: Move, task: Task | None) -> Move:
-    return replace(move, after=replace(move.after, past=move.after.past._replace(idle=task)))
+def wake(past: Past) -> Past:
+    """Note that no task is idle."""
+    return past._replace(idle=None)
+
+
+def _change_past(move: Move, change: Callable[[Past], Past]) -> Move:
+    return replace(move, after=replace(move.after, past=change(move.after.past)))

@@ -25,7 +25,6 @@ from kubeproof.impl.release import Release
 pytestmark = pytest.mark.long
 STATES_MAX = 2500
 """A larger search is compared up to the level that exceeds this."""
-WITH_COLUMNS = [name for name in WORKLOADS if name != "statefulset-claims"]
 
 
 def search(settings, columns_from, *, skips_covered=False, states_max=STATES_MAX):
@@ -107,7 +106,7 @@ def test_a_path_with_a_move_that_the_model_lacks_does_not_replay(monkeypatch):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("fault", faults.NAMES)
-@pytest.mark.parametrize("workload", WITH_COLUMNS)
+@pytest.mark.parametrize("workload", WORKLOADS)
 def test_each_workload_and_fault(workload, fault, sharing):
     compare({"workload": workload, "fault": fault}, sharing=sharing)
 
@@ -116,7 +115,7 @@ def test_each_workload_and_fault(workload, fault, sharing):
 @pytest.mark.parametrize("seed", range(16))
 def test_random_settings(seed):
     random = Random(seed)
-    workload = random.choice(WITH_COLUMNS)
+    workload = random.choice([*WORKLOADS])
     settings = {
         "workload": workload,
         "fault": ",".join(random.sample(faults.NAMES, random.randint(1, 3))),
@@ -195,12 +194,18 @@ def test_the_same_covered_states_are_skipped():
     assert len(compare(settings, columns_from=5, skips_covered=True)["states"]) < len(compare(settings)["states"])
 
 
-@pytest.mark.parametrize(
-    ("settings", "skips_covered"),
-    [({"workload": "statefulset-claims"}, False), ({"workload": "disruption-budget", "fault": "node"}, True)],
-)
-def test_a_work_queue_and_priorities_stay_in_python(settings, skips_covered):
-    has_columns, _ = search(settings, 1, skips_covered=skips_covered, states_max=5)
+def test_a_work_queue_misses_the_same_events():
+    found = compare({"workload": "statefulset-claims", "fault": "none", "delays": 0})
+    assert "missing_pod" in found["hazards"]
+
+
+def test_lost_machines_and_a_restore_have_the_same_moves():
+    found = compare({"workload": "replicaset", "fault": "machine", "faults": 2, "nodes": 1})
+    assert "lost_write" in found["hazards"]
+
+
+def test_priorities_stay_in_python():
+    has_columns, _ = search({"workload": "disruption-budget", "fault": "node"}, 1, skips_covered=True, states_max=5)
     assert not has_columns
 
 
