@@ -1,6 +1,6 @@
 """The inner loop of the search in whole.py: takes all moves of some states, and records the new states and the edges.
 
-States are numbered in the order in which they are found. Worker processes run the same loop (whole_workers.py).
+States are numbered in the order in which they are found.
 """
 
 from __future__ import annotations
@@ -89,13 +89,12 @@ class Covers:
 class Expansion:
     """What expanding states has found.
 
-    `states` are the new ones, whose numbers start at `first`, and `parents` has the number of the first predecessor of each.
+    `states` are in the order of their numbers, and `parents` has the number of the first predecessor of each.
     `edges` are grouped by the name of their event and by what it costs. `dropped` counts the steps beyond each bound, and `ends`
     the states without any move.
     """
 
-    def __init__(self, first: int = 0, covers: Covers | None = None) -> None:
-        self._first = first
+    def __init__(self, covers: Covers | None = None) -> None:
         self.covers = covers
         self.states: list[Local] = []
         self.parents = array("i")
@@ -105,7 +104,7 @@ class Expansion:
 
     def add(self, state: Local, parent: int) -> int:
         """Add a new state, and return its number, or that of a state which covers it."""
-        number = self._first + len(self.states)
+        number = len(self.states)
         if self.covers is not None and (cover := self.covers.find_or_add(state, number)) != number:
             return cover
         self.states.append(state)

@@ -25,15 +25,11 @@ from kubeproof.conformance.explore.judge import Broken
 from kubeproof.conformance.explore.liveness import Lasso, NotReached
 from kubeproof.conformance.explore.plain import GlobalState, make_initial_state
 from kubeproof.conformance.explore.system import Local, Model, Property, Recoverable, Transition, list_budget_names
-from kubeproof.conformance.explore.whole_workers import Divisible, Workers
 from kubeproof.conformance.run.collector import exempt_if_large
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.workers.processes import Processes, make_local_executor
 
 CHECK_EVERY = 256
 EDGES_AT_ONCE = 1 << 16
-PARALLEL_FROM = 10_000
-"""The number of states from which workers are worth their start."""
 COLUMNS_FROM = 200
 """The size of a level from which columns repay their many calls of numpy, which take some milliseconds for each level."""
 
@@ -41,8 +37,7 @@ COLUMNS_FROM = 200
 class WholeExploration:
     """A search that offers the same results as an `Exploration`. `progress` is called after every level.
 
-    A large search of a system that is `Divisible` has so many `processes` compute its moves. With `skips_covered`, one of a
-    system that is `Reducible` has the same outcome with fewer states (expansion.py).
+    With `skips_covered`, the search of a system that is `Reducible` has the same outcome with fewer states (expansion.py).
     """
 
     def __init__(
@@ -50,7 +45,6 @@ class WholeExploration:
         model: Model,
         limits: Limits,
         progress: Callable[[Any], object] | None = None,
-        processes: int = 1,
         *,
         skips_covered: bool = False,
     ) -> None:
@@ -65,8 +59,6 @@ class WholeExploration:
         self.applies: dict[str, bool] = {}
         self._limits = limits
         self._progress = progress
-        self._processes = processes
-        self._workers: Workers | None = None
         self._found: Expansion | ColumnExpansion
         if skips_covered and isinstance(model.system, Reducible):
             self._list_moves = model.system.list_needed_moves
@@ -84,13 +76,9 @@ class WholeExploration:
         assert isinstance(self._found, Expansion), "a search runs once"
         self._numbers[first] = self._found.add(first, 0)
         with exempt_if_large():
-            try:
-                while self._expanded < len(self._found.states):
-                    self._check_level()
-                    self._expand_level()
-            finally:
-                if self._workers is not None:
-                    self._workers.stop()
+            while self._expanded < len(self._found.states):
+                self._check_level()
+                self._expand_level()
             for wanted in self.model.recoverable:
                 self._limits.check()
                 self._check_recoverable(wanted)
@@ -173,9 +161,7 @@ class WholeExploration:
         found = self._found
         if isinstance(found, ColumnExpansion):
             return found.expand(sources)
-        if self._workers is None and len(found.states) >= PARALLEL_FROM:
-            self._start_workers(found)
-        return self._workers.expand(sources) if self._workers else self._expand_here(found, sources)
+        return self._expand_in_python(found, sources)
 
     def _switch_to_columns(self, found: Expansion) -> None:
         if not isinstance(self.model.system, Columnar):
@@ -183,18 +169,10 @@ class WholeExploration:
         stepper = self.model.system.make_column_steps(is_reduced=found.covers is not None)
         if stepper is None:
             return
-        if self._workers is not None:
-            self._workers.stop()
-            self._workers = None
         self._found = ColumnExpansion(stepper, found, self._numbers, self._limits)
         self._numbers = {}
 
-    def _start_workers(self, found: Expansion) -> None:
-        pool = make_local_executor(self._processes)
-        if isinstance(pool, Processes) and isinstance(self.model.system, Divisible):
-            self._workers = Workers(pool, self.model.system, self._list_moves, found, self._numbers, self._limits)
-
-    def _expand_here(self, found: Expansion, sources: range) -> Iterator[int]:
+    def _expand_in_python(self, found: Expansion, sources: range) -> Iterator[int]:
         for start in sources[::CHECK_EVERY]:
             stop = min(start + CHECK_EVERY, sources.stop)
             found.expand(self._list_moves, self._numbers, enumerate(found.states[start:stop], start))

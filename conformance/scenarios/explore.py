@@ -317,7 +317,7 @@ def _make_search(name: str, model: Model, limits: Limits, how: How, checkpoint: 
             how.progress(exploration)
 
     if model.is_whole and checkpoint is None and how.cluster is None:
-        return WholeExploration(model, limits, how.progress, how.threads, skips_covered=how.skips_covered)
+        return WholeExploration(model, limits, how.progress, skips_covered=how.skips_covered)
     if how.cluster is None:
         return Exploration(model, limits, threads=how.threads, exact=how.exact, progress=finish_level)
     if model.recoverable or model.eventually:

@@ -21,7 +21,7 @@ from kubeproof.conformance.systems.kubernetes.model.failover.faults import Fault
 from kubeproof.conformance.systems.kubernetes.model.failover.gates import apply_gates
 from kubeproof.conformance.systems.kubernetes.model.failover.given import Given
 from kubeproof.conformance.systems.kubernetes.model.failover.history import History
-from kubeproof.conformance.systems.kubernetes.model.failover.items import OUTAGES, Items
+from kubeproof.conformance.systems.kubernetes.model.failover.items import OUTAGES
 from kubeproof.conformance.systems.kubernetes.model.failover.names import Names
 from kubeproof.conformance.systems.kubernetes.model.failover.narration import describe, narrate
 from kubeproof.conformance.systems.kubernetes.model.failover.priorities import Priorities
@@ -107,10 +107,6 @@ class Cluster:
         from kubeproof.conformance.systems.kubernetes.model.failover.column_steps import ColumnSteps
 
         return ColumnSteps(self.steps, self._faults, self._history, self._queue)
-
-    def get_locality(self, state: State) -> Items:
-        """Return the objects of a state, by which its syncs are memoized."""
-        return state.items
 
     def split_budgets(self, state: State) -> tuple[Hashable, Left]:
         """Return what two states must have in common for the one with more budgets to cover the other, and these budgets."""
