@@ -8,7 +8,6 @@ from math import ceil
 
 from kubeproof.conformance.commands.failover.procedures import format_procedures
 from kubeproof.conformance.failover.periods import format_seconds
-from kubeproof.conformance.failover.spec import API_WRITES, LEADER, PODS_REPLACED, SERVICE_WRITES
 from kubeproof.conformance.report.lines import abridge, detail, indent, keep_first, keep_whole
 from kubeproof.conformance.report.presenter import Presenter
 from kubeproof.conformance.report.results import format_verdict, make_printable
@@ -26,10 +25,10 @@ SUBJECTS = {
     "kube-scheduler": "scheduler",
 }
 LIMITS = {
-    API_WRITES: "the time without API writes",
-    SERVICE_WRITES: "the time without API writes from pods",
-    LEADER: "the time without a leader",
-    PODS_REPLACED: "the time until pods are replaced",
+    "api-writes": "the time without API writes",
+    "service-writes": "the time without API writes from pods",
+    "leader": "the time without a leader",
+    "pods-replaced": "the time until pods are replaced",
 }
 MARKS = {Verdict.VIOLATED: "over limit", Verdict.UNKNOWN: "undecided"}
 ACCEPTED = "accepted"
