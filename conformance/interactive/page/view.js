@@ -207,31 +207,50 @@ function drawMessages(messages) {
   return drawTier("Messages in flight", messages.some(isPresent) ? "" : "none", rows);
 }
 
-// Any other model: a tree for each component.
+// Any other model: a table of fields for each component.
 
-const OPEN_CHILDREN_MAX = 6;  // Larger branches are folded unless the last step has changed them.
+const FIELDS_SHOWN = 8;  // Of a larger component, only so many fields that the last step has changed are in sight.
+const LINE_LENGTH_MAX = 60;
 
 function drawTree(view) {
-  return [drawMessages(view.messages), drawTier("Components", "", drawComponents(view.components))];
+  return [view.messages.length > 0 && drawMessages(view.messages), drawTier("Components", "", drawComponents(view.components))];
 }
 
 function drawComponents(components) {
-  const cards = components.map((component) => {
-    const value = component.value && element("p", {}, component.value);
-    return drawPart("div", "card tree", component, element("h5", {}, element("b", {}, component.name)), value, component.children.map(drawBranch));
+  return element("div", { class: "cards is-wide" }, components.map(drawComponent));
+}
+
+function drawComponent(component) {
+  const fields = listFields(component.children, []);
+  const changed = listFields(component.children, [], true).filter((field) => field.change);
+  const title = element("h5", {}, element("b", {}, component.name));
+  let tables = drawFields(fields);
+  if (fields.length > FIELDS_SHOWN) {
+    const more = changed.length - FIELDS_SHOWN;
+    const summary = element("summary", {}, `All ${fields.length} fields`, more > 0 && `, with ${formatCount(more, "more change")}`);
+    tables = [drawFields(changed.slice(0, FIELDS_SHOWN)), element("details", {}, summary, tables)];
+  }
+  const change = component.change || (changed.length > 0 && "changed");
+  return drawPart("div", "card tree", { change }, title, component.value && element("p", {}, component.value), tables);
+}
+
+// Returns the leaves with their paths. If `isBrief`, a small part that is new as a whole counts as a leaf.
+function listFields(branches, path, isBrief = false, inherited = "") {
+  return branches.flatMap((branch) => {
+    const field = { ...branch, path: [...path, branch.name], change: branch.change || inherited };
+    const isReplaced = branch.change === "added" || branch.children.every((child) => ["added", "removed"].includes(child.change));
+    if (!isPresent(branch) || !branch.children.some(isPresent) || (isBrief && isReplaced && branch.value.length <= LINE_LENGTH_MAX)) return [field];
+    return listFields(branch.children, field.path, isBrief, field.change === "added" ? "added" : "");
   });
-  return element("div", { class: "cards" }, cards);
 }
 
-function drawBranch(branch) {
-  const label = [element("span", {}, branch.name), " ", element("b", {}, branch.value)];
-  if (!branch.children.some(isPresent) && (branch.change || !branch.children.length)) return drawPart("div", "leaf", branch, label);
-  const open = branch.children.length <= OPEN_CHILDREN_MAX || hasChanged(branch);
-  return element("details", { open }, drawPart("summary", "", branch, label), branch.children.map(drawBranch));
-}
-
-function hasChanged(branch) {
-  return Boolean(branch.change) || branch.children.some(hasChanged);
+function drawFields(fields) {
+  const rows = fields.map(({ path, value, before, change }) => {
+    const name = element("th", { scope: "row" }, path.slice(0, -1).map((part) => element("small", {}, `${part} › `)), path.at(-1));
+    const now = change === "removed" ? element("del", {}, value) : element(change ? "b" : "span", {}, value);
+    return drawPart("tr", "", { change }, name, element("td", {}, before && [element("del", {}, before), " → "], now, change === "added" && element("small", {}, " new")));
+  });
+  return rows.length > 0 && element("table", {}, rows);
 }
 
 // Hazards and violations in the state, each a `Goal` of screen.py.

@@ -170,9 +170,11 @@ class InFlight(Part, frozen=True, kw_only=True):
 
 
 class Branch(Part, frozen=True, kw_only=True):
-    """A value in the tree of a state. A leaf has no `children`."""
+    """A value in the tree of a state, in one line. A leaf has no `children`."""
 
     value: str
+    before: str = ""
+    """The line before the last step, if that has changed it."""
     children: list[Branch] = []
 
 
@@ -211,6 +213,8 @@ def mark_changes(before: Viewed, after: Viewed) -> Viewed:
             marked[field] = _mark_parts(old, new)
         else:
             marked["change"] = "changed"
+            if isinstance(after, Branch):
+                marked["before"] = old
     return replace(after, **marked)
 
 

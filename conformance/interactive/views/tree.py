@@ -1,9 +1,11 @@
-"""Shows the state of any model as a tree, and gives the same tree to CEL as data."""
+"""Shows the state of any model as a tree of fields, and gives the same state to CEL as data."""
 
 from __future__ import annotations
 
+import json
 from collections import Counter
-from collections.abc import Callable, Iterable, Mapping, Set
+from collections.abc import Callable, Iterable, Mapping, Sequence, Set
+from contextlib import suppress
 from dataclasses import fields, is_dataclass
 from enum import Enum
 from typing import Any
@@ -16,6 +18,8 @@ from kubeproof.conformance.explore.system import Local, Model
 from kubeproof.conformance.interactive.views.parts import Branch, InFlight, TreeView
 
 VALUE_LENGTH_MAX = 200
+LINE_LENGTH_MAX = 60
+"""A value that is no longer in words needs no row for each of its parts."""
 DEPTH_MAX = 12
 """Deeper values are given as text. This also ends the descent into a value that contains itself."""
 
@@ -26,7 +30,7 @@ class Trees:
     def __init__(self, model: Model) -> None:
         self._model = model
         self.convert: Callable[[Local], Any] = Memoized(convert_to_data)
-        self._branches = Memoized[Local, list[Branch]](lambda local: _list_branches(self.convert(local)))
+        self._branches = Memoized[Local, list[Branch]](_list_branches)
 
     def make_view(self, state: GlobalState) -> TreeView:
         """Return a tree for each component, and the messages in flight."""
@@ -37,8 +41,12 @@ class Trees:
         branches = []
         for number in numbers:
             local = state.locals[number]
-            value = shorten(self._model.describe(local), VALUE_LENGTH_MAX)
-            branches.append(Branch(name=self._model.component_names[number], value=value, children=self._branches(local)))
+            children = self._branches(local)
+            description = self._model.describe(local)
+            if children and description == repr(local):  # It would repeat the fields in Python's syntax.
+                description = type(local).__name__ if _read_fields(local) else ""
+            name = self._model.component_names[number]
+            branches.append(Branch(name=name, value=shorten(description, VALUE_LENGTH_MAX), children=children))
         return branches
 
     def list_messages(self, state: GlobalState, describe: Callable[[UnderWay], tuple[str, str]] | None = None) -> list[InFlight]:
@@ -93,28 +101,84 @@ def _read_fields(value: Any) -> Mapping[str, object] | None:
     return None
 
 
-def _list_branches(data: Any) -> list[Branch]:
-    if isinstance(data, dict):
-        return [_make_branch(name, part) for name, part in data.items()]
-    if isinstance(data, list):
-        return [_make_branch(str(position), part) for position, part in enumerate(data)]
-    return []
+def _list_branches(value: object, depth: int = 0) -> list[Branch]:
+    parts = _name_parts(value) if depth < DEPTH_MAX else None
+    return [_make_branch(name, part, depth + 1) for name, part in (parts or {}).items()]
 
 
-def _make_branch(name: str, data: Any) -> Branch:
-    """Return a value with its parts. A list of scalars fits in one line, and so is a leaf."""
-    if isinstance(data, list) and not any(isinstance(part, dict | list) for part in data):
-        return Branch(name=name, value=shorten(f"[{', '.join(map(_format_scalar, data))}]", VALUE_LENGTH_MAX))
-    if isinstance(data, dict | list):
-        return Branch(name=name, value="", children=_list_branches(data))
-    return Branch(name=name, value=shorten(_format_scalar(data), VALUE_LENGTH_MAX))
+def _make_branch(name: str, value: object, depth: int) -> Branch:
+    """Return a value in one line, and with its parts if that line is long or omits some."""
+    value = _decode_object(value)
+    children = _list_branches(value, depth)
+    if not children:
+        return Branch(name=name, value=shorten(_format_leaf(value), VALUE_LENGTH_MAX))
+    if title := _name_kubernetes_object(value):
+        return Branch(name=name, value=shorten(title, VALUE_LENGTH_MAX), children=children)
+    line = _join_branches(value, children)
+    is_named_record = _read_fields(value) is not None and not name.isdigit()  # Its fields say more than its class.
+    is_whole = not is_named_record and len(line) <= LINE_LENGTH_MAX and not any(child.children for child in children)
+    return Branch(name=name, value=shorten(line, VALUE_LENGTH_MAX), children=[] if is_whole else children)
 
 
-def _format_scalar(value: object) -> str:
-    """Write a value as a condition would have to."""
-    if value is None:
-        return "null"
-    return str(value).lower() if isinstance(value, bool) else str(value)
+def _name_parts(value: object) -> Mapping[str, object] | None:
+    """Return the fields of a record, the entries of a map, or the items of a list by their positions."""
+    if (record := _read_fields(value)) is not None:
+        return record
+    if isinstance(value, Mapping):
+        return {str(key): part for key, part in value.items()}
+    if isinstance(value, Set):
+        value = sorted(value, key=repr)
+    if not isinstance(value, tuple | list):
+        return None
+    # States are immutable, so they keep a map as a tuple of pairs.
+    entries = {_format_key(item[0]): item[1] for item in value if _is_entry(item)}
+    if len(entries) == len(value):
+        return entries
+    return {str(position): item for position, item in enumerate(value)}
+
+
+def _is_entry(item: object) -> bool:
+    return type(item) is tuple and len(item) == 2 and not isinstance(item[0], int | float)
+
+
+def _format_key(key: object) -> str:
+    record = _read_fields(key)
+    return " ".join(map(_format_leaf, record.values() if record else [key]))
+
+
+def _decode_object(value: object) -> object:
+    """Return the JSON object that a value is the text of, or else the value. A store keeps its objects so."""
+    if _name_parts(value) is None and (text := _format_leaf(value)).startswith('{"'):
+        with suppress(ValueError, RecursionError):
+            return json.loads(text)
+    return value
+
+
+def _name_kubernetes_object(value: object) -> str:
+    match value:
+        case {"kind": str(kind), "metadata": {"name": str(name)}}:
+            return f"{kind} {name}"
+    return ""
+
+
+def _join_branches(value: object, children: Sequence[Branch]) -> str:
+    named = ", ".join(f"{child.name}: {child.value}" for child in children)
+    if _read_fields(value):
+        return f"{type(value).__name__}({named})"
+    if all(child.name == str(position) for position, child in enumerate(children)) and not isinstance(value, Mapping):
+        return f"[{', '.join(child.value for child in children)}]"
+    return f"{{{named}}}"
+
+
+def _format_leaf(value: object) -> str:
+    if _read_fields(value) == {}:
+        return type(value).__name__
+    data = convert_to_data(value, DEPTH_MAX)
+    if data is None:
+        return "none"
+    if isinstance(data, bool):
+        return str(data).lower()
+    return "empty" if data == "" or _name_parts(value) == {} else str(data)
 
 
 def shorten(text: str, length: int) -> str:

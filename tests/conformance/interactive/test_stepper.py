@@ -135,9 +135,9 @@ def test_the_tree_marks_what_has_changed(start):
     assert (sender.change, receiver.change) == ("", "changed")
     assert [(message.summary, message.change) for message in view.messages] == [("2", ""), ("1", "removed")]
     fields = start.take("send").view.components[0].children
-    assert [(field.name, field.value, field.change) for field in fields][1:] == [
-        ("sent", "1", "changed"),
-        ("is_broken", "false", ""),
+    assert [(field.name, field.before, field.value, field.change) for field in fields] == [
+        ("sent", "0", "1", "changed"),
+        ("is_broken", "", "false", ""),
     ]
 
 
