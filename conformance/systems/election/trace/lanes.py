@@ -110,9 +110,11 @@ def _list_holders(trace: Trace) -> Iterator[Period]:
 
 
 def _list_outages(trace: Trace) -> Iterator[Period]:
+    """Yield each outage of a candidate, until it heals or another one replaces it."""
     for index, event in enumerate(trace.events):
         if event.action == "outage":
-            ending = next((later for later in trace.events[index:] if later.action == "heal"), trace.events[-1])
+            own = (later for later in trace.events[index + 1 :] if later.actor == event.actor)
+            ending = next((later for later in own if later.action in ("heal", "outage")), trace.events[-1])
             what = f"outage for all {'writes' if event.args.only_writes else 'requests'} of {event.actor}"
             yield Period(FAULTS, "outage", what, event.time_ms, ending.time_ms, trace.locate(index))
 
