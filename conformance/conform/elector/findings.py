@@ -8,7 +8,7 @@ from collections.abc import Iterable, Sequence
 from typing import NamedTuple, cast
 
 from kubeproof.conformance.conform.elector.campaign import CheckedTest
-from kubeproof.conformance.run.details.elector import ElectorFinding
+from kubeproof.conformance.run.details.elector import ElectorExample, ElectorFinding
 from kubeproof.conformance.run.format import TraceFinding
 from kubeproof.conformance.systems.election.trace.causes import CAUSES, NEVER_LEADS, STEALS
 from kubeproof.conformance.systems.election.trace.checking import GUARANTEES, LEADS, OUTPUT_MS
@@ -88,6 +88,22 @@ def summarize_group(code: str, group: Sequence[Occurrence], options: Sequence[st
     )
     summary.report = _compose_report(summary, trace, cause.see if cause else "")
     return summary
+
+
+def choose_example(tests: Sequence[CheckedTest]) -> ElectorExample | None:
+    """Return the test that tells most about an elector without a finding."""
+    if not tests:
+        return None
+    trace = min(tests, key=_rank_example).trace
+    return ElectorExample(trace.options.test, draw_lanes(trace))
+
+
+def _rank_example(test: CheckedTest) -> tuple[bool, bool, bool, int]:
+    """An undecided test needs a look. Otherwise a change of leader in an outage shows most, and a short one is easiest."""
+    events = test.trace.events
+    leaders = {event.actor for event in events if event.action == "leading"}
+    has_outage = any(event.action == "outage" for event in events)
+    return not test.account.gaps, len(leaders) < 2, not has_outage, len(events)
 
 
 def _compose_report(finding: ElectorFinding, trace: Trace, see: str) -> str:

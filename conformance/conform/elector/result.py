@@ -18,7 +18,7 @@ import psutil
 from msgspec.structs import asdict
 
 from kubeproof.conformance.conform.elector.campaign import Campaign, Machine, Plan
-from kubeproof.conformance.conform.elector.findings import group_by_cause, summarize_group
+from kubeproof.conformance.conform.elector.findings import choose_example, group_by_cause, summarize_group
 from kubeproof.conformance.conform.elector.pings import observe_pings
 from kubeproof.conformance.conform.elector.process import Launcher
 from kubeproof.conformance.conform.elector.scripts import RELEASE
@@ -98,6 +98,7 @@ def build_result(subject: str, campaign: Campaign, out: Path | None, seconds: fl
         hazards=hazards,
         results=[*results.values()],
         processor_s=round(time.process_time(), 1),
+        example=None if any(finding.lanes for finding in violations + hazards) else choose_example(tests),
     )
     message = None
     if decision.verdict is Verdict.HOLDS:

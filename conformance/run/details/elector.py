@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from msgspec import Struct
 
-from kubeproof.conformance.run.details.check import TimelineLane
+from kubeproof.conformance.run.details.check import TimelineLane, TimelineMark
 from kubeproof.conformance.run.details.evidence import FailedGuard
 from kubeproof.conformance.run.verdict import Details
 
@@ -65,6 +65,24 @@ class ElectorTest(Struct):
     """The path of its Run, if Runs were saved."""
 
 
+class ElectorExample(Struct):
+    """One test, which shows how the elector behaves."""
+
+    test: str
+    """Its name."""
+    lanes: list[TimelineLane]
+    """The test on a time axis: who acts as leader, who holds the lock, and the faults."""
+
+    def list_changes(self) -> list[TimelineMark]:
+        """Return the faults and the changes of leader in their order. Of a fault that repeats, only the first is kept."""
+        marks = [mark for lane in self.lanes for mark in lane.marks if mark.kind in ("fault", "leader")]
+        changes: list[TimelineMark] = []
+        for mark in sorted(marks, key=lambda mark: (mark.time, mark.line)):
+            if mark.kind == "leader" or all(mark.what != earlier.what for earlier in changes):
+                changes.append(mark)
+        return changes
+
+
 class ElectorDetails(Details):
     """The result of `kubeproof conform elector`."""
 
@@ -82,3 +100,5 @@ class ElectorDetails(Details):
     """The tests, by name."""
     processor_s: float
     """The processor time of kubeproof's own process."""
+    example: ElectorExample | None = None
+    """The test that the page draws if no finding has a timeline."""
