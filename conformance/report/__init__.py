@@ -6,7 +6,7 @@ Nothing here decides a verdict, or knows a command: what is special to one is in
 - presenter.py is what all writers ask about a result. It builds on opening.py, results.py, fields.py and annotations.py.
 - history.py reads a Run, kubeproof's trace file, for display. text.py prints it, and exports.py converts it.
 - pictures.py chooses the diagram of a Run. sequence.py prepares that of a failover, and raft.py that of Raft.
-- page.py fills the Jinja templates of `--report`.
+- page.py fills the Jinja templates of `--report`, with the sentences of sentences.py.
 """
 
 from __future__ import annotations

@@ -121,7 +121,7 @@ function diagram(place) {
     made.append(element("b", {}, name), " ");
     for (const [field, value] of Object.entries(fields)) {
       if (field === "log" && Array.isArray(value) && value.every(Array.isArray)) { made.append(raftLog(value, fields.commit)); continue; }
-      const text = `${field ? `${field} ` : ""}${typeof value === "string" && value ? value : JSON.stringify(value)}`;
+      const text = `${field ? `${field} ` : ""}${formatValue(value)}`;
       const old = typeof before === "object" ? before?.[field] : before;
       made.append(element(isNew && JSON.stringify(old) !== JSON.stringify(value) ? "mark" : "span", {}, text), " ");
     }
@@ -140,6 +140,11 @@ function diagram(place) {
   links.forEach((link, at) => { link.onclick = () => { if (targets[at] >= 0) { select(targets[at]); place.focus(); } }; });
   fit();
   select(now);
+}
+
+function formatValue(value) {
+  if (Array.isArray(value) && value.length && value.every((item) => typeof item !== "object")) return value.map(formatValue).join(", ");
+  return typeof value === "string" && value ? value : JSON.stringify(value);
 }
 
 // The end of a log, drawn as in the Raft paper: a box with the term of each entry, under its index.

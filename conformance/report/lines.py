@@ -32,6 +32,8 @@ class Line(str):
     """How many things the default output thereby lacks, by their noun in the singular."""
     layout: Layout | None = None
     """Returns what a terminal of some width has in its place."""
+    advice: str = ""
+    """What to do, if that is what the line says after its label. The page sets it apart."""
 
 
 def _copy(line: str, text: str) -> Line:
@@ -77,6 +79,13 @@ def keep_whole(line: str) -> str:
     """Mark a line that people copy, such as a command or a patch."""
     text = make_printable(line)
     return set_layout(text, lambda _: [text])
+
+
+def label_advice(label: str, advice: str) -> str:
+    """Return a line that says what to do, after a label such as "fix"."""
+    line = Line(f"{label}: {advice}")
+    line.advice = advice
+    return line
 
 
 def indent(lines: Iterable[str], prefix: str = INDENT) -> list[str]:

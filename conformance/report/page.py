@@ -23,6 +23,7 @@ from kubeproof.conformance.report.opening import get_field_label
 from kubeproof.conformance.report.pictures import Picture
 from kubeproof.conformance.report.presenter import AnyPresenter
 from kubeproof.conformance.report.results import format_guard
+from kubeproof.conformance.report.sentences import Opening, compose_opening, end_sentence, has_own_start, title_advice
 from kubeproof.conformance.report.templates import build_environment
 from kubeproof.conformance.run.details.evidence import Evidence
 from kubeproof.conformance.run.details.manifests import ManifestViolation
@@ -36,6 +37,7 @@ class Section(NamedTuple):
     """What the template needs to render one result."""
 
     presenter: AnyPresenter
+    opening: Opening
     evidence: Sequence[Evidence]
     picture: Picture
     incidents: Sequence[ManifestViolation] = ()
@@ -64,10 +66,13 @@ def _load_template() -> Any:
         "as_json": _embed_json,
         "brief": list_brief,
         "counted": format_property_counts,
+        "end_sentence": end_sentence,
         "figure": _format_figure,
         "format_guard": format_guard,
+        "has_own_start": has_own_start,
         "label_of": get_field_label,
         "quote": quote,
+        "title_advice": title_advice,
         "unchecked": list_unchecked,
     }
     return environment.get_template("page.html")
@@ -75,10 +80,11 @@ def _load_template() -> Any:
 
 def _build_section(presenter: AnyPresenter) -> Section:
     """Return the section of a result."""
+    opening = compose_opening(presenter)
     if incidents := [violation for violation in presenter.violations if isinstance(violation, ManifestViolation)]:
-        return Section(presenter, (), Picture(), incidents)
+        return Section(presenter, opening, (), Picture(), incidents)
     steps = presenter.list_steps()
-    return Section(presenter, steps, presenter.draw(steps))
+    return Section(presenter, opening, steps, presenter.draw(steps))
 
 
 def _format_figure(value: object) -> str:

@@ -224,6 +224,11 @@ class Presenter(Generic[DetailsT_co]):
         """Whether the page has more than an item of the index for it."""
         return True
 
+    @property
+    def page_title(self) -> str:
+        """The title of its section."""
+        return self.title
+
     def complete(self) -> AnyPresenter:
         """Return the presenter with what only the page needs, and what takes time to compute."""
         return self
@@ -237,8 +242,12 @@ class Presenter(Generic[DetailsT_co]):
         return self.label_verdict()
 
     def state_opening(self) -> str:
-        """Return the one sentence above the picture or table."""
-        return self.state_outcome()
+        """Return the sentence above the picture or table. Any further ones follow below it."""
+        return self.state_outcome_without_id()
+
+    def state_outcome_without_id(self) -> str:
+        """Return the outcome for the page, which shows the id of the property apart from it."""
+        return self.state_outcome().removeprefix(f"{self.result.property}: ")
 
     def list_explanations(self) -> Sequence[str]:
         """Return the sentences between the picture and the advice."""

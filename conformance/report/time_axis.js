@@ -25,7 +25,7 @@ for (const root of document.querySelectorAll(".time-axis")) {
 
   const story = make(root, "ol", "sentences");
   for (const sentence of sentences) {
-    const button = make(make(story, "li"), "button", sentence.kind, `${stamp(sentence.time).slice(11, 19)} ${describe(sentence)}`);
+    const button = make(make(story, "li"), "button", sentence.kind, `${isRelative ? `${sentence.time.toFixed(1)} s:` : stamp(sentence.time).slice(11, 19)} ${describe(sentence)}`);
     button.onclick = () => open(sentence);
   }
 

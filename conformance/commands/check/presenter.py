@@ -198,9 +198,11 @@ class CheckPresenter(Presenter[CheckDetails]):
 
     def draw(self, steps: Sequence[Evidence]) -> Picture:
         from kubeproof.conformance.report.history import FACTS
-        from kubeproof.conformance.report.pictures import draw_facts, draw_run, is_drawable
+        from kubeproof.conformance.report.pictures import Picture, draw_facts, draw_run, is_drawable
 
         path = self.result.subject
+        if self.draw_elector():  # Its timeline says more than a dot for each request.
+            return Picture()
         if self.details.format == "run" and is_drawable(path):
             return draw_run(path, steps, get_line(self.result), rules=self.details.rules or None)
         if self.details.format == FACTS and is_drawable(path):

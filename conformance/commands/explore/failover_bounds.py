@@ -64,9 +64,21 @@ def name_faults(settings: Mapping[str, str]) -> str:
 
 def format_bounds(details: ExplorationDetails) -> Iterator[str]:
     """Yield each bound of the searches, and what they have not tried. With files, a table has their sizes."""
-    texts = _list_settings(details)
-    yield from format_amounts(texts, has_sizes=not details.searches)
-    searches = [read_settings(text) for text in texts if text]
+    yield from format_amounts(_list_settings(details), has_sizes=not details.searches)
+    yield from format_untried(details)
+
+
+def tabulate_bounds(details: ExplorationDetails) -> Iterator[tuple[str, str, str]]:
+    """Yield the same sizes and bounds for the page: what each counts, its values, and the option that changes it."""
+    searches = [_omit_unused_bound(read_settings(text)) for text in _list_settings(details) if text]
+    for name, (_, plural) in (BOUNDS if details.searches else SIZES | BOUNDS).items():
+        if values := sorted({int(settings[name]) for settings in searches if name in settings}):
+            yield plural, str(values[0]) if len(values) == 1 else f"{values[0]} to {values[-1]}", f"--set {name}=N"
+
+
+def format_untried(details: ExplorationDetails) -> Iterator[str]:
+    """Yield the kinds of fault that no search has tried, if there are any."""
+    searches = [read_settings(text) for text in _list_settings(details) if text]
     if searches and (untried := _list_untried(searches)):
         yield f"faults not tried: {', '.join(untried)}; `kubeproof failover --search` tries all, unless you --set fault"
 

@@ -47,9 +47,15 @@ def summarize_hazards(result: Result) -> str:
     details = result.get_details(ExplorationDetails)
     if result.verdict is not Verdict.HOLDS and not details.complete:
         summary += " before the search stopped"
-    if OUTAGE in names and may_stop_by_lost_nodes(details):
+    if stops_cluster(result):
         summary = f"lost control-plane nodes stop the cluster; {summary}"
     return f"{summary}: {', '.join(names)}" if names else summary
+
+
+def stops_cluster(result: Result) -> bool:
+    """Whether a search has found that lost control-plane nodes stop the cluster."""
+    has_outage = any(hazard.id == OUTAGE for hazard in list_reachable_hazards(result))
+    return has_outage and may_stop_by_lost_nodes(result.get_details(ExplorationDetails))
 
 
 def _get_all_hazards(result: Result) -> Sequence[ExploredHazard]:

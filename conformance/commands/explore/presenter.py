@@ -16,12 +16,19 @@ from kubeproof.conformance.commands.explore.advice import AFTER_LIMIT, choose_ne
 from kubeproof.conformance.commands.explore.failover_bounds import (
     advise_on_limit,
     format_bounds,
+    format_untried,
     is_failover,
     name_faults,
     read_settings,
     state_guarantees,
+    tabulate_bounds,
 )
-from kubeproof.conformance.commands.explore.hazards import list_forbidden_hazards, list_reachable_hazards, summarize_hazards
+from kubeproof.conformance.commands.explore.hazards import (
+    list_forbidden_hazards,
+    list_reachable_hazards,
+    stops_cluster,
+    summarize_hazards,
+)
 from kubeproof.conformance.commands.explore.searches import format_notes, format_searches, list_rows
 from kubeproof.conformance.commands.explore.sizes import format_sizes
 from kubeproof.conformance.commands.requirements import decide_expectation
@@ -31,6 +38,7 @@ from kubeproof.conformance.report.lines import abridge, detail, indent, keep_fir
 from kubeproof.conformance.report.opening import AFTER_RANDOM_WALKS, point_to_help
 from kubeproof.conformance.report.presenter import Presenter
 from kubeproof.conformance.report.results import format_heading, format_unchecked, make_printable
+from kubeproof.conformance.report.sentences import split_first_sentence
 from kubeproof.conformance.run.details.evidence import Evidence
 from kubeproof.conformance.run.details.exploration import (
     ExplorationDetails,
@@ -42,7 +50,8 @@ from kubeproof.conformance.run.details.manifests import Place
 from kubeproof.conformance.run.gaps import GapKind
 from kubeproof.conformance.run.properties import list_checked, list_violated
 from kubeproof.conformance.run.verdict import Result, Verdict, format_step_count
-from kubeproof.conformance.scenarios.findings import NOT_WITNESSED
+from kubeproof.conformance.scenarios.findings import NOT_REFINED, NOT_WITNESSED
+from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
 
 if TYPE_CHECKING:
     from kubeproof.conformance.report.pictures import Picture
@@ -153,22 +162,32 @@ class ExplorationPresenter(Presenter[ExplorationDetails]):
         return path, line
 
     def state_opening(self) -> str:
-        if self.result.verdict is Verdict.HOLDS and self.hazards:
-            return summarize_hazards(self.result)
+        if self.heading is Heading.HAZARD:
+            count = format_count(len(self.hazards), "hazard")
+            if stops_cluster(self.result):
+                return f"Lost control-plane nodes stop the cluster, and in all {count} can happen"
+            return f"No checked property is violated, but {count} can happen"
+        # The message of a counterexample first states the property, which alone would read as if it held.
+        statement, outcome = split_first_sentence(self.result.message)
+        if self.result.verdict is Verdict.VIOLATED and outcome and self.result.property != NOT_REFINED:
+            return f"{'This hazard can happen' if self.has_only_forbidden_hazards else 'This property is violated'}: {statement}"
         return super().state_opening()
 
     def list_explanations(self) -> Sequence[str]:
-        summary = summarize_hazards(self.result)
-        return () if summary == self.state_opening() else (summary,)
+        return () if self.heading is Heading.HAZARD else (summarize_hazards(self.result),)
+
+    def list_bounds(self) -> list[tuple[str, str, str]]:
+        """Return what each bound of a failover limits, its value, and how to change it."""
+        return [*tabulate_bounds(self.details)]
 
     def list_searches(self) -> list[tuple[str, ...]]:
         """Return the heads and the rows of the table of searches, if there is one."""
         return list_rows(self.details)
 
     def list_limits(self) -> list[str]:
-        """Return what was searched, and what was not."""
+        """Return what was searched, and what was not, apart from the table of bounds."""
         plane = [f"control plane: {self.details.control_plane}"] if self.details.control_plane else []
-        return [*plane, *format_notes(self.details), *format_bounds(self.details), *format_sizes(self.details)]
+        return [*plane, *format_notes(self.details), *format_untried(self.details), *format_sizes(self.details)]
 
     def select_figures(self) -> dict[str, object]:
         figures = super().select_figures()

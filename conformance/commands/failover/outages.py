@@ -8,7 +8,7 @@ from math import ceil
 
 from kubeproof.conformance.commands.failover.procedures import format_procedures
 from kubeproof.conformance.failover.periods import format_seconds
-from kubeproof.conformance.report.lines import abridge, detail, indent, keep_first, keep_whole
+from kubeproof.conformance.report.lines import abridge, detail, indent, keep_first, keep_whole, label_advice
 from kubeproof.conformance.report.presenter import Presenter
 from kubeproof.conformance.report.results import format_verdict, make_printable
 from kubeproof.conformance.report.tables import tabulate
@@ -221,7 +221,7 @@ def format_remarks(rows: Sequence[FailoverDetails], *, verbose: bool = True, hol
     yield from format_procedures(rows, with_steps=verbose)
     if disruptive := [row.failure for row in rows if row.forces_election]:
         yield f"without PreVote, a returning member of etcd may depose a healthy leader ({_name_some(disruptive, NAMED_MAX)})"
-        yield "  fix: give etcd --pre-vote=true"
+        yield label_advice("  fix", "give etcd --pre-vote=true")
     notes: dict[str, list[str]] = {}
     for row in rows:
         for note in row.notes:
@@ -291,7 +291,7 @@ def _explain_excesses(row: FailoverDetails) -> Iterator[str]:
     for fix, causes in fixes.items():
         yield from dict.fromkeys(causes)
         if fix:
-            yield f"  fix: {fix}"
+            yield label_advice("  fix", fix)
 
 
 def explain_row(row: FailoverDetails, *, verbose: bool) -> Iterator[str]:

@@ -49,6 +49,10 @@ class ManifestsPresenter(Presenter[Details]):
         return format_title(self.result)
 
     @property
+    def page_title(self) -> str:
+        return self.event.event if self.event and self.result.subject == "." else self.title
+
+    @property
     def violations(self) -> Sequence[ManifestViolation]:
         return self.event.violations if self.event else ()
 

@@ -11,7 +11,7 @@ from collections.abc import Collection, Iterator, Sequence
 from msgspec import UNSET
 
 from kubeproof.conformance.report.headings import Heading
-from kubeproof.conformance.report.lines import abridge, detail, indent, keep_first, keep_whole, make_printable
+from kubeproof.conformance.report.lines import abridge, detail, indent, keep_first, keep_whole, label_advice, make_printable
 from kubeproof.conformance.report.results import format_verdict
 from kubeproof.conformance.run.details.proof import MutantDetails, NamedHypothesis, ProofDetails, SolverDetails, warn_of_unmet
 from kubeproof.conformance.run.gaps import GapKind
@@ -209,13 +209,15 @@ def advise_on_proofs(results: Sequence[Result]) -> Iterator[str]:
     """Yield what to do about properties that are violated or no guarantee."""
     proofs = [result for result in results if isinstance(result.details, ProofDetails)]
     if any(result.verdict is Verdict.VIOLATED for result in proofs):
-        yield "next: strengthen the guard of one of these steps, or correct the property, and prove it again"
+        yield label_advice("next", "strengthen the guard of one of these steps, or correct the property, and prove it again")
     elif any(result.verdict is Verdict.UNKNOWN and result.get_details(ProofDetails).picture for result in proofs):
-        yield "next: add an invariant that rules out the state before this step, or strengthen the step's guard"
+        yield label_advice("next", "add an invariant that rules out the state before this step, or strengthen the step's guard")
     elif any(gap.kind is GapKind.LIMIT for result in proofs for gap in result.gaps) and len(proofs) > 1:
         yield "UNKNOWN means neither proven nor refuted; --property NAME spends all the time on one property"
     elif any(map(list_unmet, proofs)):
-        yield "next: rely on a conditional property only if your system meets its assumptions; --explain lists them for each"
+        yield label_advice(
+            "next", "rely on a conditional property only if your system meets its assumptions; --explain lists them for each"
+        )
 
 
 def _summarize_mutants(mutants: Sequence[tuple[Verdict, MutantDetails]]) -> Iterator[str]:

@@ -73,6 +73,17 @@ class ReplayPresenter(Presenter[ReplayDetails]):
         else:
             yield from super().format_evidence()
 
+    def state_opening(self) -> str:
+        if self.heading is Heading.REPRODUCED and (found := self.reproduced):
+            noun = "hazard" if are_hazards(self.result.subject, [found.property]) else "violation"
+            return f"Every event is as recorded, and the {noun} occurs again: {found.property}"
+        return super().state_opening()
+
+    def state_outcome_without_id(self) -> str:
+        if self.heading is Heading.REPRODUCED and (found := self.reproduced):
+            return found.message
+        return super().state_outcome_without_id()
+
     def draw(self, steps: Sequence[Evidence]) -> Picture:
         from kubeproof.conformance.report.pictures import draw_run, is_drawable
 

@@ -15,6 +15,7 @@ from msgspec import UNSET
 from kubeproof.conformance.report.presenter import Presenter
 from kubeproof.conformance.report.tables import tabulate
 from kubeproof.conformance.run.details.placement import PlacementDetails
+from kubeproof.conformance.run.verdict import Verdict
 
 ALIKE_MAX = 20
 """More nodes with the same reason share a row."""
@@ -29,6 +30,10 @@ class PlacementPresenter(Presenter[PlacementDetails]):
 
     def format_text(self) -> list[str]:
         return [*super().format_text(), *format_table(self.details)]
+
+    def state_opening(self) -> str:
+        sentence = super().state_opening()
+        return f"Pod {sentence}" if self.result.verdict is Verdict.HOLDS and self.details.node else sentence
 
     def list_nodes(self) -> tuple[list[str], list[list[str]]]:
         """Return the plugins and the rows of the page's table."""

@@ -24,9 +24,12 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.run import Event, Header, write_run
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
 from kubeproof.conformance.schedule.placement import place
+from kubeproof.conformance.systems.election.trace.events import Event as ElectorEvent
+from kubeproof.conformance.systems.election.trace.events import Options, Trace
+from kubeproof.conformance.systems.election.trace.lanes import draw_lanes
 from kubeproof.models import catalogue
 from kubeproof.models.end_to_end import EXCEPTIONS
-from tests.conformance.conform.elector.simulated import run_planted
+from tests.conformance.conform.elector.simulated import TIMERS, run_planted
 from tests.conformance.systems.kubernetes.manifests.incidents import shops
 
 pytestmark = pytest.mark.long
@@ -310,8 +313,9 @@ def open_command(browser: object, folder: Path, *arguments: object, width: int =
 
 def test_a_failover_opens_with_its_sentences_and_has_a_state_for_each_step(browser: object, tmp_path: Path) -> None:
     page, errors, printed = open_command(browser, tmp_path, "explore", "failover-deleted-claim", "--jobs", 1, width=380)
-    sentences = page.locator("h2 + .hint, .opening p").all_inner_texts()
-    assert [sentence in printed for sentence in sentences] == [True] * 2
+    assert page.inner_text("h2 + .hint") in printed
+    lead, _, statement = page.inner_text(".opening p").partition(": ")
+    assert (lead, statement in printed) == ("This hazard can happen", True)
     assert page.locator(".opening + .drawn .sequence").count() == 1
     assert page.inner_text(".finding .advice span") in printed.replace("`", "")
     assert not re.search("resumed|terminal|generated", page.inner_text("body"))
@@ -414,6 +418,83 @@ def test_an_elector_has_a_timeline(browser: object, tmp_path: Path) -> None:
     assert page.inner_text(".opened") == "2.2 s: outage for all requests of driver-1"
     assert (errors, page.evaluate("window.hostile"), page.locator("pre").count()) == ([], None, 0)
     assert '"kind":"overlap"' in write(tmp_path / "run.html", check_file(finding.run, None, Limits())).read_text()
+
+
+def test_an_elector_without_a_finding_has_a_timeline(browser: object, tmp_path: Path) -> None:
+    result = run_elector("", "^(crash|renew)$", tmp_path)
+    page, errors = opened(browser, write(tmp_path / "page.html", result), "dark", 380)
+    assert page.inner_text(".opening p").startswith("The elector keeps each checked guarantee")
+    assert page.locator(".chart .name").all_inner_texts() == ["driver-1", "driver-2", "Lease", "faults"]
+    changes = [text.partition(" s: ")[2] for text in page.locator(".sentences li").all_inner_texts()]
+    assert changes == ["driver-1 becomes leader", "driver-1 is killed", "driver-2 becomes leader"]
+    meanings = page.locator("td[data-head='what it means']").all_inner_texts()
+    assert {meaning[:1].isupper() for meaning in meanings} == {True}
+    assert page.eval_on_selector(".table", "table => table.scrollWidth <= table.clientWidth")
+    assert errors == []
+
+
+def test_an_outage_ends_when_its_own_candidate_heals() -> None:
+    moments = [(1, "outage", "a"), (2, "outage", "b"), (3, "heal", "b"), (5, "heal", "a"), (6, "outage", "b"), (9, "end", "a")]
+    events = [ElectorEvent(action=action, actor=actor, time_ms=1000 * second) for second, action, actor in moments]
+    [faults] = draw_lanes(Trace(Options("outages", TIMERS, "Lease"), events))
+    assert [(band.what[-1], band.begin, band.end) for band in faults.bands] == [("a", 1, 5), ("b", 2, 3), ("b", 6, 9)]
+
+
+@pytest.mark.parametrize(
+    ("verdicts", "accepted", "sentence"),
+    [
+        (["holds"], None, "The cluster recovers from this failure"),
+        (["holds", "holds"], "known", "The cluster recovers from 1 of 2 failures, and you have accepted the rest"),
+        (["holds"], "known", "You have accepted each failure"),
+        (["violated", "unknown", "holds"], None, "The cluster does not withstand 1 of 3 failures"),
+        (["unknown", "holds"], None, "It is undecided whether the cluster withstands 1 of 2 failures"),
+    ],
+)
+def test_a_cluster_opens_with_the_count_of_its_failures(verdicts: list[str], accepted: str | None, sentence: str) -> None:
+    details = {name: [] for name in ("notes", "hazards", "assumptions_made", "not_modelled", "excesses")}
+    details |= {"failure": "lose cp-1", "release": "1.36", "times": {}}
+    results = [Result("a", "failover", Verdict(each), details=details) for each in verdicts]
+    results[0].details.accepted = accepted
+    assert present(results[0]).summarize_failures(results, results[0].verdict) == sentence
+
+
+def test_the_bounds_of_a_search_are_a_table(browser: object, tmp_path: Path) -> None:
+    details = {"settings": "fault=pause masters=3 faults=1 lag=4"}
+    page, errors = opened(browser, write(tmp_path / "page.html", Result("a", "exploration", Verdict.HOLDS, details=details)))
+    assert [row.all_inner_texts() for row in (each.locator("td") for each in page.locator("tr:has(td)").all())] == [
+        ["control-plane nodes", "3", "--set masters=N"],
+        ["faults", "1", "--set faults=N"],
+        ["outdated objects in a cache", "4", "--set lag=N"],
+    ]
+    assert not re.search(r"\w=\d", page.inner_text("body"))
+    assert errors == []
+
+
+@pytest.mark.parametrize(
+    ("message", "shown", "rest"),
+    [
+        ("a pod stays pending", "A pod stays pending.", []),
+        ("web-1 stays pending", "There is a violation: web-1 stays pending.", []),
+        ("a believes that it leads", "There is a violation: a believes that it leads.", []),
+        ('the log has "No. Never". It ends at a/b', 'The log has "No. Never".', ["It ends at a/b"]),
+    ],
+)
+def test_a_page_opens_with_one_sentence(browser: object, tmp_path: Path, message: str, shown: str, rest: list[str]) -> None:
+    page, errors = opened(browser, write(tmp_path / "page.html", Result("a", "check", Verdict.VIOLATED, "kept", message)))
+    assert (page.inner_text(".opening p"), page.inner_text(".opening > code")) == (shown, "kept")
+    assert page.locator("p.message").all_inner_texts() == rest
+    assert errors == []
+
+
+def test_a_model_without_a_view_has_a_table_of_what_has_changed(browser: object, tmp_path: Path) -> None:
+    page, errors, _ = open_command(browser, tmp_path, "explore", "election-no-fencing", "--jobs", 1)
+    assert page.locator(".tree[data-change] h5").all_inner_texts() == ["resource"]
+    assert page.locator(".tree tr[data-change] > *").all_inner_texts() == ["disordered", "false → true"]
+    assert "highest_token" in page.inner_text(".tree[data-change]")
+    assert page.locator(".tree tr:visible").count() == 2
+    page.click(".tree summary >> nth=0")
+    assert page.locator(".tree tr:visible").count() > 10
+    assert errors == []
 
 
 def test_a_paused_leader_does_not_act(tmp_path: Path) -> None:

@@ -7,6 +7,7 @@ terminal, since every elector has some.
 from __future__ import annotations
 
 from collections.abc import Iterator
+from typing import NamedTuple
 
 from kubeproof.conformance.report.hazards import tabulate_hazards
 from kubeproof.conformance.report.headings import Heading
@@ -15,7 +16,7 @@ from kubeproof.conformance.report.presenter import Presenter
 from kubeproof.conformance.report.results import format_guard, format_heading
 from kubeproof.conformance.report.tables import tabulate
 from kubeproof.conformance.run.details.elector import ElectorDetails, ElectorFinding
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.verdict import SEVERITY, Verdict
 
 TESTS_SHOWN = 4
 SENTENCES = {
@@ -26,6 +27,15 @@ SENTENCES = {
     "a_candidate_leads": "After the last fault, a candidate becomes leader in time.",
     "one_working_leader": "At most one candidate acts as leader, without any exception.",
 }
+
+
+class GuaranteeRow(NamedTuple):
+    """A row of the page's table. The `remark` has the causes of a violation, or why there is no verdict."""
+
+    verdict: str
+    id: str
+    sentence: str
+    remark: str
 
 
 class ElectorPresenter(Presenter[ElectorDetails]):
@@ -45,16 +55,27 @@ class ElectorPresenter(Presenter[ElectorDetails]):
     def format_text(self) -> list[str]:
         if not self.details.tests:
             return super().format_text()
-        opening = filter(None, (self.state_opening(), self.advise()))
+        opening = filter(None, (self.state_outcome(), self.advise()))
         return [*format_heading(self, self.name_hazards()), *indent(opening), *format_elector_findings(self.details)]
+
+    def state_outcome(self) -> str:
+        sentence = super().state_outcome()
+        return f"{sentence}, but the hazards below have occurred" if self.heading is Heading.HAZARD else sentence
 
     def state_opening(self) -> str:
         sentence = super().state_opening()
-        return f"{sentence}, but the hazards below have occurred" if self.heading is Heading.HAZARD else sentence
+        return f"The elector breaks a guarantee: {sentence}" if self.heading is Heading.VIOLATED else sentence
 
-    def list_guarantees(self) -> list[tuple[str, str, str]]:
-        """Return the rows of the page's table."""
-        return _list_guarantees(self.details)
+    def list_guarantees(self) -> Iterator[GuaranteeRow]:
+        """Yield the rows of the page's table, the worst first."""
+        verdicts = self.details.properties or {}
+        reasons = self.details.not_judged or {}
+        for name in sorted(verdicts, key=lambda name: -SEVERITY[verdicts[name]]):
+            causes = [f"Cause: {finding.title}." for finding in self.details.violations if name in finding.properties]
+            yield GuaranteeRow(verdicts[name].value, name, SENTENCES.get(name, ""), " ".join(causes) or reasons.get(name, ""))
+        for name, reason in reasons.items():
+            if name not in verdicts:
+                yield GuaranteeRow("not checked", name, SENTENCES.get(name, ""), reason)
 
     def advise_on_violation(self) -> str:
         if self.has_only_forbidden_hazards:
