@@ -67,7 +67,8 @@ def format_unchecked(result: Result) -> list[str]:
     for name, reason in unchecked.items():
         by_reason.setdefault(reason, []).append(name)
     reasons = [f"not checked: {', '.join(names)}: {reason}" for reason, names in by_reason.items()]
-    return detail(reasons, "unchecked property", len(unchecked))
+    # After bad input nothing is checked, which the default output need not count.
+    return detail(reasons, "" if result.verdict is Verdict.INVALID else "unchecked property", len(unchecked))
 
 
 def format_rejection(presenter: AnyPresenter, evidence: Sequence[Evidence], *, has_guard: bool = True) -> Iterator[str]:
@@ -79,7 +80,8 @@ def format_rejection(presenter: AnyPresenter, evidence: Sequence[Evidence], *, h
     line = get_line(result)
     for item in presenter.sort_evidence(evidence):
         # The message already describes the violating line, except by the paper's rules, where that has a sentence of its own.
-        if line is None or item.line != line or rejection.rules == "raft":
+        is_cause = rejection.rules == "etcd" and item is not evidence[-1]
+        if line is None or item.line != line or rejection.rules == "raft" or is_cause:
             yield f"{_format_place(item, result)}{make_printable(item.what)}"
         elif rejection.event is not UNSET:  # The message names this event, but not its line.
             yield f"{_format_place(item, result)}event {rejection.event}"

@@ -135,7 +135,7 @@ def _crash(cluster: FactCluster, node: FactServer, _fact: lines.Crash) -> None:
 
 
 def _panic(_cluster: FactCluster, node: FactServer, fact: lines.Panic) -> None:
-    raise safety.explain_panic(node, fact.reason or "a panic")
+    raise safety.explain_panic(node, fact.reason or "")
 
 
 # ---- terms, votes and roles

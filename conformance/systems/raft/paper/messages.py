@@ -69,8 +69,8 @@ def _request_vote(cluster: PaperCluster, node: Server, message: Message) -> None
         node.log.segment.learn_term(message.index, message.log_term)
     elif all(claimed > (log.get_last_term() or 0, log.last) for log in node.list_possible_logs()):
         reason = "it requests votes with a last entry that it does not have"
-        expected = f"{node.log.get_last_term()}/{node.log.last}"
-        got = f"{message.log_term}/{message.index}"
+        expected = f"entry {node.log.last} of term {node.log.get_last_term()}"
+        got = f"entry {message.index} of term {message.log_term}"
         raise WrongEvent(VOTE_UP_TO_DATE, node.id, reason, "message.log_term/index", expected, got)
 
 

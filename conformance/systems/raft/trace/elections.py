@@ -67,8 +67,8 @@ def send_vote_request(cluster: Cluster, node: Node, message: Message) -> None:
         cluster.assumptions += 1
         node.log.segment.learn_term(node.log.last, message.log_term)
         last_term = message.log_term
-    expected = f"{last_term}/{node.log.last}"
-    got = f"{message.log_term}/{message.index}"
+    expected = f"entry {node.log.last} of term {last_term}"
+    got = f"entry {message.index} of term {message.log_term}"
     if expected != got:
         reason = "it requests votes with another last entry than its own"
         field = "message.log_term/index"

@@ -120,10 +120,10 @@ def _explain_never_sent(cluster: Cluster, node: Node, message: Message) -> Wrong
     reason = f"it receives a {message.type} from node {message.from_} that was not sent before"
     guard = _find_unsent_guard(cluster, message)
     if (last := cluster.last_sent.get((message.type, message.from_, message.to))) is None:
-        expected = "nothing, none of this kind was sent"
+        expected = "none, since none of this kind was sent"
         return WrongEvent(MESSAGE_ORIGIN, node.id, reason, "message", expected, _describe_message(message), guard=guard)
     line, sent = last
-    expected = f"a message that was sent; the last was {_describe_message(sent)}"
+    expected = f"one that was sent, such as {_describe_message(sent)}"
     evidence = (Evidence(line, f"node {message.from_} sends {_describe_message(sent)} to node {message.to}"),)
     return WrongEvent(MESSAGE_ORIGIN, node.id, reason, "message", expected, _describe_message(message), evidence, guard)
 

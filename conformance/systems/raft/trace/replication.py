@@ -140,9 +140,9 @@ def require_own_entries(node: Replica, log: Log, message: Message) -> None:
         own = log.take_prefix(index)
         if own.get_last_term() not in (None, entry.term) or not own.segment.match_payload(index, entry.payload):
             reason = "it sends an entry that differs from its own"
-            expected = f"{own.get_last_term()}/{own.segment.get_payload(index)}"
+            expected = safety.describe_entry(index, own.get_last_term(), own.segment.get_payload(index))
             field = f"message.entries, index {index}"
-            got = f"{entry.term}/{entry.payload}"
+            got = safety.describe_entry(index, entry.term, entry.payload)
             raise WrongEvent(LOG_MATCHING, node.id, reason, field, expected, got, guard=APPEND_HAS_ENTRIES)
 
 

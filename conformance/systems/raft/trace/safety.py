@@ -77,8 +77,8 @@ def is_up_to_date(last_term: int, last_index: int, log: Log) -> bool:
 def explain_outdated_candidate(node: Replica, last_term: int, last_index: int, request: Evidence) -> WrongEvent:
     """Return the violation for a vote for a candidate with this last entry, which is not up to date."""
     reason = "it votes for a candidate whose log is behind its own"
-    expected = f"at least {node.log.get_last_term()}/{node.log.last}"
-    got = f"{last_term}/{last_index}"
+    expected = f"at least entry {node.log.last} of term {node.log.get_last_term()}"
+    got = f"entry {last_index} of term {last_term}"
     field = "last term/index of the candidate"
     return WrongEvent(VOTE_UP_TO_DATE, node.id, reason, field, expected, got, (request,), guards.UP_TO_DATE)
 
@@ -184,13 +184,20 @@ def explain_apply_out_of_order(node: Replica, index: int, after: Collection[int]
     return WrongEvent(STATE_MACHINE_SAFETY, node.id, reason, "args.index", expected, index, (since,), guard)
 
 
+def describe_entry(index: int, term: int | None, payload: str | None) -> str:
+    """Return an entry, as far as it is known."""
+    of_term = "" if term is None else f" of term {term}"
+    with_payload = "" if payload is None else f" with the payload {payload!r}"
+    return f"entry {index}{of_term}{with_payload}"
+
+
 def require_own_entry(node: Replica, index: int, term: int | None, payload: str | None, since: Evidence | None = None) -> Log:
     """Require that an applied entry is the one in the node's log. Return the log up to it."""
     own = node.log.take_prefix(index)
     if (term is not None and own.get_last_term() not in (None, term)) or not own.segment.match_payload(index, payload):
         reason = "it applies another entry than its log has"
-        expected = f"{own.get_last_term()}/{own.segment.get_payload(index)}"
-        got = f"{term}/{payload}"
+        expected = describe_entry(index, own.get_last_term(), own.segment.get_payload(index))
+        got = describe_entry(index, term, payload)
         guard = guards.APPLIES_COMMITTED
         raise WrongEvent(STATE_MACHINE_SAFETY, node.id, reason, "args.term/payload", expected, got, (since,), guard)
     return own
@@ -228,4 +235,5 @@ def explain_stale_read(node: Replica, read: str, request: PendingRead, index: in
 
 def explain_panic(node: Replica, reason: str) -> WrongEvent:
     """Return the violation for a node that has panicked."""
-    return WrongEvent(NO_PANIC, node.id, "it finds its own state impossible", "action", "no panic", reason)
+    what = f"it panics: {reason}" if reason else "it panics"
+    return WrongEvent(NO_PANIC, node.id, what, "action", "no panic", reason or "a panic")

@@ -16,6 +16,9 @@ from kubeproof.conformance.systems.raft.trace.shown_state import compare, get_re
 from kubeproof.conformance.systems.raft.trace.stable_storage import StableStorage, Survivor
 from kubeproof.conformance.systems.raft.trace.violation import CannotBeJudged, Evidence, WrongEvent
 
+LOST = "it has restarted without a term, vote or entry that it had confirmed as stored"
+NEVER_WRITTEN = "it has restarted with a term, vote and log that a crash cannot have left on its disk"
+
 
 def start(cluster: Cluster, event: Start) -> None:
     """Check a `start` event. Its `commit` is the index before the first stored entry, and `compute_last_index` that of the
@@ -54,7 +57,7 @@ def _start_again(cluster: Cluster, node: Node, snapshot_index: int, last: int) -
             alternative.storage.assume_stored(alternative.term, alternative.vote, alternative.log)
     disks = [alternative.storage for alternative in (node, *others) if alternative.storage.list_survivors(last)]
     if not disks:
-        raise _explain_lost_state(node, "state.last_index", last)
+        raise _explain_lost_log(node, last)
     node.storage, *node.other_disks = disks
     node.begin(node.storage.list_survivors(last)[0].log, min(snapshot_index, last))
 
@@ -71,7 +74,7 @@ def load_stored_state(cluster: Cluster, node: Node, state: State | None) -> None
         if not disk.begun or (survivor.written.term == term and vote in (None, survivor.written.vote))
     ]
     if not possible:
-        raise _explain_lost_state(node, "state.term/vote", f"term {term} with {_describe_vote(vote)}")
+        raise _explain_lost_vote(node, term, vote)
     if not node.commit <= commit <= node.log.last:
         reason = "after a start its commit index is beyond its log or before its snapshot"
         expected = f"{node.commit} to {node.log.last}"
@@ -120,11 +123,25 @@ def _describe_vote(vote: str | None) -> str:
     return f"a vote for node {vote}" if vote else "no vote"
 
 
-def _explain_lost_state(node: Node, field: str, got: object) -> WrongEvent:
+def _explain_lost_log(node: Node, last: int) -> WrongEvent:
+    stored = node.storage.get_confirmed().log.last
+    if last < stored:
+        return _explain_restart(node, LOST, "state.last_index", f"at least {stored}", last)
+    return _explain_restart(node, NEVER_WRITTEN, "state.last_index", "that of a log which it has written", last)
+
+
+def _explain_lost_vote(node: Node, term: int, vote: str | None) -> WrongEvent:
     stored = node.storage.get_confirmed()
-    log = f"a log up to entry {stored.log.last} of term {stored.log.get_last_term()}"
-    expected = f"at least term {stored.term} with {_describe_vote(stored.vote)} and {log}"
-    reason = "it has restarted without a term, vote or entry that it had confirmed as stored"
+    got = f"term {term} with {_describe_vote(vote)}"
+    if term < stored.term or (term == stored.term and stored.vote and vote not in (None, stored.vote)):
+        return _explain_restart(
+            node, LOST, "state.term/vote", f"at least term {stored.term} with {_describe_vote(stored.vote)}", got
+        )
+    expected = f"those that it has written with a log up to entry {node.log.last}"
+    return _explain_restart(node, NEVER_WRITTEN, "state.term/vote", expected, got)
+
+
+def _explain_restart(node: Node, reason: str, field: str, expected: str, got: object) -> WrongEvent:
     what = f"a response of node {node.id} arrives, so the state that it acknowledges must be on disk"
     proof = Evidence(node.storage.proof, what) if node.storage.proof else None
     return WrongEvent(DURABLE_STATE, node.id, reason, field, expected, got, (proof,))

@@ -16,11 +16,29 @@ from kubeproof.conformance.run.details import evidence as reported
 from kubeproof.conformance.run.format import CannotBeJudged, Rejected
 from kubeproof.conformance.run.verdict import shortened
 from kubeproof.conformance.systems.raft.trace.guards import VOTED_FOR_NO_OTHER, Guard
-from kubeproof.conformance.systems.raft.trace.properties import Property
+from kubeproof.conformance.systems.raft.trace.properties import NO_PANIC, Property
 
 __all__ = ["CannotBeJudged", "Evidence", "WrongEvent", "shortened"]
 
 FIELD_WORDS = {
+    "actor": "the leader",
+    "args.changes": "the change",
+    "args.index": "the index",
+    "args.term/payload": "the applied entry",
+    "args.voters": "the voters",
+    "log": "its log",
+    "message": "the message",
+    "message.commit": "the commit index in the message",
+    "message.entries": "the entries in the message",
+    "message.from": "the sender of the message",
+    "message.index": "the index in the message",
+    "message.log_term": "the log term in the message",
+    "message.log_term/index": "the last entry in its request",
+    "message.reject_hint": "the index that its rejection suggests",
+    "message.snapshot.index": "the index of the snapshot",
+    "message.term": "the term of the message",
+    "message.to": "the receiver of the message",
+    "last term/index of the candidate": "the candidate's last entry",
     "state.commit": "its commit index",
     "state.last_index": "its last log index",
     "state.role": "its role",
@@ -30,7 +48,7 @@ FIELD_WORDS = {
     "state.voters": "its voters",
     "state.voters_outgoing": "its outgoing voters",
 }
-"""What messages call the fields of a node's state."""
+"""What messages call the fields of an event. The others, such as "action", need no mention."""
 
 
 class Evidence(NamedTuple):
@@ -81,12 +99,17 @@ class WrongEvent(Rejected):
             sentence = who + self.reason[2:] if self.reason.startswith("it ") else f"{who}: {self.reason}"
             if self.guard == VOTED_FOR_NO_OTHER:  # its reasons name the voter and both votes
                 return self.reason if self.reason.startswith(who) else sentence
-            return sentence + (f"; expected {self.expected}, got {self.seen}" if self.expected else "")
+            if not self.expected or self.property == NO_PANIC.id:
+                return sentence
+            return f"{sentence}; expected {self.expected}, got {self.seen}"
         return f"event {self.event}, {self._describe_difference()}; the {self.event - 1} events before are accepted{self.proviso}"
 
     def _describe_difference(self) -> str:
-        field = FIELD_WORDS.get(self.field, self.field)
-        return f"node {self.node}: {self.reason}; {field}: expected {self.expected}, got {self.seen}"
+        if self.property == NO_PANIC.id:
+            return f"node {self.node}: {self.reason}"
+        name, comma, detail = self.field.partition(",")
+        field = f"{FIELD_WORDS[name]}{comma}{detail}: " if name in FIELD_WORDS else ""
+        return f"node {self.node}: {self.reason}; {field}expected {self.expected}, got {self.seen}"
 
     def details(self, path: str | None) -> reported.RejectionDetails:
         """Return the violation as details of a result. `path` is the file of the trace."""
