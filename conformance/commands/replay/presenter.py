@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from shlex import quote
 from typing import TYPE_CHECKING
 
 from msgspec import UNSET
@@ -21,6 +22,10 @@ if TYPE_CHECKING:
     from kubeproof.conformance.report.pictures import Picture
 
 AFTER_REPRODUCTION = "next: after a fix, repeat the command that has saved this file, since a replay uses the saved inputs"
+AFTER_MISMATCH = (
+    "next: the replay gives another event than the file expects, so the code or the file has changed since it was saved; "
+    "if you have fixed the bug, search again for others"
+)
 
 
 class ReplayPresenter(Presenter[ReplayDetails]):
@@ -64,7 +69,9 @@ class ReplayPresenter(Presenter[ReplayDetails]):
         if self.result.verdict is Verdict.HOLDS and self.reproduced:
             return self.reproduced.advice or AFTER_REPRODUCTION
         if self.result.verdict is Verdict.VIOLATED and self.result.property == self.result.kind:
-            return "next: the code or the file has changed since it was saved; if you have fixed the bug, search again for others"
+            return AFTER_MISMATCH
+        if self.result.verdict is Verdict.VIOLATED and not self.violations:  # It is a recording, and was only checked.
+            return f"next: `kubeproof check {quote(self.result.subject)}` also says what to do"
         return super().advise()
 
     def format_evidence(self) -> Iterator[str]:

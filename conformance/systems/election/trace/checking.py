@@ -65,10 +65,15 @@ def check_run(path: str, blocks: Iterator[bytes], limits: Limits) -> CheckedTrac
     account = check_trace(trace, (), limits)
     remarks = []
     for index, finding in enumerate(account.findings):
-        remarks.append(f"hazard {finding.code}: {finding.message}" if finding.excuse else f"cause: {finding.code}")
+        if finding.excuse:
+            remarks.append(f"hazard {finding.code}: {finding.message}")
+        elif cause := causes.CAUSES.get(finding.code):
+            advice = f"cause: {cause.title} ({cause.id}). To fix it in the elector: {cause.fix}"
+            account.findings[index] = finding._replace(advice=advice)
         if finding.step is not None:  # `check` takes the first evidence for the place of a violation.
             timeline = [item for item in cast(TraceFinding, finding).evidence if item.line != finding.step]
-            account.findings[index] = finding._replace(evidence=[Evidence(path, finding.step, finding.message), *timeline])
+            evidence = [Evidence(path, finding.step, finding.message), *timeline]
+            account.findings[index] = account.findings[index]._replace(evidence=evidence)
     return CheckedTrace(len(trace.events), account, remarks=remarks)
 
 
