@@ -87,13 +87,9 @@ def _describe_run(trace: Trace, run: Run, properties: Sequence[Property]) -> Che
     account = Account([FOLLOWS])
     account.extend(account_for_properties(trace.spec, properties, filter(None, counts)))
     choices = [*describe_choices(trace, run, filter(None, counts))]
-    remarks = [*describe_explanation(trace.spec.name, actions, assumed, len(trace.logs)), *choices]
+    claim = f"the trace follows the specification {trace.spec.name}"
+    remarks = [claim, list_actions(actions), _list_assumptions(assumed, len(trace.logs)), *choices]
     return CheckedTrace(trace.length, account, sum(astuple(assumed)), remarks, details, choices=choices)
-
-
-def describe_explanation(specification: str, actions: dict[str, int], assumed: RunAssumptions, logs: int = 1) -> list[str]:
-    """Return the remarks about a run that explains a trace: how often it takes each action, and what it assumes."""
-    return [f"a run of {specification} explains the trace", list_actions(actions), _list_assumptions(assumed, logs)]
 
 
 def _is_constraining(trace: Trace, observation: Observation, properties: Sequence[Property]) -> bool:
@@ -149,10 +145,9 @@ def _describe_doubt(trace: Trace, outcome: Outcome, properties: Sequence[Propert
         with suppress(Unexplained, LimitReached, TimeoutError):
             finding, _ = explain_rejection(trace, outcome, properties)
             reason += f", and stops at {cite_finding(finding)}"
-    advice = "log more arguments and values"
+    advice = "to shorten the search, log more arguments and values"
     if trace.hidden and trace.gap is None:
         advice += ", or bound the hidden steps with `gap`"
     gap = Gap(GapKind.LIMIT, shortened(reason), (FOLLOWS, *[claim.name for claim in properties]))
-    return CheckedTrace(
-        trace.length, Account(gaps=[gap]), remarks=[advice], details=CheckDetails(accepted=max(outcome.events, 0))
-    )
+    remarks = [] if trace.origin.wording else [advice]  # The user has not chosen what a real system logs.
+    return CheckedTrace(trace.length, Account(gaps=[gap]), remarks=remarks, details=CheckDetails(accepted=max(outcome.events, 0)))

@@ -16,6 +16,17 @@ Named = Mapping[str, Any]
 NOTHING: Named = MappingProxyType({})
 
 
+class Wording(NamedTuple):
+    """Says why a step is rejected, to users who have recorded a real system and do not know its specification."""
+
+    values: Mapping[str, str] = NOTHING
+    """A clause for a symbol, with its arguments as {0}, {1} and its {value}. The key "not NAME" is for a false tuple."""
+    guards: Mapping[str, str] = NOTHING
+    """A clause for a false guard, with the arguments of the step by their names."""
+    advice: Mapping[str, str] = NOTHING
+    """What to do about a false guard."""
+
+
 class Header(NamedTuple):
     """What holds for the whole trace. There may be several headers, anywhere in any log, and they add up."""
 
@@ -31,6 +42,8 @@ class Header(NamedTuple):
     """The most hidden steps before each event."""
     label: str = ""
     """What messages call the header besides its line."""
+    wording: Wording | None = None
+    """A reader of a real format gives it together with `initial`."""
 
 
 class Event(NamedTuple):
@@ -51,6 +64,10 @@ class Event(NamedTuple):
     """What messages call the event besides its line, such as "state 2" or "resourceVersion 216"."""
     step: bool = True
     """False says that no step happens, so `state` is about the current state."""
+    says: str = ""
+    """What the line claims, in the words of its system. Messages have it in place of the step and its formulas."""
+    objection: str = ""
+    """What contradicts that, if the reader already knows. It is only shown if the step is rejected."""
 
 
 class Step(NamedTuple):

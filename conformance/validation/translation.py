@@ -17,7 +17,6 @@ from kubeproof.conformance.run.details.check import CheckDetails, RunAssumptions
 from kubeproof.conformance.run.format import CheckedTrace, Recording
 from kubeproof.conformance.run.gaps import Gap
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.validation.checking import describe_explanation
 from kubeproof.conformance.validation.events import Event, Header, Log
 
 CheckLog = Callable[[Log], CheckedTrace]
@@ -64,8 +63,8 @@ def check_translation(translation: Translation, check_log: CheckLog) -> CheckedT
         counts.append(astuple(result.details.assumed or RunAssumptions(0, 0, 0, 0)))
     assumed = RunAssumptions(*map(sum, zip(*counts, strict=True)))
     specification = results[0].details.spec or ""
-    claim, *statistics = describe_explanation(specification, actions, assumed)
-    if translation.gaps:
-        claim = f"runs of {specification} explain the rest"
+    claim = f"{'what was checked' if translation.gaps else 'the trace'} follows the specification {specification}"
+    if 0 in actions.values() and not translation.gaps:
+        claim += f", and tests {len(+actions)} of its {len(actions)} actions"
     details = CheckDetails(spec=specification, actions=dict(actions), assumed=assumed)
-    return total._replace(assumptions=sum(astuple(assumed)), remarks=[claim, *total.remarks, *statistics], details=details)
+    return total._replace(assumptions=sum(astuple(assumed)), remarks=[claim, *total.remarks], details=details)

@@ -102,7 +102,7 @@ class CheckPresenter(Presenter[CheckDetails]):
         of_specifications = (self.details.specifications or {}).values()
         steps = sum(own.accepted + own.rejected for own in of_specifications)
         if total := steps + sum(own.undecided + own.outside for own in of_specifications):
-            yield f"{steps:,} of {total:,} {'steps' if len(of_specifications) > 1 else 'writes'} decided"
+            yield f"{steps:,} of {total:,} {'steps' if len(of_specifications) > 1 else 'writes'} checked"
 
     def advise_on_gaps(self) -> str:
         if any(gap.kind is not GapKind.UNCHECKED for gap in self.result.gaps):
@@ -166,7 +166,7 @@ class CheckPresenter(Presenter[CheckDetails]):
         if not self.details.spec:
             yield from super().format_evidence()
             return
-        # The message names the guard and the rejected event.
+        # The message describes the rejected event.
         guard = self.details.guard
         if guard and not self.has_custom_spec and (sentence := explain_guard(guard)):
             yield f"the guard {guard.guard} requires: {sentence}"
@@ -174,6 +174,10 @@ class CheckPresenter(Presenter[CheckDetails]):
 
     def format_unchecked(self) -> list[str]:
         lines = super().format_unchecked()
+        if self.details.actions and self.details.format != "specification":  # Those who write steps have this in the message.
+            from kubeproof.conformance.validation.checking import list_actions
+
+            lines += detail([list_actions(self.details.actions)])
         if skipped := self.details.skipped_files:
             lines += detail([f"skipped, not recognised: {', '.join(skipped)}"], "unrecognised file", len(skipped))
         return lines

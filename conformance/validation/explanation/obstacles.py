@@ -16,6 +16,7 @@ from kubeproof.conformance.validation.evaluation.tables import OPEN, Cell, Place
 from kubeproof.conformance.validation.evaluation.trace import Observation
 from kubeproof.conformance.validation.evaluation.transitions import Difference, Transition
 from kubeproof.models.logic.actions import Action
+from kubeproof.models.logic.definitions import Majority
 from kubeproof.models.logic.formulas import (
     TRUE,
     And,
@@ -59,7 +60,7 @@ class Obstacle(NamedTuple):
     """How close the step comes to being possible."""
     symbols: tuple[Symbol, ...] = ()
     """Those whose values are at fault."""
-    cells: tuple[Cell, ...] = ()
+    cells: Mapping[Cell, Any] = {}
     """The values that the reason names."""
 
     def describe(self) -> str:
@@ -71,7 +72,7 @@ class Culprits(NamedTuple):
     """The values that make a formula false."""
 
     text: str
-    cells: tuple[Cell, ...]
+    cells: Mapping[Cell, Any]
 
 
 def format_value(value: object) -> str:
@@ -90,8 +91,8 @@ def format_cell(name: str, place: Iterable[object]) -> str:
 
 
 def format_call(action: Action, values: Values) -> str:
-    """Return an action with its arguments. A question mark stands for one that is unknown."""
-    return format_cell(action.name, [f"{name.name}={format_value(values.get(name, '?'))}" for name in action.parameters])
+    """Return an action with those of its arguments that are known."""
+    return format_cell(action.name, [f"{name.name}={format_value(values[name])}" for name in action.parameters if name in values])
 
 
 def find_obstacle(matcher: Matcher, observation: Observation) -> Obstacle | None:
@@ -176,11 +177,13 @@ def explain_guards(start: Start, action: Action, known: Values) -> Obstacle | No
             formula = text(guards[count])
             quoted = f" ({formula})" if len(formula) <= FORMULA_LENGTH_MAX else ""
             open_ = [parameter for parameter in action.parameters if parameter not in known]
-            example = f"for example with {_format_values(open_, values)}, " if open_ else ""
             culprits = find_culprits(start, guards[count], values)
-            reason = f"guard {name} is false{_name_majorities(start, open_, guards[count])}{quoted}" + (
-                f": {example}{culprits.text}" if culprits.text else ""
-            )
+            reason = f"guard {name} is false{_name_majorities(start, open_, guards[count])}{quoted}"
+            if shortfall := _describe_shortfall(start, open_, guards[count], values):
+                reason += f": {shortfall}"
+            elif culprits.text:
+                example = f"for example with {_format_values(open_, values)}, " if open_ else ""
+                reason += f": {example}{culprits.text}"
             call = format_call(action, known)
             return Obstacle(call, reason, action.name, name, "", count, symbols_of(guards[count]), culprits.cells)
         values = better
@@ -193,6 +196,22 @@ def _name_majorities(start: Start, open_: Iterable[Variable], guard: Formula) ->
         if isinstance(universe, AllMajorities) and parameter in free_variables(guard):
             return f" for each majority of {universe.describe_members()}"
     return ""
+
+
+def _describe_shortfall(start: Start, open_: Iterable[Variable], guard: Formula, values: Values) -> str:
+    """Return which members satisfy a guard that asks something of each member of a majority, if they are too few."""
+    used = [parameter for parameter in open_ if parameter in free_variables(guard)]
+    universe = start.state.universes.get(used[0].sort) if len(used) == 1 else None
+    if not isinstance(universe, AllMajorities):
+        return ""
+    fewer, _, _ = universe.classify([normalize(guard)], used[0])
+    if not fewer:
+        return ""
+    admitted = Majority(each for each in universe.members if _evaluate(start, guard, {**values, used[0]: Majority((each,))}))
+    if admitted in universe:
+        return ""
+    who = f"only {admitted}" if admitted else "none of them"
+    return f"it holds for {who}, and a majority needs {len(universe.members) // 2 + 1}"
 
 
 def _explain_step(matcher: Matcher, action: Action | None, arguments: Place, observation: Observation) -> Obstacle | None:
@@ -227,12 +246,12 @@ def _take_and_explain(matcher: Matcher, action: Action | None, arguments: Place,
             describe_difference(matcher.start, difference),
             progress=ENABLED - count,
             symbols=(difference[0],),
-            cells=(difference[:2],),
+            cells={difference[:2]: state.tables[difference[0]].peek(difference[1])},
         )
     if unlogged:
         table, place, value = unlogged
         reason = f"the step makes {format_cell(table.symbol.name, place)} {format_value(value)}, but the event has no such change"
-        return Obstacle("", reason, progress=ENABLED, symbols=(table.symbol,), cells=((table.symbol, place),))
+        return Obstacle("", reason, progress=ENABLED, symbols=(table.symbol,), cells={(table.symbol, place): value})
     if invariants := matcher.monitor.check_changes(mark):
         return explain_property(matcher.start, invariants[0])
     return step_violation
@@ -268,10 +287,10 @@ def explain_property(start: Start, claim: Property, action: Action | None = None
 def find_culprits(start: Start, formula: Formula, values: Values) -> Culprits:
     """Return the values that make a formula false. A universal quantifier is shown by one instance."""
     found = dict(islice(dict(_list_culprits(start, normalize(formula), values)).items(), VALUES_MAX))
-    return Culprits(", ".join(found), tuple(filter(None, found.values())))
+    return Culprits(", ".join(found), dict(filter(None, found.values())))
 
 
-def _list_culprits(start: Start, formula: Formula, values: Values) -> Iterator[tuple[str, Cell | None]]:
+def _list_culprits(start: Start, formula: Formula, values: Values) -> Iterator[tuple[str, tuple[Cell, Any] | None]]:
     if isinstance(formula, And):
         yield from _list_culprits(start, next(part for part in formula.parts if not _evaluate(start, part, values)), values)
     elif isinstance(formula, Or):
@@ -287,8 +306,9 @@ def _list_culprits(start: Start, formula: Formula, values: Values) -> Iterator[t
             if isinstance(atom, Holds | Apply | Count) and free_variables(atom) <= values.keys():
                 name = atom.size.name if isinstance(atom, Count) else atom.symbol.name
                 place = tuple(_evaluate(start, argument, values) for argument in atom.arguments)
-                cell = None if isinstance(atom, Count) else (atom.symbol, place)
-                value = format_value(_evaluate(start, atom, values))
+                found = _evaluate(start, atom, values)
+                cell = None if isinstance(atom, Count) else ((atom.symbol, place), found)
+                value = format_value(found)
                 is_evident = not isinstance(atom, Count) and atom.symbol in start.trace.spec.list_defined_symbols()
                 if not is_evident and (place or value != name):  # A constant may be the element of its own name.
                     yield f"{format_cell(name, place)} is {value}", cell

@@ -19,7 +19,7 @@ from kubeproof.conformance.validation.evaluation.initial import Start, list_star
 from kubeproof.conformance.validation.evaluation.matching import Matcher, Move, Run
 from kubeproof.conformance.validation.evaluation.tables import Cell, Place, Undecided
 from kubeproof.conformance.validation.evaluation.trace import Trace
-from kubeproof.conformance.validation.events import Event, Header
+from kubeproof.conformance.validation.events import Event, Header, Wording
 from kubeproof.conformance.validation.explanation.obstacles import (
     Obstacle,
     explain_property,
@@ -29,6 +29,7 @@ from kubeproof.conformance.validation.explanation.obstacles import (
     format_cell,
     format_value,
 )
+from kubeproof.conformance.validation.explanation.wording import word_rejection
 from kubeproof.conformance.validation.search.depth_first import Outcome
 from kubeproof.models.logic.formulas import Symbol
 from kubeproof.models.logic.specification import Property
@@ -73,7 +74,9 @@ def explain_rejection(trace: Trace, outcome: Outcome, properties: Sequence[Prope
     stops.sort(key=lambda stop: (not stop.obstacle.property, stop.can_wait, -stop.obstacle.progress))
     main = stops[0]
     replay = _Replay(searched, main.run, ())
-    evidence = [*replay.list_causes(main.obstacle), *_list_other_obstacles(stops, len(runs))]
+    evidence = replay.list_causes(main.obstacle, in_words=trace.origin.wording is not None)
+    if trace.origin.wording is None:
+        evidence += _list_other_obstacles(stops, len(runs))
     details = CheckDetails(accepted=outcome.events, states=replay.tabulate(main.obstacle))
     return _make_finding(trace, main.event, main.obstacle, evidence), details
 
@@ -105,10 +108,15 @@ def _make_finding(trace: Trace, event: Event | Header, obstacle: Obstacle, more:
         places.append(f"line {event.line}")
     if event.label:
         places.append(event.label)
-    message = ": ".join(filter(None, (", ".join(places), obstacle.describe())))
+    wording = trace.origin.wording or Wording()
+    what = obstacle.describe()
+    if isinstance(event, Event) and event.says:
+        what = word_rejection(trace.spec.name, wording, event, obstacle)
+    message = ": ".join(filter(None, (", ".join(places), what)))
     guard = FailedGuard(trace.spec.name, obstacle.action, obstacle.guard) if obstacle.guard else None
-    evidence = [Evidence(event.file, event.line, _label(event, obstacle.describe())), *more]
-    return Finding(obstacle.property or FOLLOWS, message, evidence=evidence, guard=guard)
+    evidence = [Evidence(event.file, event.line, _label(event, what)), *more]
+    advice = wording.advice.get(obstacle.guard, "")
+    return Finding(obstacle.property or FOLLOWS, message, evidence=evidence, guard=guard, advice=advice)
 
 
 def _label(event: Event | Header, text: str) -> str:
@@ -175,8 +183,8 @@ class _Replay:
             table.peek(place)  # It may read an open value, which must happen before anything changes.
         self.start.state.write(writes)
 
-    def list_causes(self, obstacle: Obstacle) -> list[Evidence]:
-        """Return the last steps that have written the values at fault."""
+    def list_causes(self, obstacle: Obstacle, *, in_words: bool) -> list[Evidence]:
+        """Return the last steps that have written the values at fault. `in_words` selects what their events say."""
         unexplained = {*obstacle.cells}
         causes = []
         for number in reversed(range(len(self.moves))):
@@ -190,7 +198,11 @@ class _Replay:
                 )
                 what = f"{_describe_move(move)} makes {values}"
                 event = move.observation.event if move.observation else None
-                causes.append(Evidence(event.file, event.line, _label(event, what)) if event else Evidence(None, None, what))
+                if in_words:
+                    what = event.says if event else ""
+                cause = Evidence(event.file, event.line, _label(event, what)) if event else Evidence(None, None, what)
+                if what and cause not in causes:
+                    causes.append(cause)
         return causes[:CAUSES_SHOWN][::-1]
 
     def tabulate(self, obstacle: Obstacle) -> list[SpecificationState]:

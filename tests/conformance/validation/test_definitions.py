@@ -78,6 +78,8 @@ def test_more_than_half_of_the_votes_win_and_no_fewer(total):
     decision, message, _ = check(quota, [header, *elect(nodes[: total // 2])])
     assert decision.verdict == "violated"
     assert f"guard has_votes is false for each majority of the {total} element" in message
+    assert "win(c=a): " in message
+    assert re.search(rf": it holds for (only {{.*}}|none of them), and a majority needs {total // 2 + 1}", message)
 
 
 def test_a_later_rejection_does_not_try_each_majority():

@@ -18,10 +18,27 @@ from kubeproof.conformance.systems.etcd.histories.operations import ALL, NEVER, 
 from kubeproof.conformance.systems.etcd.histories.order import WRITES, rank
 from kubeproof.conformance.systems.etcd.histories.recording import Recording
 from kubeproof.conformance.systems.etcd.histories.watching import Response, Watch
-from kubeproof.conformance.validation.events import NOTHING, Event, Header, Named
+from kubeproof.conformance.validation.events import NOTHING, Event, Header, Named, Wording
 
 KEY = "its keys"
 VALUE = "its values"
+NEEDS = "record a `save`, a `restore` and a later request, one at a time, without timeouts and leases"
+WORDING = Wording(
+    values={
+        "current_revision": "the store is at revision {value}",
+        "compact_revision": "the oldest revision that the store keeps is {value}",
+        "position": "{0} knows the revisions up to {value}",
+        "record": "it has missed the write at revision {0}",
+        "not has_list": "{0} has not listed the keys",
+        "not watching": "{0} has no open watch",
+        "saw": "revision {1} has a write, whose event is missing",
+        "not saw": "revision {1} has no write",
+    },
+    advice={
+        "bump_exceeds_lost": "next: clients that know a lost revision may miss changes without an error; restart them, and in "
+        "future restore with `etcdutl snapshot restore --bump-revision 1000000000 --mark-compacted`"
+    },
+)
 
 
 class _Undetermined(Exception):
@@ -55,7 +72,8 @@ class Backups:
                 self._line = line
                 add_steps()
         except _Undetermined as reason:
-            self.stop = Gap(GapKind.UNREAD, f"{path}:{self._line}: {reason}; the rest is not checked", place=(path, self._line))
+            why = f"{path}:{self._line}: {reason}, so the rest is not checked; {NEEDS}"
+            self.stop = Gap(GapKind.UNREAD, why, place=(path, self._line))
 
     def make_log(self) -> list[Header | Event]:
         """Return the steps with their header, or nothing without a step."""
@@ -64,7 +82,7 @@ class Backups:
         # Only named integers exist. A bump can be a billion, so each revision has its successor, and no more.
         revisions = sorted(self._revisions | {revision + 1 for revision in self._revisions})
         sorts = {"revision": revisions, "key": [KEY], "value": [VALUE], "watcher": [_name(0)]}
-        return [Header(self._path, None, sorts, {"revision_0": self._recording.begin.revision}), *self._steps]
+        return [Header(self._path, None, sorts, {"revision_0": self._recording.begin.revision}, wording=WORDING), *self._steps]
 
     def _list_moments(self) -> Iterator[tuple[int, Callable[[], None]]]:
         """Yield the lines at which something happens. A write happens at its request, as its event may overtake its response."""
@@ -91,21 +109,25 @@ class Backups:
         if compaction := operation.request.compact:
             # etcd accepts an earlier revision until its first compaction, and removes nothing.
             if compaction.revision > self._recording.begin.revision and not operation.answer.client_error:
-                self._add("compact", r=self._note(compaction.revision))
+                self._add(
+                    "compact", f"the store is compacted to revision {compaction.revision}", r=self._note(compaction.revision)
+                )
             return
         self._current = self._note(operation.answer.revision)
         if rank(operation) == WRITES:
-            self._add("write", r=self._current, k=KEY, v=VALUE)
+            self._add("write", f"a write gets revision {self._current}", r=self._current, k=KEY, v=VALUE)
             return
-        self._add(None, {"current_revision": self._current})
+        self._add(None, f"the response has revision {self._current}", {"current_revision": self._current})
         if _is_list(operation) and operation.client not in self._open:
-            self._add("list_all", w=_name(operation.client))
+            self._add(
+                "list_all", f"client-{operation.client} lists all keys at revision {self._current}", w=_name(operation.client)
+            )
             self._positions[operation.client] = self._current
 
     def _save(self) -> None:
         self._require_no_request()
         self._has_backup = True
-        self._add("save")
+        self._add("save", "a backup is taken")
 
     def _restore(self) -> None:
         self._require_no_request()
@@ -121,7 +143,9 @@ class Backups:
         if any(other is not following and following.call < other.call < following.end for other in recording.operations):
             raise _Undetermined("the first requests to the restored store are concurrent")
         restored = following.answer.revision - (rank(following) == WRITES)
-        self._add("restore", r=self._note(restored), between=self._current + 1)
+        says = f"the store is restored from a backup, and continues at revision {restored}"
+        objection = f"it was at revision {self._current} before, so it must continue at {self._current + 2} or later"
+        self._add("restore", says, NOTHING, objection, r=self._note(restored), between=self._current + 1)
         self._current = restored
         self._open.clear()
 
@@ -136,7 +160,8 @@ class Backups:
         self._require_no_request()
         self._end_stream(watch.client)
         if watch.responses and not watch.responses[0].error:
-            self._add("watch_from", w=_name(watch.client), r=self._note(watch.first))
+            name = _name(watch.client)
+            self._add("watch_from", f"{name} starts to watch at revision {watch.first}", w=name, r=self._note(watch.first))
             self._open[watch.client] = watch
 
     def _receive(self, watch: Watch, response: Response) -> None:
@@ -147,7 +172,8 @@ class Backups:
             if is_open:
                 self._end_stream(client)
             if id(response) in self._compacted and client not in self._open:
-                self._add("refuse_compacted", w=_name(client), r=self._note(start))
+                says = f"the watch of {_name(client)} from revision {start} is canceled because of a compaction"
+                self._add("refuse_compacted", says, w=_name(client), r=self._note(start))
         elif response.events:
             for revision, _ in groupby(event.revision for event in response.events):
                 self._deliver(client, revision, has_events=True)
@@ -156,12 +182,13 @@ class Backups:
 
     def _deliver(self, client: int, revision: int, *, has_events: bool) -> None:
         revision = self._note(revision)
-        self._add("deliver", {"saw": {_name(client): {revision: {KEY: {VALUE: has_events}}}}}, w=_name(client), r=revision)
+        says = f"{_name(client)} receives {'the events' if has_events else 'a progress notification'} of revision {revision}"
+        self._add("deliver", says, {"saw": {_name(client): {revision: {KEY: {VALUE: has_events}}}}}, w=_name(client), r=revision)
         self._positions[client] = revision
 
     def _end_stream(self, client: int) -> None:
         if self._open.pop(client, None):
-            self._add("stream_ends", w=_name(client))
+            self._add("stream_ends", f"the watch of {_name(client)} ends", w=_name(client))
 
     def _get_position(self, client: int) -> int:
         return self._positions.get(client, self._recording.begin.revision)
@@ -174,8 +201,8 @@ class Backups:
         self._revisions.add(revision)
         return revision
 
-    def _add(self, action: str | None, state: Named = NOTHING, **args: Any) -> None:
-        self._steps.append(Event(self._path, self._line, action, args, state, step=action is not None))
+    def _add(self, action: str | None, says: str, state: Named = NOTHING, objection: str = "", **args: Any) -> None:
+        self._steps.append(Event(self._path, self._line, action, args, state, step=bool(action), says=says, objection=objection))
 
 
 def _is_list(operation: Operation) -> bool:

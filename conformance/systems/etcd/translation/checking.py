@@ -50,7 +50,9 @@ def _check(
             total.remarks += [remark for remark in (recording.remark, *translation.remarks) if remark not in ("", *total.remarks)]
     if not total.logs and not total.gaps:
         total.gaps.append(Gap(GapKind.UNCHECKED, f"the recording has no {lacking}"))
-    return check_translation(total, check_log)
+    checked = check_translation(total, check_log)
+    # The remarks only limit what `holds` says.
+    return checked._replace(remarks=[]) if checked.violations else checked
 
 
 def _read(format_: str, inputs: Sequence[formats.Recording], limits: Limits, *, across_restores: bool) -> list[Recording]:
@@ -103,7 +105,7 @@ def _translate_watches(recording: Recording, limits: Limits) -> Translation:
         what = "revisions that change a watched key twice (etcd#22445), whose events of that key count as one"
         remarks.append(f"{what}: {len(watches.changed_twice):,}")
     if log and not recording.is_sequential:
-        remarks.append("the members are taken as one, which compacts after its last response")
+        remarks.append("all members count as one store, whose compactions come after its last response")
     gaps = [store.stop] if store.stop else []
     return Translation(0, [log], gaps, remarks, store.inferred + watches.resumptions)
 
@@ -111,7 +113,7 @@ def _translate_watches(recording: Recording, limits: Limits) -> Translation:
 def _translate_leases(recording: Recording, limits: Limits) -> Translation:
     statements = collect_statements(recording)
     leases = Leases(recording, statements, limits)
-    handovers = [Leases(recording, selected, limits) for selected in select_handovers(recording, statements)]
+    handovers = [Leases(recording, selected, limits) for selected in select_handovers(recording, statements, limits)]
     untimed = leases.untimed + sum(handover.untimed for handover in handovers)
     counts = {
         "grants and revocations without a response that later responses show": leases.inferred,
@@ -122,7 +124,7 @@ def _translate_leases(recording: Recording, limits: Limits) -> Translation:
     remarks = [f"{what}: {count:,}" for what, count in counts.items() if count]
     log = leases.make_log()
     if log and not recording.has_one_member:
-        remarks.append("no recording has the terms, so one member is taken to lead throughout")
+        remarks.append("clients cannot see elections, so leases may expire as early as under a single leader")
     return Translation(0, [log, *map(Leases.make_log, handovers)], leases.gaps, remarks, leases.inferred + untimed)
 
 

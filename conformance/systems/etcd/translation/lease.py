@@ -23,7 +23,7 @@ from kubeproof.conformance.systems.etcd.histories.operations import NEVER, PUT, 
 from kubeproof.conformance.systems.etcd.histories.recording import Recording, TimedExchange
 from kubeproof.conformance.systems.etcd.translation.locks import Taking, find_handovers
 from kubeproof.conformance.systems.store.answers import recorded
-from kubeproof.conformance.validation.events import NOTHING, Event, Header, Named
+from kubeproof.conformance.validation.events import NOTHING, Event, Header, Named, Wording
 
 FIRST_LEADER: dict[str, Any] = {"m": "leader", "t": 1}
 NOT_FOUND = "requested lease not found"
@@ -41,6 +41,32 @@ class Kind(Enum):
     ABSENT = auto()
     LOCKED = auto()
     UNLOCKED = auto()
+
+
+SAYS = {
+    Kind.GRANTED: "lease {} is granted",
+    Kind.REVOKED: "lease {} is revoked",
+    Kind.RENEWED: "lease {} is renewed",
+    Kind.NOT_RENEWED: "the keepalive finds lease {} gone",
+    Kind.PRESENT: "the response shows that lease {} exists",
+    Kind.ABSENT: "the response shows that lease {} is gone",
+    Kind.LOCKED: "lease {} takes the lock",
+    Kind.UNLOCKED: "lease {} loses the lock to another one",
+}
+WORDING = Wording(
+    values={
+        "granted": "lease {0} was granted before",
+        "not granted": "lease {0} was never granted",
+        "not known": "lease {1} was never granted",
+        "revoked": "lease {0} is already revoked or expired",
+        "gone": "lease {1} is already revoked or expired",
+        "not revoked": "lease {0} is neither revoked nor expired",
+        "not gone": "lease {1} is neither revoked nor expired",
+        "owns_lock": "lease {0} holds it",
+        "remaining": "lease {1} has at least {value} s left",
+        "ttl": "lease {0} was granted with a TTL of {value} s",
+    }
+)
 
 
 class _Statement(NamedTuple):
@@ -101,7 +127,7 @@ class Leases:
         if not self._initial["passes"]:
             initial |= {"passes": {"no time": 0}, "ticks": {"no time": {"leader": 0}}}
         start = [Event(file, None, action, FIRST_LEADER) for action in ("become_leader", "promote")]
-        return [Header(file, None, initial=initial), *start, *self._steps]
+        return [Header(file, None, initial=initial, wording=WORDING), *start, *self._steps]
 
     def _translate(self, lease: int, statements: Sequence[_Statement]) -> None:
         answered = [statement for statement in statements if statement.end != NEVER]
@@ -118,7 +144,7 @@ class Leases:
                 self._take(lease, statement)
             elif statement.is_change:
                 file, line = statement.place
-                reason = f"{file}:{line}: lease {lease} is granted or revoked twice at once; its rest is not checked"
+                reason = f"{file}:{line}: lease {lease} is granted or revoked twice at once; to check its rest, omit --spec"
                 self.gaps.append(Gap(GapKind.UNREAD, reason, place=statement.place))
                 return
             else:
@@ -225,11 +251,14 @@ class Leases:
         return {"ttl": {self._name: statement.ttl}} if statement.ttl is not None and self._is_granted else {}
 
     def _add(self, statement: _Statement, action: str | None, state: Named = NOTHING, **args: Any) -> None:
-        self._steps.append(Event(*statement.place, action, args, state, label=statement.label, step=action is not None))
+        says = SAYS[statement.kind].format(self._name)
+        if statement.ttl:
+            says += f" with a TTL of {statement.ttl} s"
+        self._steps.append(Event(*statement.place, action, args, state, label=statement.label, step=bool(action), says=says))
 
 
 def select_handovers(
-    recording: Recording, statements: Mapping[int, Sequence[_Statement]]
+    recording: Recording, statements: Mapping[int, Sequence[_Statement]], limits: Limits
 ) -> Iterator[dict[int, list[_Statement]]]:
     """Yield what decides about each handover of a lock, if both leases were granted once, and before they took it."""
 
@@ -237,7 +266,7 @@ def select_handovers(
         operation = taking.operation
         return _Statement(kind, operation.call, operation.end, recording.place(operation), f"lock {taking.key!r}")
 
-    for first, second in find_handovers(recording):
+    for first, second in find_handovers(recording, limits):
         selected = {}
         for taking in (first, second):
             grants = [each for each in statements[taking.lease] if each.kind is Kind.GRANTED]

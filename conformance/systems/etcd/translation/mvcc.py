@@ -42,13 +42,24 @@ from kubeproof.conformance.systems.etcd.translation.compares import get_expected
 from kubeproof.conformance.systems.etcd.translation.ordering import Entry, order_operations
 from kubeproof.conformance.systems.etcd.translation.records import Record, Records
 from kubeproof.conformance.systems.etcd.translation.unanswered import Unanswered, Undetermined
-from kubeproof.conformance.validation.events import NOTHING, Event, Header, Named
+from kubeproof.conformance.validation.events import NOTHING, Event, Header, Named, Wording
 
 OTHER_KEY = "(a key of other clients)"
 UNWRITTEN_KEY = "(a key that was never written)"
 VALUE_LENGTH_MAX = 40
 UNRECORDED_REVISIONS_MAX = 100_000
 NOT_MODELLED = "the specification does not model that: check it without --spec"
+WORDING = Wording(
+    values={
+        "current_revision": "the store is at revision {value}",
+        "compact_revision": "the oldest revision that the store keeps is {value}",
+    },
+    guards={
+        "changes_nothing": "the transaction changes a key",
+        "changes_something": "the transaction changes no key",
+        "once_in_transaction": "the transaction has already changed that key",
+    },
+)
 
 
 class _Stop(Exception):
@@ -111,7 +122,7 @@ class Transactions:
             "value": ["''"],
         }
         initial = {"revision_0": self.records.first, "version_1": 1, "tombstone": [], "create_revision": []}
-        return [Header(self._steps[0].file, None, sorts, initial), *self._steps]
+        return [Header(self._steps[0].file, None, sorts, initial, wording=WORDING), *self._steps]
 
     # ---- operations
 
@@ -139,7 +150,8 @@ class Transactions:
             self._compact(entry, request.compact.revision)
         self._locate(operation, request.type)
         if revision > 0:
-            self._add(None if entry.is_stale else "tell_revision", {"current_revision": self._clamp(revision)})
+            state = {"current_revision": self._clamp(revision)}
+            self._add(None if entry.is_stale else "tell_revision", f"the response has revision {revision}", state)
         if request.range and operation.answer.range and request.range.revision <= 0:
             self._read_range(request.range, operation.answer.range, self.current)
 
@@ -171,10 +183,11 @@ class Transactions:
         return dict.fromkeys(self._leased[revocation.request.lease_revoke.lease_id])
 
     def _compact(self, entry: Entry, revision: int) -> None:
+        says = f"the store is compacted to revision {revision}"
         if revision <= self.records.first:  # etcd accepts that until its first compaction, and removes nothing.
-            self._add(None, {"compact_revision": self.records.first})
+            self._add(None, says, {"compact_revision": self.records.first})
             return
-        self._add("compact", r=revision)
+        self._add("compact", says, r=revision)
         self._compacted = revision
         self.compactions.append(entry)
 
@@ -183,27 +196,31 @@ class Transactions:
         request = operation.request
         ranges = [step.range for step in request.txn.iter_steps()] if request.txn else [request.range]
         revisions = [wanted.revision or self.current for wanted in ranges if wanted]
-        self._label = f"{request.type} fails with {operation.answer.client_error!r}"
+        asked = " and ".join(map(str, [request.compact.revision] if request.compact else revisions))
+        says = f"the request for revision {asked} fails with {operation.answer.client_error!r}"
         if not revisions and not request.compact:
             self._add_gap("error", "a request that reads nothing fails for its revision", NOT_MODELLED)
         elif operation.answer.client_error == FUTURE:
             highest = request.compact.revision if request.compact else max(revisions)
-            self._add(None, {"current_revision": self._clamp(min(self.current, highest - 1))})
+            self._add(None, says, {"current_revision": self._clamp(min(self.current, highest - 1))})
         else:
             lowest = request.compact.revision if request.compact else min(revisions) + 1
-            self._add(None, {"compact_revision": max(self._compacted, lowest)})
+            self._add(None, says, {"compact_revision": max(self._compacted, lowest)})
 
     # ---- transactions
 
     def _begin(self, revision: int) -> None:
         self._writing = self.current + 1 if revision == self.current else self._clamp(revision)
-        self._add("txn_begin", r=self._writing)
+        self._add("txn_begin", f"the response has revision {revision}", r=self._writing)
         if self._writing != self.current + 1:
             self._end_early(f"revision {revision} does not follow {self.current}, which --spec mvcc rejects", GapKind.UNSETTLED)
 
     def _end(self, revision: int) -> None:
         has_written = revision != self.current
-        self._add("txn_end" if has_written else "txn_end_unchanged", r=self._writing)
+        if has_written:
+            self._add("txn_end", f"the store advances to revision {revision}", r=self._writing)
+        else:
+            self._add("txn_end_unchanged", f"the store stays at revision {revision}", r=self._writing)
         self.current = self._writing = revision
         self._steps += self._deferred
         self._deferred.clear()
@@ -261,11 +278,15 @@ class Transactions:
         record = self.records.find(key, self.current)
         revision = record.changed_at
         exists = record.pair is not None
+        objection = ""
         if self._holds(condition, key) != outcome:  # The response needs another record than the last one.
+            objection = f"it must {'fail' if outcome else 'succeed'}, since the store has {_word_pair(record.pair)}"
             exists = condition.holds(None) != outcome
             if exists:
                 revision = self._clamp((outcome and get_expected_revision(condition)) or self._writing)
-        self._add("txn_compare" if exists else "txn_compare_absent", k=record.name, p=revision, r=self._writing)
+        says = f"a compare of key {key!r} {'succeeds' if outcome else 'fails'}"
+        action = "txn_compare" if exists else "txn_compare_absent"
+        self._add(action, says, NOTHING, objection, k=record.name, p=revision, r=self._writing)
 
     def _put(self, put: Put, result: Result | None) -> None:
         key = put.key
@@ -280,17 +301,24 @@ class Transactions:
             shown = before.pair or Pair(key, mod_revision=before.changed_at, version=1)
             value = shown.value if put.keeps_value else value
             lease = shown.lease if put.keeps_lease else lease
+        says = f"a put sets key {key!r} to {_name_value(value, lease)} at revision {self._writing}"
+        objection = ""
         if result and result.previous is not None:
             shown = next(iter(result.previous), None)
+            says += f", and returns as its previous state {_word_pair(shown)}" if shown else ", and returns no previous value"
+            objection = _word_difference(shown, before.pair)
+        elif shown and not before.pair:
+            objection = "it keeps the value or the lease of a key that does not exist"
         args: dict[str, Any] = {"k": before.name, "v": _name_value(value, lease), "r": self._writing}
         if shown is None:
-            self._add("txn_put_new", p=before.changed_at, **args)
+            self._add("txn_put_new", says, NOTHING, objection, p=before.changed_at, **args)
         else:
             if shown.key != key:
                 self._add_gap("previous", "a put returns another key", NOT_MODELLED)
             revision = self._clamp(shown.mod_revision)
             state = {"value": {revision: {before.name: self._name_shown(shown, has_value=True)}}} if before.pair else NOTHING
-            self._add("txn_put", state, p=revision, c=self._clamp(shown.created), w=max(shown.version + 1, 1), **args)
+            version = max(shown.version + 1, 1)
+            self._add("txn_put", says, state, objection, p=revision, c=self._clamp(shown.created), w=version, **args)
         pair = make_next_pair(before.pair, key, value, self._writing, lease)
         self._store(key, Record(self._writing, pair, before.name, self._writing))
 
@@ -320,7 +348,11 @@ class Transactions:
             self._store(shown.key, self._rename(shown.key))
             return
         state = self._describe(before.name, shown, has_value=True) if has_value and before.pair else NOTHING
-        self._add("txn_delete", state, k=before.name, p=self._clamp(shown.mod_revision), r=self._writing)
+        says = f"key {shown.key!r} is deleted at revision {self._writing}"
+        if has_value:
+            says += f", with {_word_pair(shown)}"
+        objection = _word_difference(shown, before.pair, has_value=has_value)
+        self._add("txn_delete", says, state, objection, k=before.name, p=self._clamp(shown.mod_revision), r=self._writing)
         self._store(shown.key, Record(self._writing, None, before.name, self._writing))
 
     def _rename(self, key: str) -> Record:
@@ -383,20 +415,31 @@ class Transactions:
         # Without a record of that revision there is nothing to compare, and a guard rejects the step.
         is_recorded = self.records.find(shown.key, shown.mod_revision).pair and shown.mod_revision == record.changed_at
         state = self._describe(record.name, shown, has_value=has_value) if is_recorded else NOTHING
-        self._add_read("read", record, revision, self._clamp(shown.mod_revision), state)
+        says = f"the response has key {shown.key!r} at revision {revision}"
+        if has_value:
+            says += f", with {_word_pair(shown)}"
+        objection = _word_difference(shown, record.pair, has_value=has_value)
+        self._add_read("read", record, revision, self._clamp(shown.mod_revision), state, says=says, objection=objection)
 
     def _read_absent(self, key: str, revision: int) -> None:
         record = self.records.find(key, revision)
-        self._add_read("read_nothing", record, revision, record.changed_at, NOTHING)
+        says = f"the response lacks key {key!r} at revision {revision}"
+        objection = _word_difference(None, record.pair)
+        self._add_read("read_nothing", record, revision, record.changed_at, NOTHING, says=says, objection=objection)
 
-    def _add_read(self, action: str, record: Record, revision: int, found: int, state: Named) -> None:
+    def _add_read(
+        self, action: str, record: Record, revision: int, found: int, state: Named, *, says: str, objection: str
+    ) -> None:
         steps = self._steps
+        if not self._compacted <= revision <= self._writing:  # The store has no state at that revision.
+            objection = ""
         if revision == self._writing > self.current:
             if record.revision == revision:
                 steps = self._deferred
             else:
                 revision = self.current
-        steps.append(Event(*self._place, action, {"r": revision, "k": record.name, "p": found}, state, label=self._label))
+        args = {"r": revision, "k": record.name, "p": found}
+        steps.append(Event(*self._place, action, args, state, label=self._label, says=says, objection=objection))
 
     # ---- values and steps
 
@@ -435,8 +478,9 @@ class Transactions:
         self._place = self._recording.place(item)
         self._label = label
 
-    def _add(self, action: str | None, state: Named = NOTHING, **args: Any) -> None:
-        self._steps.append(Event(*self._place, action, args, state, label=self._label, step=action is not None))
+    def _add(self, action: str | None, says: str, state: Named = NOTHING, objection: str = "", **args: Any) -> None:
+        event = Event(*self._place, action, args, state, label=self._label, step=bool(action), says=says, objection=objection)
+        self._steps.append(event)
 
     def _add_gap(self, topic: str, what: str, why: str) -> None:
         file, line = self._place
@@ -444,7 +488,7 @@ class Transactions:
 
     def _end_early(self, why: str, kind: GapKind = GapKind.UNREAD) -> NoReturn:
         file, line = self._place
-        self.stop = Gap(kind, f"{file}:{line}: {why}; the rest is not checked", place=self._place)
+        self.stop = Gap(kind, f"{file}:{line}: {why}; to check the rest, omit --spec", place=self._place)
         raise _Stop
 
 
@@ -461,6 +505,26 @@ def _list_pairs(event: WatchEvent) -> tuple[Pair | None, Pair | None]:
     before = event.prev_value
     previous = Pair(event.key, before.value, before.mod_revision, before.version) if before else None
     return Pair(event.key, event.value, event.revision, NO_VERSION) if event.type == PUT else None, previous
+
+
+def _word_pair(pair: Pair | None) -> str:
+    """Return the state of a key, as far as it is known."""
+    if pair is None:
+        return "no such key"
+    numbers = {"mod revision": pair.mod_revision, "create revision": pair.created, "version": pair.version}
+    known = ", ".join(f"{name} {number}" for name, number in numbers.items() if number > 0)
+    return f"the value {_name_value(pair.value, pair.lease)} ({known})"
+
+
+def _word_difference(shown: Pair | None, stored: Pair | None, *, has_value: bool = True) -> str:
+    """Return what the store has, if a response has something else."""
+    if shown and stored:
+        is_same = shown.mod_revision == stored.mod_revision and shown.version in (NO_VERSION, stored.version)
+        if shown.created:
+            is_same = is_same and (shown.created, shown.lease) == (stored.created, stored.lease)
+        if is_same and (not has_value or shown.value.is_same(stored.value)):
+            return ""
+    return f"the store has {_word_pair(stored)}" if shown or stored else ""
 
 
 def _name_value(value: Value, lease: int) -> str:

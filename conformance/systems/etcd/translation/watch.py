@@ -22,11 +22,22 @@ from kubeproof.conformance.systems.etcd.histories.refusals import find_highest_c
 from kubeproof.conformance.systems.etcd.histories.watching import Response, Watch
 from kubeproof.conformance.systems.etcd.translation.mvcc import Transactions
 from kubeproof.conformance.systems.etcd.translation.records import Record
-from kubeproof.conformance.validation.events import NOTHING, Event, Header, Named
+from kubeproof.conformance.validation.events import NOTHING, Event, Header, Named, Wording
 
 MEMBER = "etcd"
 Change = tuple[int, str]
 """A revision and a key."""
+WORDING = Wording(
+    values={
+        "current_revision": "the store is at revision {value}",
+        "compact_revision": "the oldest revision that the store keeps is {value}",
+        "min_revision": "{0} has to continue at revision {value}",
+        "on_stream": "an earlier response to {0} is still due",
+        "not progress_at": "the store was at another revision",
+        "carries": "the response must also have the event of key {3} at revision {2}",
+        "not carries": "the response must not have an event of key {3} at revision {2}",
+    }
+)
 
 
 class _Message(NamedTuple):
@@ -70,6 +81,7 @@ class Watches:
         self._store = store
         self._current = store.records.first
         self._steps: list[Event] = []
+        self._says = self._objection = ""
         self._places = count(1)
         self._notified: dict[int, int] = {}
         """The place of the responses that each revision has caused."""
@@ -104,7 +116,7 @@ class Watches:
             "min_revision": dict.fromkeys((watcher.name for watcher in self._watchers), first),
         }
         sorts = {"revision": range(first, self._store.current + 2), "key": ["''"]}
-        return [Header(self._steps[0].file, None, sorts, initial), *self._steps]
+        return [Header(self._steps[0].file, None, sorts, initial, wording=WORDING), *self._steps]
 
     # ---- the order of responses
 
@@ -202,14 +214,18 @@ class Watches:
         while self._current < min(revision, self._store.current):
             self._current += 1
             self._notified[self._current] = place = next(self._places)
-            self._add("apply", m=MEMBER, r=self._current, n=self._current + 1, i=place)
+            self._steps.append(
+                Event(*self._place, "apply", {"m": MEMBER, "r": self._current, "n": self._current + 1, "i": place})
+            )
 
     def _compact(self, compaction: _Compaction) -> None:
         self._place = compaction.place or self._place
+        self._says = f"the store is compacted to revision {compaction.compacted}"
+        self._objection = ""
         self._add("compact", m=MEMBER, r=compaction.compacted)
 
     def _create(self, watcher: _Watcher) -> None:
-        self._place = self._recording.place(watcher.messages[0].response)
+        self._locate(watcher, watcher.messages[0])
         self._open(watcher)
         self._prepare(watcher, 0)
 
@@ -224,14 +240,14 @@ class Watches:
             return
         message = watcher.messages[position]
         if not watcher.is_synced and (message.is_notification or message.response.is_progress_notify):
-            self._place = self._recording.place(message.response)
+            self._locate(watcher, message)
             self._add("sync_nothing", w=watcher.name, n=self._current + 1)
             watcher.is_synced = True
 
     def _deliver(self, watcher: _Watcher, position: int) -> None:
         message = watcher.messages[position]
         response = message.response
-        self._place = self._recording.place(response)
+        self._locate(watcher, message)
         name = watcher.name
         if response.error:
             self._fall_behind(watcher)
@@ -270,5 +286,29 @@ class Watches:
         self._open(watcher)
         return True
 
+    def _locate(self, watcher: _Watcher, message: _Message) -> None:
+        """Attribute the following steps to a response."""
+        response = message.response
+        self._place = self._recording.place(response)
+        if response.error:
+            self._says = f"{watcher.name} is canceled because of a compaction"
+            self._objection = ""
+        elif message.changes:
+            first, last = message.changes[0][0], message.changes[-1][0]
+            revisions = f"revision {first}" if first == last else f"the revisions {first} to {last}"
+            self._says = f"{watcher.name} delivers events of {revisions}"
+            self._objection = self._word_skipped(watcher, first)
+        else:
+            self._says = f"{watcher.name} reports progress up to revision {response.revision}"
+            self._objection = self._word_skipped(watcher, response.revision + 1)
+
+    def _word_skipped(self, watcher: _Watcher, end: int) -> str:
+        """Return the first event before a revision that a watcher still needs, if there is one."""
+        for revision in range(watcher.next_revision, min(end, self._store.current + 1)):
+            for key, record in self._changes.get(revision, ()):
+                if watcher.watch.request.wants(key, record.pair):
+                    return f"it has not delivered the event of key {key!r} at revision {revision}"
+        return ""
+
     def _add(self, action: str, state: Named = NOTHING, **args: Any) -> None:
-        self._steps.append(Event(*self._place, action, args, state))
+        self._steps.append(Event(*self._place, action, args, state, says=self._says, objection=self._objection))

@@ -26,6 +26,7 @@ from kubeproof.conformance.systems.raft.translation.lines import (
 from kubeproof.conformance.systems.raft.translation.members import Entries, NodeState, Superseded, TracedNode
 from kubeproof.conformance.systems.raft.translation.origins import Origin
 from kubeproof.conformance.systems.raft.translation.traffic import KINDS, PAYLOAD, Poll, Sent, Traffic
+from kubeproof.conformance.systems.raft.translation.wording import WORDING
 from kubeproof.conformance.validation.events import NOTHING, Event, Header, Named
 
 
@@ -72,7 +73,7 @@ class Stretch:
         origin = self.origin
         constants = {"term_0": origin.term_0, "index_0": origin.base, "value_0": PAYLOAD, "pre_vote": False}
         sorts = {"node": list(memberships), "quorum": list(quorums)}
-        header = Header(self._first.file, self._first.number, sorts, constants | {"member": memberships})
+        header = Header(self._first.file, self._first.number, sorts, constants | {"member": memberships}, wording=WORDING)
         return [header, *filter(None, self._events)]
 
     def _take_running(self, member: TracedNode, event: events.Event) -> None:
@@ -91,19 +92,19 @@ class Stretch:
 
     # ---- output
 
-    def _emit(self, member: TracedNode, action: str, args: Named, label: str, contents: Named = NOTHING) -> None:
+    def _emit(self, member: TracedNode, action: str, args: Named, what: str, contents: Named = NOTHING) -> None:
         """Add a step of a node. `contents` are those of a message that it names."""
         member.incarnation.positions.append(len(self._events))
-        label = f"node {member.id} {label}"
-        self._events.append(Event(self._line.file, self._line.number, action, {"n": member.id, **args}, contents, label=label))
+        says = f"node {member.id} {what}"
+        self._events.append(Event(self._line.file, self._line.number, action, {"n": member.id, **args}, contents, says=says))
 
-    def _observe(self, state: Named, label: str) -> None:
-        self._events.append(Event(self._line.file, self._line.number, state=state, label=label, step=False))
+    def _observe(self, state: Named, says: str) -> None:
+        self._events.append(Event(self._line.file, self._line.number, state=state, step=False, says=says))
 
-    def _observe_own(self, member: TracedNode, state: Named, label: str) -> None:
+    def _observe_own(self, member: TracedNode, state: Named, what: str) -> None:
         """Observe something about a node that a crash can undo."""
         member.incarnation.positions.append(len(self._events))
-        self._observe(state, f"node {member.id} {label}")
+        self._observe(state, f"node {member.id} {what}")
 
     def _observe_state(self, member: TracedNode) -> None:
         """Observe the parts of a node's state that differ from the last observation, or that its steps have changed since."""

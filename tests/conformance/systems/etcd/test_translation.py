@@ -9,10 +9,13 @@ from benchmarks.etcd_edits import judge_edits
 from kubeproof.conformance.check import check_file
 from kubeproof.conformance.check.specification import check_against
 from kubeproof.conformance.run.details.check import CheckDetails
-from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.systems.etcd.histories.run import read_run
+from kubeproof.conformance.systems.etcd.translation.locks import find_handovers
 from tests.commands import run
 from tests.recorded import TESTDATA, list_recorded, needs_recordings
+from tests.timing import count_lines, expire_after
 
 SHIPPED = Path(__file__).parents[4] / "traces" / "real" / "etcd"
 RESTORES = Path(__file__).with_name("restores")
@@ -191,7 +194,54 @@ def test_a_wrong_answer_is_rejected_with_its_line_and_guard(tmp_path):
     path = write_answers(tmp_path / "answers", *puts, ("Range", {"key": "a"}, found(3, 2)))
     done = run(["check", str(path), "--spec", "mvcc"])
     assert done.returncode == 1
-    assert "line 4, range: read(r=3, k='a', p=2): guard newest is false" in done.stdout
+    returned = "the response has key 'a' at revision 3, with the value '2' (mod revision 2, create revision 2, version 1)"
+    assert f"line 4, range: {returned}, but the store has the value '3' (mod revision 3," in done.stdout
+    assert "the guard newest requires: " in done.stdout
+    assert "line 3: txn: a put sets key 'a' to '3' at revision 3" in done.stdout
+
+
+@pytest.mark.parametrize(
+    ("history", "says"),
+    [
+        ("read after a put", "the response has revision 2, but according to the earlier events, the store is at revision 3"),
+        ("read after a compaction", "version 1), but the oldest revision that the store keeps is 3"),
+        ("event that is skipped", "the revisions 4 to 5, but it has not delivered the event of key 'a' at revision 3"),
+        ("lease that expires early", "the keepalive finds lease 7 gone, but lease 7 has at least 0.099 s left"),
+        ("lock before its expiry", "lease 8 takes the lock, but lease 7 holds it and lease 7 is neither revoked nor expired"),
+        ("bump that is too small by one", "at revision 4, but it was at revision 3 before, so it must continue at 5 or later"),
+        ("timeout that nothing shows", "to check the rest, omit --spec"),
+    ],
+)
+def test_a_rejection_is_said_in_the_words_of_etcd(tmp_path, history, says):
+    name, _, events = HISTORIES[history]
+    assert check(name, write_run(tmp_path / "run.ndjson", events)).message.endswith(says)
+
+
+def test_a_small_bump_is_the_mistake_of_whoever_has_restored(tmp_path):
+    path = write_run(tmp_path / "run.ndjson", HISTORIES["bump that is too small by one"][2])
+    assert "--bump-revision" in check("backup", path).get_details(CheckDetails).violations[0].advice
+
+
+def read_handovers(tmp_path, count):
+    """Return a history in which a lock is handed over so often, and deleted once before every third taking."""
+    events = []
+    for number in range(count + 1):
+        if number % 3 == 0:
+            events += UNLOCK
+        events += lock(number + 1, number + 2, 0)
+    path = write_run(tmp_path / "run.ndjson", events)
+    return read_run(str(path), iter([path.read_bytes()]))
+
+
+def test_handovers_are_found_in_linear_time(tmp_path):
+    short, long = (read_handovers(tmp_path, count) for count in (30, 300))
+    assert [second.lease for _, second in find_handovers(short, Limits())] == [n + 1 for n in range(31) if n % 3]
+    assert count_lines(lambda: [*find_handovers(long, Limits())]) < 12 * count_lines(lambda: [*find_handovers(short, Limits())])
+
+
+def test_the_search_for_handovers_stops_at_a_limit(tmp_path):
+    with pytest.raises(LimitReached):
+        [*find_handovers(read_handovers(tmp_path, 30), expire_after(checks=3))]
 
 
 @pytest.mark.parametrize(

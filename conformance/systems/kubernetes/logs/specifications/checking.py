@@ -25,7 +25,7 @@ from kubeproof.models.logic.specification import Specification
 
 ELECTION = "election"
 """It has no oracle. Each Lease is translated to a trace, for which a run is searched (translation/)."""
-CHOSEN = f"what no log shows is chosen in the writers' favour, and --spec NAME says how; {ANY_LAG}"
+CHOSEN = f"the components get the benefit of the doubt where the logs are silent, and --spec NAME says how; {ANY_LAG}"
 _ORACLES: tuple[WriteOracle | VersionOracle, ...] = (*OF_WRITES, *OF_VERSIONS)
 _NEEDS = {oracle.name: oracle.needs for oracle in _ORACLES}
 
@@ -53,7 +53,7 @@ def _check_recordings(
 
     for oracle in _ORACLES:
         if oracle.choices and oracle.name in scores:
-            scores[oracle.name].notes.append(f"chosen in the writers' favour: {oracle.choices}")
+            scores[oracle.name].notes.append(f"assumed, since no log shows it: {oracle.choices}")
     results = {name: score.build_result(files, _NEEDS[name]) for name, score in scores.items()}
     if election:
         translation = translate_leases(leases, files, limits)

@@ -18,14 +18,10 @@ from kubeproof.conformance.systems.kubernetes.logs.facts.findings import Citatio
 from kubeproof.conformance.systems.kubernetes.logs.facts.properties import KEPT
 from kubeproof.conformance.systems.kubernetes.logs.readers.sources import Sources
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
-from kubeproof.conformance.validation.checking import list_actions
 from kubeproof.conformance.validation.explanation.rejection import FOLLOWS
 from kubeproof.models.logic.specification import Specification
 
-ADVICE = (
-    "Look up the guard with `kubeproof spec {name}`, and check the logs without --spec, which names the guarantee that is "
-    "broken. If the writer is Kubernetes' own, report the cited lines."
-)
+ADVICE = "next: check the logs without --spec to see which guarantee breaks; if the writer is Kubernetes' own, report these lines"
 
 
 class Rejection(NamedTuple):
@@ -121,8 +117,9 @@ class Score:
         else:
             account.checked.append(FOLLOWS)
         if self._counts.accepted:
-            explained = f"{name} explains {format_count(self._counts.accepted, 'write')}"
-            remarks = [explained, *remarks, *self.notes, list_actions({key: count for key, count in actions.items() if count})]
+            noun = "other write" if self._violations or self._doubted else "write"
+            explained = f"the specification {name} allows {format_count(self._counts.accepted, noun)}"
+            remarks = [explained, *remarks, *self.notes]
         details = CheckDetails(spec=name, actions=actions, specifications={name: self._counts})
         return CheckedTrace(files.events, account, remarks=remarks, details=details)
 
@@ -140,11 +137,11 @@ class Score:
             None if files.are_several else line,
             [Evidence(file, line, rejection.what), *evidence],
             FailedGuard(name, action, guard) if guard else None,
-            ADVICE.format(name=name),
+            ADVICE,
         )
 
     def _describe(self, rejection: Rejection) -> str:
-        return f"{rejection.what}, which {self.specification.name} forbids: {rejection.why}"
+        return f"{rejection.what}, which the specification {self.specification.name} forbids: {rejection.why}"
 
     def _list_gaps(self, files: Sources) -> Iterator[Gap]:
         for rejection, doubt in self._doubted:
@@ -157,10 +154,10 @@ class Score:
         """Yield the first write that a hypothesis excludes, the first that a known flaw has caused, and the warnings."""
         name = self.specification.name
         for rejection, hypothesis in self._excluded[:1]:
-            outside = f"outside the claim of {name}, which assumes {hypothesis}"
+            outside = f"not checked, since the specification {name} assumes {hypothesis}"
             yield f"{_cite(rejection.place, files)}: {rejection.what}, although {rejection.why}. That is {outside}"
         for rejection, excuse in self._excused[:1]:
-            yield f"{_cite(rejection.place, files)}: {rejection.what}, which {name} forbids: {excuse.effect}"
+            yield f"{_cite(rejection.place, files)}: {rejection.what}, which the specification {name} forbids: {excuse.effect}"
         for place, warning in self.warnings:
             yield f"{_cite(place, files)}: {warning}"
 
@@ -169,7 +166,7 @@ class Score:
             [(lack, _)] = self._skipped.most_common(1)
             yield f"{format_count(self._skipped.total(), 'write')} could not be checked: {lack}"
         for caveat, count in self._omitted.most_common():
-            yield f"outside the claim of {self.specification.name}, since {caveat}: {format_count(count, 'write')}"
+            yield f"{format_count(count, 'write')} could not be checked, since {caveat}"
 
 
 def _keep(kept: list[Any], item: object) -> None:

@@ -21,7 +21,17 @@ from kubeproof.conformance.systems.kubernetes.logs.translation.leases import (
     LeaseWrite,
     WriteSequence,
 )
-from kubeproof.conformance.validation.events import NOTHING, Event, Header, Named
+from kubeproof.conformance.validation.events import NOTHING, Event, Header, Named, Wording
+
+WORDING = Wording(
+    values={"lease_version": "the Lease is already at resourceVersion {value}"},
+    guards={"free_or_own_or_expired": "the Lease has not expired", "own_record": "it does not hold the Lease"},
+    advice={
+        "free_or_own_or_expired": "next: correct the leader election of that program",
+        "own_record": "next: correct the leader election of that program",
+        "resource_version": "next: an API server rejects such a write, so check whether etcd was restored or its members differ",
+    },
+)
 
 
 class Pause(NamedTuple):
@@ -61,7 +71,7 @@ class Election:
         """The candidates that have released the Lease, which ends their run."""
         first, *later = sequence.writes
         self._write = first
-        self._label = f"{first.holder} holds Lease {self._lease}"
+        self._says = f"{first.holder} holds Lease {self._lease}"
         # Whatever came before the first write counts as no Lease, and so does a released one.
         self._version_0 = 0 if first.holder else first.at
         self.log: list[Header | Event] = [self._make_header()]
@@ -86,36 +96,36 @@ class Election:
             "clock_ratio": 1,
             "rounding": 0,
         }
-        return Header(*self._locate(self._write.place), {"candidate": list(self._durations)}, constants)
+        return Header(*self._locate(self._write.place), {"candidate": list(self._durations)}, constants, wording=WORDING)
 
     def _get_deadline(self, candidate: str) -> int:
         return self._durations[candidate] - 1
 
     def _emit(self, action: str, args: Named, state: Named = NOTHING) -> None:
         """Add a step on the way to the current write."""
-        self.log.append(Event(*self._locate(self._write.place), action, args, state, label=self._label))
+        self.log.append(Event(*self._locate(self._write.place), action, args, state, says=self._says))
 
     def _translate(self, previous: LeaseWrite, write: LeaseWrite) -> None:
         self._write = write
         candidate = write.sender
         subject = f"Lease {self._lease} at resourceVersion {write.over}"
         if write.holder and candidate in self._returned:
-            self._label = f"{candidate} updates {subject}"
+            self._says = f"{candidate} updates {subject}"
             self._start_again(candidate)
         if not write.holder:
-            self._label = f"{candidate} releases {subject}"
+            self._says = f"{candidate} releases {subject}"
             self._pass_time(write.interval_ms)
             self._release(write)
         elif write.over == previous.at and previous.holder in ("", candidate):
-            self._label = f"{candidate} updates {subject}"
+            self._says = f"{candidate} updates {subject}"
             self._pass_time(write.interval_ms)
             self._finish_activity(candidate)
             self._read(candidate, write.over)
             self._acquire(write, write.over)
         else:
-            self._label = f"{candidate} updates {subject}"
+            self._says = f"{candidate} updates {subject}"
             if write.longest_wait_ms is not None:
-                self._label += f", at most {write.longest_wait_ms / 1000:.1f} s after {previous.holder} renewed it"
+                self._says += f", at most {write.longest_wait_ms / 1000:.1f} s after {previous.holder} renewed it"
             self._finish_activity(candidate)
             self._read(candidate, write.over)
             self._pass_time(self._choose_wait(write))

@@ -6,6 +6,7 @@ import re
 import pytest
 
 from kubeproof.conformance.check.specification import check_against
+from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.logs.translation.steps import Election
@@ -76,13 +77,13 @@ def test_a_planted_mistake_is_rejected_at_its_line(guard, start, tmp_path):
     del logs.audit[:start]
     result = check_logs(logs, tmp_path)
     assert (result.verdict, result.details["line"]) == (Verdict.VIOLATED, len(logs.audit)), result.message
-    assert f"guard {guard} is false" in result.message
+    assert result.get_details(CheckDetails).guard.guard == guard
 
 
 def test_a_watch_shows_an_early_takeover(tmp_path):
     logs = elect()
     logs.lease("user-b", LEASE, "b", 30)
-    assert "guard free_or_own_or_expired" in check_logs(logs, tmp_path, "watches.ndjson").message
+    assert "but the Lease has not expired" in check_logs(logs, tmp_path, "watches.ndjson").message
 
 
 @pytest.mark.parametrize("missing", range(10))
@@ -98,7 +99,7 @@ def test_without_bodies_the_versions_are_checked(tmp_path):
     assert "only the order of versions" in result.message
     logs = elect()
     overwrite_old_version(logs)
-    assert "guard resource_version" in check_logs(omit_bodies(logs), tmp_path).message
+    assert "but the Lease is already at resourceVersion" in check_logs(omit_bodies(logs), tmp_path).message
 
 
 def test_an_absent_duration_is_unknown(tmp_path):
@@ -128,7 +129,7 @@ def test_a_takeover_waits_for_the_duration_that_it_replaces(durations, verdict, 
 def test_a_write_with_a_new_duration_is_checked(tmp_path):
     logs = elect()
     logs.lease("user-b", LEASE, "b", 2)
-    assert "guard free_or_own_or_expired" in check_logs(logs, tmp_path).message
+    assert "but the Lease has not expired" in check_logs(logs, tmp_path).message
 
 
 @pytest.mark.parametrize("differs", ["user", "address"])
@@ -206,7 +207,8 @@ def test_a_leader_that_outlasts_its_lease_was_paused(tmp_path):
 def test_the_timers_reject_that_leader_without_its_pause(tmp_path, monkeypatch):
     emit = Election._emit
     monkeypatch.setattr(Election, "_emit", lambda self, action, *rest: action == "process_pause" or emit(self, action, *rest))
-    assert "guard gives_up_in_time" in check_logs(outlast_lease(is_replaced=False), tmp_path).message
+    result = check_logs(outlast_lease(is_replaced=False), tmp_path)
+    assert result.get_details(CheckDetails).guard.guard == "gives_up_in_time"
 
 
 def test_two_active_leaders_never_hold(tmp_path):
@@ -249,6 +251,6 @@ def test_recordings(name):
         assert result.verdict is Verdict.VIOLATED
         assert result.details["evidence"][0]["line"] == int(re.search(r"line (\d+)", evidence)[1])
     elif name.startswith("restore"):
-        assert "guard resource_version" in result.message
+        assert "but the Lease is already at resourceVersion" in result.message
     else:
         assert result.verdict is (Verdict.UNKNOWN if "one_active_leader" in rejected else Verdict.HOLDS), result.message

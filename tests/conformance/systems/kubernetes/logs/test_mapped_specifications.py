@@ -63,7 +63,7 @@ def test_a_specification_that_no_log_shows_says_why(check):
 
 
 def test_the_choices_are_named(check):
-    assert "chosen in the writers' favour: the grace period may be as short as 25 s" in check("nodes", "lost-node").message
+    assert "assumed, since no log shows it: the grace period may be as short as 25 s" in check("nodes", "lost-node").message
 
 
 @pytest.mark.parametrize(
