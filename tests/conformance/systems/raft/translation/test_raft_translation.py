@@ -138,14 +138,14 @@ def test_the_files_of_the_nodes_may_be_concatenated(tmp_path):
 @pytest.mark.parametrize(
     ("name", "says"),
     [
-        ("bad-commit-older-term-by-counting", "guard entry_of_own_term"),
-        ("bad-election-without-joint-quorum", "guard quorum_of_votes"),
-        ("bad-learner-counted-as-voter", "guard quorum_of_acks"),
+        ("bad-commit-older-term-by-counting", "but that entry is of term 2, and node 1 leads term 4"),
+        ("bad-election-without-joint-quorum", "but node 1 has not sent its vote to node 4"),
+        ("bad-learner-counted-as-voter", "but node 2 has not acknowledged entry 5"),
         ("bad-sent-before-written", "is not in term"),
-        ("bad-snapshot-labelled-with-last-index", "guard committed"),
-        ("bad-truncate-without-conflict", "ends before entry"),
+        ("bad-snapshot-labelled-with-last-index", "but node 1 has not committed entry 6"),
+        ("bad-truncate-without-conflict", "the log of node 3 reaches entry 6"),
         ("bad-vote-erased-on-reset", "voted"),
-        ("bad-vote-for-shorter-log", "guard up_to_date"),
+        ("bad-vote-for-shorter-log", "ends at entry 4 of term 2, and its own at entry 5"),
         ("bad-vote-not-stored", "voted"),
     ],
 )

@@ -1,0 +1,34 @@
+"""A rejected event of Raft is described in words, without the names of its fields."""
+
+from pathlib import Path
+
+import pytest
+
+import kubeproof
+from tests.recorded import TESTDATA, needs_recordings
+
+SHIPPED = Path(__file__).parents[5] / "traces"
+
+
+@pytest.mark.parametrize(
+    ("name", "says"),
+    [
+        ("snapshot-labelled-with-last-index", "the index of the snapshot: expected at most 5, got 6"),
+        ("vote-for-shorter-log", "the candidate's last entry: expected at least entry 5 of term 2, got entry 4 of term 2"),
+        ("auto-leave-repeated", "node 1: it panics: can't leave a non-joint config;"),
+        ("empty-disk-at-restart", "its last log index: expected at least 16, got 0"),
+    ],
+)
+def test_the_wrong_field_is_named_in_words(name, says):
+    assert says in kubeproof.check(SHIPPED / f"bad-{name}.ndjson").message
+
+
+def test_a_cause_in_the_rejected_line_is_printed_too():
+    text = kubeproof.check(SHIPPED / "bad-vote-request-before-write.ndjson").text
+    assert (text.count("line 175: "), text.count("line 175: event 174")) == (2, 1)
+
+
+@needs_recordings
+def test_a_state_that_was_never_written_is_not_called_a_loss():
+    result = kubeproof.check(TESTDATA / "etcd-raft/traces/bad-disk-loses-last-entries-01.ndjson")
+    assert "that a crash cannot have left on its disk" in result.message
