@@ -25,8 +25,6 @@ def all_scenarios() -> list[tuple[Path, Scenario]]:
 
 def spell_out(reference: str) -> str:
     """Return where a bug is described, without the abbreviations of its declaration."""
-    if reference.startswith("section "):
-        return f"the extended Raft paper, {reference}"
     return reference.replace("thesis section", "Ongaro's thesis on Raft, section").replace("k/k#", "kubernetes#")
 
 

@@ -96,7 +96,7 @@ def test_every_id_is_explained(list_ids):
         ("failover", "run: kubeproof explore failover"),
         ("conform store", "--endpoint URL"),
         ("docs/reference/hazards.md", "# Hazards"),
-        ("vote_granted_twice", "source: the extended Raft paper, section 5.2"),
+        ("vote_granted_twice", "source: Raft paper, section 5.2"),
         ("same_state", "example of a violation: after a crash"),
         ("more_pods", "hazard (harm that is possible although"),
         ("writes_are_explained", "declare it with --custom-controller"),
