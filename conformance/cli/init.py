@@ -213,7 +213,8 @@ def _write_examples(folder: Path) -> int:
                 edited.append(str(target))
     except OSError as error:
         raise click.ClickException(f"cannot write {error.filename or folder}: {error.strerror}") from error
-    print_text([f"{folder}: {', '.join(sorted(path.name for path in EXAMPLES.iterdir() if path.name != '__pycache__'))}"])
+    names = ", ".join(sorted(path.name for path in EXAMPLES.iterdir() if path.name != "__pycache__"))
+    print_text([f"the folder {folder} now has {names}; try `kubeproof manifests {folder}/chart.yaml`"])
     print_text([f"kept your version of {path}; to get the original, delete it and run this again" for path in edited])
     return 0
 

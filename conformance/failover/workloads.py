@@ -31,6 +31,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.world.traits import MENT
 from kubeproof.conformance.systems.kubernetes.manifests.world.world import Cluster
 from kubeproof.conformance.systems.kubernetes.objects import fields
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref
+from kubeproof.conformance.systems.kubernetes.objects.sentences import shorten_scheduler_message
 from kubeproof.conformance.systems.kubernetes.outages import is_removed_without_kubelet, is_replaced_on_dead_node
 from kubeproof.impl.controllers.node_taints import UNREACHABLE
 from kubeproof.impl.scheduler.plugins.affinity_terms import affinity_of
@@ -192,12 +193,7 @@ def _explain_stuck(example: Counterexample) -> str:
     """Return the message of a violation, with that of the scheduler."""
     pods = (example.steps[-1].placement if example.steps else example.start).pods
     reasons = [pod.message for pod in pods if pod.workload == example.subject and pod.phase == "pending" and pod.message]
-    return ": ".join([example.violation.message, *[_shorten_reason(reason) for reason in reasons[:1]]])
-
-
-def _shorten_reason(message: str) -> str:
-    """Return why no node fits, without what the scheduler says about its attempts to make room."""
-    return message.partition(" preemption:")[0].removesuffix(" no new claims to deallocate,").rstrip(".,")
+    return ": ".join([example.violation.message, *map(shorten_scheduler_message, reasons[:1])])
 
 
 def _is_timed(workload: Workload) -> bool:

@@ -62,6 +62,8 @@ NEEDED = {
     "namespaceSelector": ("namespaces",),
 }
 """The resources on which a decision depends if the pod has a field."""
+NO_DEVICES = "no new claims to deallocate"
+"""The plugin DynamicResources says this of a pending pod, even if that claims no device."""
 NAMED_MAX = 3
 VERSION_LABELS = ("pod-template-hash", "controller-revision-hash")
 
@@ -260,7 +262,7 @@ def _name_pod(attempt: Attempt) -> str:
 
 def _describe_attempt(attempt: Attempt) -> str:
     decision = attempt.decision
-    text = decision.message
+    text = _explain_pending(decision)
     preemption = decision.post_filter and decision.post_filter.chosen
     if decision.node:
         named = decision.best[:NAMED_MAX]
@@ -272,13 +274,20 @@ def _describe_attempt(attempt: Attempt) -> str:
     return text
 
 
+def _explain_pending(decision: Decision) -> str:
+    """Return the scheduler's message, without its remark on devices."""
+    reasons = decision.post_filter.reasons if decision.post_filter else ()
+    attempts = ", ".join(reason for reason in reasons if reason != NO_DEVICES)
+    return f"{decision._replace(post_filter=None).message} {attempts}".rstrip()
+
+
 def _list_omissions(installed: Installed, objects: Sequence[Found], decoder: Decoder) -> Iterator[str]:
     """Yield what the files lack although the decisions may depend on it, and what they contain that was ignored."""
     specs = json.dumps([attempt.decision.state.pod.spec for attempt in installed.attempts.values()])
     needed = ["pods", *[resource for field, resources in NEEDED.items() if f'"{field}"' in specs for resource in resources]]
     present = {found.kind.plural for found in objects}
     if missing := [resource for resource in needed if resource not in present]:
-        yield f"the files have no {', '.join(missing)}"
+        yield f"the files have no {', '.join(missing)}, which may change the result"
     namespaces = sorted({found.ref.namespace for found in objects if found.kind.name == "Pod" and found.is_saved})
     if "namespaces" not in present and "kube-system" in namespaces and len(namespaces) <= 2:  # `cluster-info dump` without -A
         yield f"the files have no pods outside of {join_with_and(namespaces)}"

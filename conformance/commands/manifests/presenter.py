@@ -10,6 +10,7 @@ from kubeproof.conformance.commands.manifests.text import (
     choose_heading,
     explain_missing_hazards,
     format_closing_notes,
+    format_events,
     format_manifests_result,
     format_patches,
     format_title,
@@ -85,7 +86,7 @@ class ManifestsPresenter(Presenter[Details]):
         for cause in find_causes(results):
             annotation = _annotate(cause.first)
             story = [*[f"{other.property}: {other.message}" for other in cause.violations[1:]], *annotation.story]
-            story += [f"events: {', '.join(cause.events)}", *[f"likewise: {other}" for other in list_other_workloads(cause)]]
+            story += [*format_events(cause), *[f"the same happens to: {other}" for other in list_other_workloads(cause)]]
             merged.append(annotation._replace(story=story, events=cause.events))
         return merged + [Annotation(cls(obstacle.summary), events=obstacle.events) for obstacle in find_obstacles(results)]
 

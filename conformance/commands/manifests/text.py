@@ -12,13 +12,19 @@ import shlex
 from collections.abc import Callable, Iterator, Sequence
 
 from kubeproof.conformance.commands.manifests.causes import Cause, Obstacle, Symptom, find_causes, find_obstacles, find_warnings
+from kubeproof.conformance.commands.manifests.wording import name_event, spell_as_keys, state_claims
 from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.lines import INDENT, abridge, detail, indent, keep_first, keep_whole, set_layout, wrap
 from kubeproof.conformance.report.results import format_time, format_verdict, make_printable
 from kubeproof.conformance.run.details.manifests import BaseDetails, ManifestsDetails, ManifestViolation, Place, Suggestion
 from kubeproof.conformance.run.properties import list_checked, list_unchecked, list_violated
 from kubeproof.conformance.run.verdict import Result, Verdict
-from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count, join_with_and, number_sentences
+from kubeproof.conformance.systems.kubernetes.objects.sentences import (
+    format_count,
+    join_with_and,
+    name_application,
+    number_sentences,
+)
 
 REPORTS_MAX = 2
 """Without --verbose, this many causes are told step by step, each of another property."""
@@ -29,6 +35,7 @@ BRIEF_STEPS_MAX = 6
 REMARKS_MAX = 8
 BRIEF_REMARKS_MAX = 2
 """So many of each kind keep the default output on one screen."""
+SEARCH_FIXES = "next: to get a tested fix, run it again without --no-suggestions"
 SEARCH_FAILOVERS = "next: `kubeproof failover FILE --search` also tries paused leaders and lost responses, and prints the steps"
 
 
@@ -75,12 +82,13 @@ def format_manifests_result(
     lines = _explain_gaps(result, obstacles) if result.verdict is Verdict.UNKNOWN else []
     if heading is Heading.HAZARD:
         lines += _format_hazards(details, held)
+    elif heading is Heading.HOLDS and (claims := state_claims(held)):
+        lines.append(claims)
     if details.violations:
         incidents = [line for cause in _list_incidents(result) for line in _format_cause(cause, is_told=True, steps_max=None)]
         lines += abridge(incidents, _format_event_causes(result, find_causes([result]) if causes is None else causes))
     lines += detail([f"not checked: {text}" for text in _explain_unchecked(details)])
-    accepted = [f"accepted: {each.property}: {each.message} ({each.reason})" for each in details.accepted_violations]
-    lines += detail(accepted, "accepted violation")
+    lines += detail([f"accepted: {text}" for text in _list_accepted(details)])
     if result.verdict is Verdict.VIOLATED:
         undecided = [name for name in list_unchecked(result) if name in (details.properties or ())]
         if undecided:
@@ -94,7 +102,7 @@ def _format_hazards(details: ManifestsDetails, held: Sequence[str]) -> Iterator[
     """Yield what holds if a leader crashes, and what other faults can do."""
     from kubeproof.conformance.systems.kubernetes.model.failover.properties import HAZARDS
 
-    yield f"these hold if a leader crashes: {', '.join(held)}"
+    yield f"these hold if a leader crashes: {state_claims(held) or ', '.join(held)}"
     yield "with other faults too, such as a paused leader, Kubernetes allows these hazards, which fail no check:"
     for name, workloads in (details.hazards or {}).items():
         yield f"  {name}: {HAZARDS[name].sentence} ({_name_applications(workloads)})"
@@ -108,11 +116,6 @@ def explain_missing_hazards(event: ManifestsDetails) -> list[str]:
         most = f"{event.hazards_states_max:,} states"
         return [f"the search for hazards stops after {most}, and can miss some; `kubeproof failover FILE --search` goes further"]
     return []
-
-
-def name_application(subject: str) -> str:
-    """Return the name of an application in a line of text, where a single dot would look like a full stop."""
-    return "this folder" if subject == "." else subject
 
 
 def _explain_gaps(result: Result, obstacles: Sequence[Obstacle], label: str = "") -> list[str]:
@@ -168,10 +171,24 @@ def format_coverage(results: Sequence[Result]) -> str:
     """Return how many of the changed applications were checked, or "" without a base."""
     for result in results:
         if isinstance(details := result.details, BaseDetails):
+            if not details.applications_changed:
+                return "no changed application to check"
             return (
                 f"{details.applications_checked} of {format_count(details.applications_changed, 'changed application')} checked"
             )
     return ""
+
+
+def list_passed_events(results: Sequence[Result]) -> list[str]:
+    """Return a line for the applications in which the same events hold."""
+    events: dict[str, list[str]] = {}
+    for result in results:
+        if result and isinstance(result.details, ManifestsDetails):
+            events.setdefault(result.subject, []).append(name_event(result.details.event))
+    subjects: dict[str, list[str]] = {}
+    for subject, names in events.items():
+        subjects.setdefault(join_with_and(names), []).append(subject)
+    return [f"passed for {_name_applications(names)}: {text}" for text, names in subjects.items()]
 
 
 def format_comparison(result: Result) -> list[str]:
@@ -196,17 +213,32 @@ def _list_plain_notes(event: ManifestsDetails) -> list[str]:
     return event.notes[: len(event.notes) - len(event.warnings)]
 
 
-def format_closing_notes(results: Sequence[Result], *, has_warnings: bool = True) -> list[str]:
-    """Return what follows the verdicts of all events: what was not checked, notes, assumptions, and what is not modelled."""
-    releases = _collect_remarks(results, lambda event: [f"Kubernetes {event.release} (--release)"] if event.release else [])
-    assumptions = _collect_remarks(results, lambda event: event.assumptions_made)
+def format_closing_notes(results: Sequence[Result], *, has_warnings: bool = True, is_configured: bool = False) -> list[str]:
+    """Return what follows the verdicts of all events: what was not checked, notes, assumptions, and what is not modelled.
+
+    If the check `is_configured` in a file, its options are spelled as the keys of that.
+    """
+
+    def collect(select: Callable[[ManifestsDetails], Sequence[str]]) -> list[str]:
+        remarks = _collect_remarks(results, select)
+        return [*map(spell_as_keys, remarks)] if is_configured else remarks
+
+    releases = collect(lambda event: [f"the cluster runs Kubernetes {event.release} (see --release)"] if event.release else [])
+    assumptions = collect(lambda event: event.assumptions_made)
+    has_unsought_fixes = any(
+        violation.steps and violation.suggestions_complete is None
+        for cause in find_causes(results)
+        for violation in cause.violations
+    )
     return [
         *(_format_warnings(results) if has_warnings else ()),
         *_format_remarks("Incomplete", _collect_remarks(results, explain_missing_hazards), "more limit"),
-        *_format_remarks("Not checked", _collect_remarks(results, _explain_unchecked), "more unchecked property"),
-        *_format_remarks("Notes", _collect_remarks(results, _list_plain_notes), "more note"),
+        *_format_remarks("Accepted violations", collect(_list_accepted), "more accepted violation"),
+        *_format_remarks("Not checked", collect(_explain_unchecked), "more unchecked property"),
+        *_format_remarks("Notes", collect(_list_plain_notes), "more note"),
         *_format_remarks("Assumptions", assumptions + releases, "more assumption"),
-        *_format_remarks("Not modelled", _collect_remarks(results, lambda event: event.not_modelled), "more unmodelled part"),
+        *_format_remarks("Not modelled", collect(lambda event: event.not_modelled), "more unmodelled part"),
+        *([spell_as_keys(SEARCH_FIXES) if is_configured else SEARCH_FIXES] if has_unsought_fixes else ()),
     ]
 
 
@@ -235,8 +267,13 @@ def _format_comment(text: str) -> str:
 
 
 def _explain_unchecked(event: ManifestsDetails) -> list[str]:
-    """Return why properties have no verdict. Those that are `unknown` have their reasons among the failures."""
-    return [f"{name}: {why}" for name, why in (event.not_judged or {}).items() if name not in (event.properties or ())]
+    """Return why properties have no verdict. Those that are `unknown` or accepted have their reasons elsewhere."""
+    explained = {*(event.properties or ()), *[violation.property for violation in event.accepted_violations]}
+    return [f"{name}: {why}" for name, why in (event.not_judged or {}).items() if name not in explained]
+
+
+def _list_accepted(event: ManifestsDetails) -> list[str]:
+    return [f"{each.property}: {each.message} ({each.reason})" for each in event.accepted_violations]
 
 
 def _collect_remarks(results: Sequence[Result], select: Callable[[ManifestsDetails], Sequence[str]]) -> list[str]:
@@ -308,7 +345,7 @@ def _format_cause(cause: Cause, *, is_told: bool, has_events: bool = False, step
     yield from (f"{violation.property}: {violation.message}" for violation in cause.violations)
     body = [f"changed: {_format_place(first.change)}"] if first.change else []
     if has_events:
-        body.append(f"events: {', '.join(cause.events)}")
+        body += format_events(cause)
     if is_told:
         body += [*map(_format_place, first.places), *_format_steps(first, steps_max), *_format_fixes(cause.violations)]
         if first.counterexample:
@@ -316,10 +353,15 @@ def _format_cause(cause: Cause, *, is_told: bool, has_events: bool = False, step
     else:
         body += [*map(_format_place, first.places[:1]), *_format_fixes(cause.violations)[:1]]
     if others := list_other_workloads(cause):
-        body += ["likewise:", *[f"  {other}" for other in others]]
+        body += ["the same happens to:", *[f"  {other}" for other in others]]
     if entries := {violation.accept: None for symptoms in cause.workloads for _, violation in symptoms if violation.accept}:
         body.append(keep_whole(f"if intended, add to kubeproof.toml: accept = [{', '.join(entries)}]"))
     yield from indent(body, "  ")
+
+
+def format_events(cause: Cause) -> list[str]:
+    """Return the line with the events that show a cause. An error that takes no step depends on none."""
+    return [f"during: {', '.join(map(name_event, cause.events))}"] if cause.first.violation.steps else []
 
 
 def list_other_workloads(cause: Cause) -> list[str]:

@@ -15,6 +15,7 @@ from msgspec import UNSET
 from kubeproof.conformance.report.presenter import Presenter
 from kubeproof.conformance.report.tables import tabulate
 from kubeproof.conformance.run.details.placement import PlacementDetails
+from kubeproof.conformance.run.gaps import GapKind
 from kubeproof.conformance.run.verdict import Verdict
 
 ALIKE_MAX = 20
@@ -39,7 +40,22 @@ class PlacementPresenter(Presenter[PlacementDetails]):
         """Return the plugins and the rows of the page's table."""
         return _score_nodes(self.details)
 
+    def state_outcome(self) -> str:
+        if self.result.verdict is not Verdict.VIOLATED:
+            return super().state_outcome()
+        pod = f"pod {self.details.pod}" if self.details.pod else "a pod"
+        return f"{pod} is not schedulable: {self.result.message}"
+
+    def advise_on_gaps(self) -> str:
+        if any(gap.kind is GapKind.UNSETTLED for gap in self.result.gaps):
+            return "next: create the claim first and save the cluster again, or use a StorageClass with WaitForFirstConsumer"
+        return ""
+
     def advise_on_violation(self) -> str:
+        if not self.details.pod:
+            return "next: change the workload, or the object for which the API server rejects its pod"
+        if self.details.preemption:
+            return "next: to avoid that eviction, change the pod or the nodes so that one of these reasons no longer applies"
         if any(status.by in VOLUME_PLUGINS for status in (self.details.refused or {}).values()):
             return "next: check the pod's volumes and PersistentVolumeClaims (`kubectl describe pvc`), then any other reason"
         return "next: change the pod or the nodes so that one of these reasons no longer applies"
@@ -50,7 +66,7 @@ def format_table(details: PlacementDetails) -> list[str]:
     if details.scores is UNSET:  # No pod has reached the scheduler.
         return []
     columns, nodes = _score_nodes(details)
-    heads = [WORD.findall(name) for name in ("node", *columns, "verdict")]
+    heads = [["total", "score"] if name == "total" else WORD.findall(name) for name in ("node", *columns, "verdict")]
     height = max(map(len, heads))
     # To keep the columns narrow, a plugin's name gets a line for each word, aligned at the bottom.
     padded = [[""] * (height - len(words)) + words for words in heads]

@@ -35,9 +35,10 @@ from kubeproof.conformance.commands.verify.summary import (
     GROUP_NAMES,
     format_ending,
     format_group,
+    format_passed,
     format_total,
-    is_skipped,
     list_caveats,
+    list_checks,
     list_single_failures,
     write_summary,
 )
@@ -120,7 +121,7 @@ def print_groups(groups: Iterable[tuple[str, Iterable[Result]]], report: Report)
 def _print_each(report: Report, jobs: Iterable[Job], limits: Callable[[], Limits]) -> int:
     presenters = [report.print(job.run(limits()), job.present) for job in jobs]
     results = [presenter.result for presenter in presenters]
-    report.print_lines([*format_closing_notes(results), *format_patches(results)])
+    report.print_lines([*format_closing_notes(results, is_configured=True), *format_patches(results)])
     return report.end(presenters)
 
 
@@ -135,8 +136,7 @@ def _print_summary(report: Report, jobs: Iterable[Job], limits: Callable[[], Lim
     for presenter in list_single_failures(presenters):
         report.show(presenter)
     results = [presenter.result for presenter in presenters]
-    if not is_skipped(results):
-        report.omitted["passed check"] += sum(map(bool, results))
+    report.omitted["passed check"] += sum(map(bool, list_checks(results)))
     report.annotate(*[presenter for presenter in presenters if presenter.result.kind == "failover"])
     report.print_lines(format_ending(results))
     return report.end(presenters, format_patches(results))
@@ -154,4 +154,6 @@ def _print_group(
     results = [presenter.result for presenter in presenters]
     remarks = [*filter(None, [count_conditional(results)]), *(list_caveats(results) if has_caveats else ())]
     report.print_lines([format_group(name, results, time.perf_counter() - started, remarks, shows_hazards=has_caveats)])
+    if has_caveats:
+        report.print_lines(format_passed(presenters))
     return presenters

@@ -54,7 +54,7 @@ def choose_project(options: VerifyOptions) -> Project | None:
     if options.base:
         return Project(manifests=["."])
     if options.release:
-        raise reject_option("--release", "--release needs a configuration: what ships has pinned outcomes for its own")
+        raise reject_option("--release", "--release needs a configuration: run `kubeproof init`, and omit --shipped")
     return None
 
 
@@ -64,7 +64,9 @@ def check_shipped(options: VerifyOptions, execution: Execution) -> Iterator[tupl
 
     execution.keep_runs()
     if not options.shipped:
-        execution.tell(f"no {TABLE} in {FILE}: checking what ships with kubeproof (`kubeproof init` adds the table)")
+        execution.tell(
+            f"found no {OWN_FILE} or {TABLE}, so this checks kubeproof itself; for your files, run `kubeproof init` first"
+        )
     if line := describe_skipped(is_quick=options.quick):
         execution.tell(line)
     limits = share_limits(options.time_limit, options.memory_limit)
@@ -98,7 +100,9 @@ class Verification:
                 execution.tell(f"{name_configuration(HERE)}: the node {node.command!r} is not checked, as it has no scenarios")
         self._planned = [(entry, self._plan(entry)) for entry in list_entries(project)]
         if not (self._planned or project.manifests):
-            raise InvalidInput(name_configuration(HERE), None, "names nothing to check")
+            raise InvalidInput(
+                name_configuration(HERE), None, 'names nothing to check; add, for example, manifests = ["deploy/"]'
+            )
         self._unfinished = UnfinishedResults("verify")
 
     def make_requirements(self, properties: Iterable[str] = ()) -> Requirements:

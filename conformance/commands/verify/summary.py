@@ -2,7 +2,7 @@
 
 Each group, such as the proofs or the traces, gets one line when it has finished, and only the results that do not hold follow
 in full. For a user's repository, the line also names what `holds` would hide: reachable hazards, accepted violations, and what
-was not checked.
+was not checked. Below it stands what has passed.
 """
 
 from __future__ import annotations
@@ -21,11 +21,13 @@ from kubeproof.conformance.commands.manifests.text import (
     format_coverage,
     format_failures,
     format_patches,
+    list_passed_events,
     list_warnings,
 )
+from kubeproof.conformance.commands.prove.text import list_unmet
 from kubeproof.conformance.commands.table import present
 from kubeproof.conformance.report.headings import Heading
-from kubeproof.conformance.report.lines import select_brief
+from kubeproof.conformance.report.lines import indent, select_brief
 from kubeproof.conformance.report.opening import format_release
 from kubeproof.conformance.report.presenter import AnyPresenter
 from kubeproof.conformance.report.results import format_verdict, make_printable
@@ -34,6 +36,7 @@ from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.details.manifests import BaseDetails, ManifestsDetails
 from kubeproof.conformance.run.properties import list_outside, list_violated
 from kubeproof.conformance.run.verdict import SEVERITY, Result, Verdict
+from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count, join_with_and
 
 NAMED_MAX = 4
 """A group's line names at most so many hazards, properties or files."""
@@ -50,6 +53,8 @@ GROUP_NAMES = {
     "simulation": "simulations",
     "comparison": "comparisons",
     "bug": "bugs",
+    "placement": "pod placements",
+    "timing": "leader election timers",
 }
 
 
@@ -58,20 +63,54 @@ def format_group(name: str, results: Sequence[Result], seconds: float, remarks: 
     presenters = [*map(present, results)]
     counts = Counter(presenter.ci_verdict for presenter in presenters)
     worst = max(counts, key=SEVERITY.__getitem__, default=decide(Account()).verdict)
-    others = "".join(f", {count} {verdict}" for verdict, count in counts.items() if verdict is not Verdict.HOLDS)
-    coverage = format_coverage(results) or f"{counts[Verdict.HOLDS]} of {len(results)} hold"
+    coverage = format_coverage(results)
+    # Beside a number of applications, a bare count would seem to be of applications, too.
+    others = "".join(
+        f", {format_count(count, 'check') if coverage else count} {verdict}"
+        for verdict, count in counts.items()
+        if verdict is not Verdict.HOLDS
+    )
+    coverage = coverage or f"{counts[Verdict.HOLDS]} of {len(results)} hold"
     label = "SKIPPED " if is_skipped(results) else format_verdict(_choose_heading(presenters, worst) if shows_hazards else worst)
     return f"{label}  {name}  ({coverage}{others}, {seconds:.1f} s)  {make_printable('; '.join(remarks))}".rstrip()
 
 
 def _choose_heading(presenters: Sequence[AnyPresenter], worst: Verdict) -> Heading:
-    """Return the first word of a group, which says if hazards are its worst news."""
+    """Return the first word of a group, which says if hazards, conditions or reproduced violations are its worst news."""
     deciding = [presenter for presenter in presenters if presenter.ci_verdict is worst]
     if worst is Verdict.HOLDS and any(presenter.heading is Heading.HAZARD or presenter.hazards for presenter in deciding):
         return Heading.HAZARD
     if worst is Verdict.VIOLATED and all(presenter.heading is Heading.FAILING_HAZARD for presenter in deciding):
         return Heading.FAILING_HAZARD
+    for heading in (Heading.CONDITIONAL, Heading.REPRODUCED):
+        if any(presenter.heading is heading for presenter in deciding):
+            return heading
     return Heading[worst.name]
+
+
+def format_passed(presenters: Sequence[AnyPresenter]) -> list[str]:
+    """Return the lines below that of a group: what differs from the base, and the first checks that have passed."""
+    results = [presenter.result for presenter in presenters]
+    lines = list_passed_events(results)
+    passed = [presenter for presenter in presenters if presenter.has_passed and presenter.result.kind != "manifests"]
+    passed.sort(key=lambda presenter: presenter.heading is Heading.HOLDS)
+    for presenter in passed:
+        lines.append(": ".join(filter(None, ("passed", presenter.title, _state_news(presenter)))))
+    if len(lines) > NAMED_MAX + 1:
+        lines[NAMED_MAX:] = ["(more passed checks with --verbose)"]
+    return [*_format_comparisons(results), *indent(lines)]
+
+
+def _state_news(presenter: AnyPresenter) -> str:
+    if presenter.hazards:
+        return " ".join(f"hazard {hazard.id}: {hazard.sentence}" for hazard in presenter.hazards)
+    if unmet := list_unmet(presenter.result):
+        return f"only if you assume {join_with_and(unmet)}, which Kubernetes does not guarantee"
+    return presenter.state_outcome()
+
+
+def _format_comparisons(results: Sequence[Result]) -> list[str]:
+    return [line for result in results if isinstance(result.details, BaseDetails) for line in format_comparison(result)]
 
 
 def list_single_failures(presenters: Iterable[AnyPresenter]) -> list[AnyPresenter]:
@@ -90,6 +129,7 @@ def write_summary(file: BinaryIO, presenters: Sequence[AnyPresenter]) -> None:
     lines = [
         *[line for presenter in list_single_failures(presenters) for line in presenter.format_text()],
         *_summarize_failovers(results),
+        *_format_comparisons(results),
         *_summarize_manifests(results, has_warnings=False),
         *format_patches(results),
     ]
@@ -115,27 +155,27 @@ def _summarize_failovers(results: Sequence[Result]) -> Iterator[str]:
 
 def _summarize_manifests(results: Sequence[Result], *, has_warnings: bool = True) -> Iterator[str]:
     manifests = [result for result in results if result.kind == "manifests"]
-    for result in manifests:
-        if isinstance(result.details, BaseDetails):
-            yield from format_comparison(result)
     yield from format_failures(manifests)
-    yield from format_closing_notes(manifests, has_warnings=has_warnings)
+    yield from format_closing_notes(manifests, has_warnings=has_warnings, is_configured=True)
 
 
 def list_caveats(results: Sequence[Result]) -> Iterator[str]:
     """Yield what `holds` does not say: hazards, accepted violations, and what was not checked for at least one subject.
 
     A property that another subject violates is omitted, since the line has no room for the subjects that make the difference.
+    Those of manifests follow with their reasons.
     """
     manifests = [result.details for result in results if isinstance(result.details, ManifestsDetails)]
     checks = [result.details for result in results if isinstance(result.details, CheckDetails)]
     hazards = [hazard.id for result in results for hazard in list_reachable_hazards(result)]
     accepted = [violation.property for details in manifests for violation in details.accepted_violations]
     violated = {*accepted, *[name for result in results for name in list_violated(result)]}
+    others = [result for result in results if result.kind != "manifests"]
+    if unchecked := {name for result in others for name in list_outside(result)} - violated:
+        yield f"not checked: {len(unchecked)} {'property' if len(unchecked) == 1 else 'properties'} (-v says why)"
     found = {
         "hazards reachable": [*hazards, *[name for details in manifests for name in details.hazards or ()]],
         "accepted violations": accepted,
-        "not checked": [name for result in results for name in list_outside(result) if name not in violated],
         "skipped, not recognised": [file for details in checks for file in details.skipped_files or ()],
         "release": [*filter(None, map(format_release, results))],
     }
@@ -150,10 +190,16 @@ def is_skipped(results: Sequence[Result]) -> bool:
     return len(results) == 1 and isinstance(results[0].details, BaseDetails) and bool(results[0])
 
 
+def list_checks(results: Sequence[Result]) -> list[Result]:
+    """Return the results that count as checks. That the comparison with the base has succeeded says nothing of the change."""
+    return [result for result in results if not (result and isinstance(result.details, BaseDetails))]
+
+
 def format_total(results: Sequence[Result]) -> str:
     """Return how many of the results hold."""
     if is_skipped(results):
         return "nothing was checked"
+    results = list_checks(results)
     counts = Counter(present(result).ci_verdict for result in results)
     passed = counts[Verdict.HOLDS]
     others = "".join(f", {count} {verdict}" for verdict, count in counts.items() if verdict is not Verdict.HOLDS)

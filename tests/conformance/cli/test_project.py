@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 import shlex
 import shutil
 import subprocess
@@ -82,7 +83,9 @@ def test_failures_follow_a_line_for_each_group(tmp_path: Path) -> None:
     done = kubeproof(tmp_path, "verify")
     traces, explorations, failure, total, rest = [line for line in done.stdout.splitlines() if not line.startswith(" ")]
     assert traces.startswith("VIOLATED  traces  (1 of 2 hold, 1 violated, ")
-    assert "  not checked: " in traces
+    assert re.search(r"  not checked: \d+ properties \(-v says why\)", traces)
+    assert "\n          passed: good-plain.ndjson" in done.stdout
+    assert "\n          passed: pause.yaml: hazard more_pods: " in done.stdout
     assert explorations.startswith("HAZARD    explorations  (1 of 1 hold, ")
     assert "  hazards reachable: more_pods, two_leaders; release: Kubernetes " in explorations
     assert failure.startswith("VIOLATED  bad-vote-not-stored.ndjson")

@@ -88,7 +88,7 @@ def test_each_application_has_its_result_at_a_file_of_the_repository():
         ".": "holds",
     }
     assert annotated_places() == [("charts/web/templates/web.yaml", 2), ("lost/kustomization.yaml", 1)]
-    assert "likewise: Deployment small-web (base/web.yaml:1) in small" in Path("out.sarif").read_text()
+    assert "the same happens to: Deployment small-web (base/web.yaml:1) in small" in Path("out.sarif").read_text()
 
 
 def test_files_that_are_no_manifests_are_named_and_broken_manifests_are_invalid():

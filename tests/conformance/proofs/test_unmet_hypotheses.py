@@ -62,6 +62,8 @@ def test_verify_warns(tmp_path, monkeypatch: pytest.MonkeyPatch) -> None:
     done = run(["verify", "--jobs", "1"])
     assert done.returncode == 0, done.stderr
     assert f"1 property is {WARNING}" in done.stdout
+    assert done.stdout.startswith("CONDITIONAL  proofs")
+    assert "passed: conditional_binding capacity_is_kept: only if you assume " in done.stdout
 
 
 @pytest.mark.long

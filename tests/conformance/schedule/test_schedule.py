@@ -212,7 +212,7 @@ def test_what_the_files_lack_is_named(tmp_path):
     volumes = [{"name": "data", "persistentVolumeClaim": {"claimName": "data"}}]
     result = placed(tmp_path, json.dumps(listed(*NODES, pod("waits", volumes=volumes))))
     assert result.verdict is Verdict.VIOLATED
-    assert result.message.endswith("(the files have no persistentvolumeclaims, persistentvolumes)")
+    assert result.message.endswith("(the files have no persistentvolumeclaims, persistentvolumes, which may change the result)")
 
 
 @pytest.mark.long

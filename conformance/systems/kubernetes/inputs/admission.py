@@ -7,6 +7,7 @@ already been admitted by their cluster, so they are written directly to the stor
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from copy import deepcopy
@@ -31,6 +32,8 @@ from kubeproof.impl.release import Release
 NOW = "2026-01-01T00:00:00Z"
 ALLOCATED = ("clusterIPs", "ipFamilies", "ipFamilyPolicy", "healthCheckNodePort")
 """Whether these fields of a Service are valid depends on the address ranges of a cluster, which no manifest tells."""
+LONG_VALUE = re.compile(r"(?<=Invalid value): \{.{120,}\}(?=: )")
+"""A quoted pod template would push the reason that follows it out of the message."""
 
 
 def start_server(release: Release) -> Alone:
@@ -99,7 +102,7 @@ def list_rejection_errors(found: Found, response: Response, prefix: str = "") ->
         return
     for cause in causes:
         problem = f"{cause['field']}: {UNRENDERED if '{{' in cause['message'] else cause['message']}"
-        yield make_object_error(found, prefix + conceal_rejection(problem), cause["field"])
+        yield make_object_error(found, prefix + LONG_VALUE.sub("", conceal_rejection(problem)), cause["field"])
 
 
 def list_own_errors(server: Alone, found: Found) -> list[InvalidInput]:

@@ -91,7 +91,7 @@ def explain_ownership(value: Object) -> str:
     if HARMLESS_KINDS.search(kind) and (kind in CONFIGURING or not _find_field(value.get("spec"), "spec", TEMPLATE_FIELDS)):
         return ""
     if field := _find_field(value.get("spec"), "spec", POD_FIELDS):
-        return f"it has {field}"
+        return f"its controller may run pods, since it has {field}"
     return "its kind usually runs pods" if OWNING_KINDS.search(kind) else ""
 
 

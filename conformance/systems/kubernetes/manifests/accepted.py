@@ -104,7 +104,8 @@ def format_entry(property_: str, ref: Ref | None) -> str:
 
 def advise_acceptance(property_: str, ref: Ref | None) -> str:
     """Return the sentence that tells how to accept a property of one object."""
-    return f"If that is intended, add to kubeproof.toml `accept = [{format_entry(property_, ref)}]`"
+    purpose = "To pass without checking it" if property_ == LEFT_OUT else "If that is intended"
+    return f"{purpose}, add to kubeproof.toml `accept = [{format_entry(property_, ref)}]`"
 
 
 def parse_annotated(found: Found) -> Iterator[Acceptance]:

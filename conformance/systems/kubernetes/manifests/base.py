@@ -54,7 +54,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.moved import Moves
 from kubeproof.conformance.systems.kubernetes.manifests.reading import Inputs, decode_rendered
 from kubeproof.conformance.systems.kubernetes.manifests.settings import Settings
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
-from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
+from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count, name_application
 
 SCHEDULES = ("interval", "retryInterval", "timeout", "dependsOn", "healthChecks", "project", "syncPolicy", "ignoreDifferences")
 """The fields of owners and sources that say when and how manifests are applied, but not which."""
@@ -206,12 +206,12 @@ class Base:
 
     def _describe(self, removed: Sequence[str]) -> Iterator[str]:
         total = format_count(len(self._changed) + len(self._unchanged), "application")
-        names = f": {name_some(self._changed)}" if self._changed else ""
+        names = f": {name_some([*map(name_application, self._changed)])}" if self._changed else ""
         yield f"{len(self._changed)} of {total} changed since {self.ref}{names}"
         if count := sum(bool(each.application.error) for each in self._unchanged):
-            yield f"unchanged ones are not explored, and {count} of them cannot be rendered"
+            yield f"the unchanged applications are not checked, and {count} of them cannot be rendered"
         elif self._unchanged:
-            yield "unchanged ones are not explored"
+            yield "the unchanged applications are not checked"
         if removed:
             yield f"removed: {name_some(removed)}"
         if self._undeployed:

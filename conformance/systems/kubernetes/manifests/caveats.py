@@ -48,15 +48,15 @@ def explain_impossible(inventory: Inventory, stages: Sequence[Stage]) -> str:
     events = {event for stage in stages for event in stage.events}
     workloads = [workload for workload in inventory.workloads if not workload.is_load and workload.takes_part(stages)]
     if not workloads:
-        return "the input has no workload"
+        return "it needs a workload, and the input has none"
     if "zone_loss" in events and len({node["metadata"]["labels"].get(ZONE) for node in inventory.nodes} - {None, ""}) < 2:
-        return "the nodes are in fewer than two zones"
+        return "it needs nodes in at least two zones: raise --zones, or add such Nodes to the input"
     if "scale" in events and not any(workload.limits for workload in workloads):
-        return "no workload has a HorizontalPodAutoscaler"
+        return "it needs a workload with a HorizontalPodAutoscaler, and the input has none"
     has_hooks = any(workload.is_recurring and workload.order.upgrade for workload in workloads)
     can_roll_out = has_hooks or any(workload.ref.kind in ROLLING for workload in workloads)
     if any(stage.versions for stage in stages) and not can_roll_out:
-        return "the input has no Deployment, StatefulSet or DaemonSet"
+        return "it needs a Deployment, StatefulSet or DaemonSet, and the input has none"
     return ""
 
 
@@ -74,7 +74,7 @@ def list_assumptions(cluster: Cluster, events: Sequence[Sequence[Stage]]) -> tup
     has_node_failure = bool(names & {"node_loss", "zone_loss"})
     has_plain_failover = any({*stage.events} == {"failover"} for stage in stages)
     candidates = {
-        "The scheduler's scores count, as if all nodes were equally loaded; of the best nodes it may take any.": uses_scores,
+        "The scheduler picks any of its best-scoring nodes, and all nodes count as equally loaded.": uses_scores,
         "A pod may go to any node that fits, whatever its scores.": problem.scores == "any",
         "The scheduler scores all nodes, not only a part of them.": len(inventory.nodes) > NODES_MIN and uses_scores,
         "New pods become ready, and deleted ones terminate, after any time. Nothing else fails.": True,
@@ -146,9 +146,7 @@ def list_not_modelled(inventory: Inventory) -> tuple[Note, ...]:
             subject = make_ref(found[0]) if len(found) == 1 else None
             notes.append(Note(subject, f"{subject or format_count(len(found), kind)}: {consequence}"))
     if load := sum(workload.is_load for workload in inventory.workloads):
-        text = (
-            f"{format_count(load, 'pod')} of other controllers: only load; they are not replaced, and their budgets stop no drain"
-        )
+        text = f"{format_count(load, 'pod')} of other controllers: they take capacity, but are not replaced, and stop no drain"
         notes.append(Note(None, text))
     scaled = {(workload.ref.namespace, workload.ref.name) for workload in inventory.workloads if workload.limits}
     for autoscaler in inventory.list_kind("HorizontalPodAutoscaler"):

@@ -81,7 +81,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.settings import Settings
 from kubeproof.conformance.systems.kubernetes.manifests.traffic import HAZARDS
 from kubeproof.conformance.systems.kubernetes.manifests.wiring import WIRING
 from kubeproof.conformance.systems.kubernetes.objects.references import Json
-from kubeproof.conformance.systems.kubernetes.objects.sentences import join_with_and
+from kubeproof.conformance.systems.kubernetes.objects.sentences import join_with_and, name_application
 from kubeproof.conformance.workers.executor import Executor
 
 APPLICATION_SHARE = 0.5
@@ -208,7 +208,7 @@ def _check_application(
         if isinstance(error, Incomplete) or (isinstance(error, Unavailable) and LEFT_OUT in forbidden):
             gaps += report_application(application, error, accepted)
         if base and not gaps:
-            base.unchecked.append(f"{subject}: {error}")
+            base.unchecked.append(f"{name_application(subject)}: {error}")
         if results := report_unrendered(
             subject, _add_refusals(Inputs((), accepted=tuple(accepted), gaps=tuple(gaps)), application, accepted)
         ):
@@ -310,7 +310,7 @@ def _add_refusals(inputs: Inputs, application: Application, accepted: Sequence[A
 def _count_coverage(base: Base, subject: str, inputs: Inputs, results: list[Result]) -> list[Result]:
     """Tell the base what was checked of an application, and return its results. If its change is left out, none holds."""
     owners = [owner for owner in inputs.left_out if owner.ref in inputs.changed]
-    base.unchecked += [f"{subject}: {describe(owner)}" for owner in owners]
+    base.unchecked += [f"{name_application(subject)}: {describe(owner)}" for owner in owners]
     if _is_change_left_out(inputs):
         for result in filter(None, results):
             if isinstance(result.details, ManifestsDetails):

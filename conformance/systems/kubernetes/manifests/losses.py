@@ -113,7 +113,7 @@ def list_losses(scope: Scope, promises: Iterable[Promise]) -> Iterator[Loss]:
     """Yield the losses of a group whose stages start with these healthy Services and budgets."""
     domain = "zone" if "zone" in find_failures(scope.stages) else "node"
     for number in sorted({number for promise in promises for number, _ in promise.floors}):
-        reason = f"allows fewer disruptions than the loss of one {domain} causes, wherever its pods are"
+        reason = f"can be broken by the loss of one {domain}, wherever its pods are"
         yield Loss("budget_kept", make_ref(scope.group.budgets[number]), reason)
     for workload in scope.group.workloads:
         if not workload.is_load and find_tied_claims(scope, workload):

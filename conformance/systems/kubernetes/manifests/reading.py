@@ -431,7 +431,7 @@ def _note_empty_selectors(objects: Sequence[Found]) -> Iterator[str]:
 
 
 def _list_omitted(decoder: Decoder) -> Iterator[str]:
-    yield from (f"{count} {kind}" for kind, count in sorted(decoder.ignored.items()))
+    yield from (f"{format_count(count, 'object')} of the kind {kind}" for kind, count in sorted(decoder.ignored.items()))
     kinds_with_pods = ("Pod", "Job", "Deployment", "StatefulSet", "DaemonSet")
     hooks = [str(hook) for hook in decoder.hooks if hook.value["kind"] in kinds_with_pods]
     if hooks:

@@ -56,7 +56,7 @@ def find_hazards(inventory: Inventory) -> dict[tuple[str, Ref], Ref]:
 def note_hazards(inventory: Inventory) -> tuple[Note, ...]:
     """Return a note for each hazard that is not forbidden."""
     hazards = [(name, ref) for name, ref in find_hazards(inventory) if name not in inventory.problem.forbidden]
-    return tuple([Note(ref, f"{ref} {HAZARDS[name]} (--forbid {name})") for name, ref in hazards])
+    return tuple([Note(ref, f"{ref} {HAZARDS[name]} (--forbid {name} makes that a violation)") for name, ref in hazards])
 
 
 def add_forbidden(inventory: Inventory, outcome: Outcome) -> Outcome:

@@ -298,3 +298,13 @@ def _decode_body(body: bytes) -> Object:
         return _coerce_to_mapping(json.loads(body))
     except (ValueError, RecursionError):
         return {}
+
+
+def shorten_scheduler_message(message: str) -> str:
+    """Return why no node fits, without what the scheduler says about its attempts to make room."""
+    return message.partition(" preemption:")[0].removesuffix(" no new claims to deallocate,").rstrip(".,")
+
+
+def name_application(subject: str) -> str:
+    """Return the name of an application in a line of text, where a single dot would look like a full stop."""
+    return "this folder" if subject == "." else subject

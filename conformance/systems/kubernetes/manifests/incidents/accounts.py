@@ -158,7 +158,7 @@ def _account_for_owners(outcome: Outcome, inputs: Inputs, left_out: Sequence[Lef
         return Account(gaps=[report_left_out(blocking)._replace(properties=outcome.checked)])
     if not unaccepted:
         return Account()
-    return _exclude_search(outcome, f"it is not checked for {unaccepted[0].ref}")
+    return _exclude_search(outcome, f"{unaccepted[0].ref} is not modelled")
 
 
 def _exclude_search(outcome: Outcome, reason: str) -> Account:
@@ -171,10 +171,10 @@ def _list_outside(outcome: Outcome) -> Iterator[tuple[str, str]]:
     if outcome.is_blocked:
         for name in OF_CONVERGED_STATES:
             if name in outcome.checked:
-                yield name, "the blocked upgrade leaves a node cordoned for all workloads: the event drain checks that"
+                yield name, "the blocked upgrade leaves a node cordoned; the event drain checks what that does to other workloads"
     if outcome.outages:
         names = abbreviate_names([*map(str, outcome.outages)])
         yield "available", f"the outage of a single pod is not counted for {names}; --single-replicas counts it"
     for name in dict.fromkeys(loss.property for loss in outcome.losses if loss.property in outcome.checked):
         names = abbreviate_names([*dict.fromkeys(str(loss.subject) for loss in outcome.losses if loss.property == name)])
-        yield name, f"a loss that no scheduling could prevent is not counted for {names}; --strict counts it"
+        yield name, f"an outage that no scheduling could prevent is not counted for {names}; --strict counts it"

@@ -34,6 +34,7 @@ ROUTINE = frozenset(
 )
 """Fields that most releases change, and that rarely cause a violation."""
 WORD = re.compile(r"[A-Z]?[a-z]+|[A-Z]+|\d+")
+UNKNOWN_FIELD = "the line that best matches this finding"
 
 
 class _Field(NamedTuple):
@@ -95,7 +96,7 @@ def _locate(violation: ManifestViolation, fields: Sequence[_Field], lines: Seque
     words = _split(told)
     if violation.property in FACTS:  # It has the line of its field, which may be unchanged.
         own = [line for line in lines if (line.file, line.number) == (violation.file, violation.line)]
-        return _choose_line("the change", own or lines, words, violation.file or "")
+        return _choose_line(UNKNOWN_FIELD, own or lines, words, violation.file or "")
 
     def rank(field: _Field) -> tuple[bool, ...]:
         # The budget or quota that blocks a workload is not among the places, but the ending or the fix names it.
@@ -110,7 +111,7 @@ def _locate(violation: ManifestViolation, fields: Sequence[_Field], lines: Seque
 
     field = max(fields, key=rank, default=None)
     if field is None or not rank(field)[0]:  # The cause is an object that is not explored, such as a ConfigMap.
-        return _choose_line("the change", lines, words, "")
+        return _choose_line(UNKNOWN_FIELD, lines, words, "")
     origin = inputs.origins[field.ref]
     what = " of ".join(filter(None, [".".join(map(str, field.keys)), format_ref(field.ref)]))
     if not origin.is_rendered and (field.keys or field.value is not None):

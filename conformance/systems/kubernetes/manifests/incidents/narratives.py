@@ -27,6 +27,7 @@ NAMES_SHOWN = 12
 """A sentence names this many pods or nodes, and counts the others."""
 ACTORS = {
     "drain": "kubectl drain",
+    "deployer": "the deployment tool",
     "kube-controller-manager": "the controller manager",
     "deployment-controller": name_controller("Deployment"),
     "replicaset-controller": name_controller("ReplicaSet"),
@@ -211,7 +212,7 @@ def describe_ending(counterexample: Counterexample) -> Iterator[str]:
         if pod.message and pod.phase == "unready":  # It may be what the concerned pods wait for.
             waiting.setdefault(f"not ready: {pod.message}", []).append(pod.name)
         elif pod.message and (pod.workload in workloads or not workloads):
-            waiting.setdefault(f"Pending: {pod.message}", []).append(pod.name)
+            waiting.setdefault(f"Pending: {sentences.shorten_scheduler_message(pod.message)}", []).append(pod.name)
     for message, names in waiting.items():
         subject = f"pod {names[0]} is" if len(names) == 1 else f"pods {abbreviate_names(names)} are"
         yield f"{subject} {message}"
@@ -221,7 +222,8 @@ def _index_pods(placement: Placement) -> dict[str, PodState]:
     pods = {}
     for pod in placement.pods:
         name = sentences.format_object_name("Pod", pod.name, pod.workload.namespace).removeprefix("pod ")
-        pods[name] = PodState(format_ref(pod.workload), pod.node, pod.phase, pod.revision, pod.message)
+        message = sentences.shorten_scheduler_message(pod.message)
+        pods[name] = PodState(format_ref(pod.workload), pod.node, pod.phase, pod.revision, message)
     return pods
 
 

@@ -44,7 +44,7 @@ def contains(value: Any, patch: Any) -> bool:
 
 def describe_unexplored(what: str) -> Suggestion:
     """Return a suggestion that has no patch, as it stands in a result."""
-    return Suggestion(f"{what} (not explored)")
+    return Suggestion(f"{what} (not tested)")
 
 
 def derive_container_patch(old: Json, new: Json) -> Json:

@@ -314,7 +314,7 @@ def _report_accepted(example: Counterexample, reason: str) -> AcceptedViolation:
 def _list_notes(outcome: Outcome, problem: Problem) -> list[Note]:
     losses = () if problem.strict else outcome.losses
     notes = [Note(loss.subject, f"{loss.subject} {loss.reason}") for loss in losses]
-    return notes + [Note(ref, f"{ref} has a single pod, so it can be without a ready one") for ref in outcome.outages]
+    return notes + [Note(ref, f"{ref} has a single pod, so it is down whenever that pod is") for ref in outcome.outages]
 
 
 def _summarize(decision: Decision, accepted: int) -> str:
@@ -334,5 +334,5 @@ def _format_notes(notes: Iterable[Note]) -> list[str]:
     texts = []
     for first, *rest in alike.values():
         others = [format_ref(note.subject) for note in rest if note.subject]
-        texts.append(first.text + (f" (likewise {abbreviate_names(others)})" if others else ""))
+        texts.append(first.text + (f"; the same goes for {abbreviate_names(others)}" if others else ""))
     return texts

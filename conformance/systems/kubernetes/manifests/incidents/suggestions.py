@@ -128,9 +128,9 @@ class Adviser:
                 if (loss.property, loss.subject) == (violation.property, counterexample.subject):
                     return f"{format_ref(loss.subject)} {loss.reason}"
         if failures:
-            return f"of {format_count(len(failures), 'change')} explored, none is enough; {failures[0]}"
+            return f"{format_count(len(failures), 'change')} tested without success; {failures[0]}"
         cause = next(describe_ending(counterexample), violation.message)
-        return f"no change of replicas, budgets, strategy, spread, priority or capacity bears on the cause: {cause}"
+        return f"other replicas, budgets, strategy, spread, priority or capacity would not change this: {cause}"
 
     def _search_combinations(self, counterexample: Counterexample, failures: list[str]) -> Iterator[tuple[Remedy, ...]]:
         """Yield combinations of remedies that work, the cheapest first. What is wrong with the others is added to `failures`."""
@@ -227,7 +227,7 @@ class Adviser:
         # Of remedies that differ only in a number, such as the replicas, the last one has replaced the others.
         whats = {re.sub(r" \d+", "", remedy.what): remedy.what for remedy in chosen if remedy.objects}
         return Suggestion(
-            what="; ".join(whats.values()),
+            what="; and ".join(whats.values()),
             keeps_guarantee=not drawbacks,
             drawback="; ".join(drawbacks) or None,
             patch="---\n".join(documents),

@@ -269,7 +269,10 @@ def test_a_limit_stops_the_admission_of_many_objects() -> None:
 
 def test_an_event_that_cannot_happen_has_no_verdict() -> None:
     found = outcome([*b.nodes(2, zones=1), b.workload("web", 1)], "zone_loss")
-    assert (found.properties, found.reasons) == ({}, ("the nodes are in fewer than two zones",))
+    assert (found.properties, found.reasons) == (
+        {},
+        ("it needs nodes in at least two zones: raise --zones, or add such Nodes to the input",),
+    )
 
 
 def test_a_step_that_is_not_possible_does_not_replay() -> None:

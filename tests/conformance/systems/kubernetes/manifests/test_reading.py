@@ -189,7 +189,7 @@ def test_the_output_of_helm(read):
     assert str(inputs.origins[REF._replace(namespace="shop")]) == "a.yaml:3 (c/web.yaml)"
     assert (of(inputs, "Pod"), of(inputs, "Service")) == ([], [])
     assert inputs.not_modelled == (
-        "1 Service.serving.knative.dev",
+        "1 object of the kind Service.serving.knative.dev",
         "hooks and tests of Helm: Pod check",
         "Service a (a.yaml:32: its controller runs pods)",
     )

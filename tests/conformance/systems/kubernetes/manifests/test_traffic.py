@@ -52,10 +52,10 @@ def test_hazards_are_about_the_containers_that_serve(objects, expected):
 def test_a_hazard_is_a_note_unless_it_is_forbidden():
     exploration = explore(read(OBJECTS), ["install"])
     assert not violated(exploration.outcomes[0])
-    assert [each.text.rpartition(" ")[2] for each in exploration.notes] == [
-        "no_readiness_probe)",
-        "no_pre_stop)",
-        "job_behind_service)",
+    assert [each.text.partition("(--forbid ")[2] for each in exploration.notes] == [
+        "no_readiness_probe makes that a violation)",
+        "no_pre_stop makes that a violation)",
+        "job_behind_service makes that a violation)",
     ]
     assert violated(outcome(read(OBJECTS, forbidden=("no_pre_stop",)), "install")) == {"no_pre_stop"}
 

@@ -1,0 +1,72 @@
+"""What `manifests`, `verify` and `schedule` print is clear without the manual."""
+
+from pathlib import Path
+
+import pytest
+
+from kubeproof.conformance.commands.manifests.wording import CLAIMS, spell_as_keys
+from kubeproof.conformance.commands.verify.summary import format_total
+from kubeproof.conformance.run.decision import Account, decide
+from kubeproof.conformance.run.details.manifests import BaseDetails
+from kubeproof.conformance.run.verdict import Result, Verdict
+from kubeproof.conformance.systems.kubernetes.manifests.properties import PROPERTIES
+from kubeproof.conformance.systems.kubernetes.manifests.wiring import WIRING
+from tests.commands import run
+
+DOCS = Path(__file__).parents[3] / "docs"
+API = str(DOCS / "tutorial/api.yaml")
+JOB = """
+apiVersion: batch/v1
+kind: Job
+metadata: {name: migrate}
+spec: {template: {spec: {restartPolicy: Never, containers: [{name: main, image: IMAGE}]}}}
+"""
+
+
+def test_each_property_of_the_search_has_words():
+    assert CLAIMS.keys() >= {*PROPERTIES, *WIRING}
+
+
+def test_an_event_that_holds_says_what_that_means():
+    text = run(["manifests", API, "--event", "install", "--jobs", "1"]).stdout
+    assert text.splitlines()[1].strip() == "no pod stays Pending; the cluster can settle"
+    assert "next:" not in text
+
+
+def test_a_pending_pod_has_only_the_reason_why_no_node_fits():
+    text = run(["manifests", API, "--event", "rollout", "--nodes", "3", "--no-suggestions", "--jobs", "1"]).stdout
+    assert "is Pending: 0/3 nodes are available: 3 node(s) didn't match pod anti-affinity rules\n" in text
+    assert "next: to get a tested fix, run it again without --no-suggestions\n" in text
+
+
+def test_an_immutable_template_is_not_quoted(tmp_path):
+    for name in ("old", "new"):
+        (tmp_path / f"{name}.yaml").write_text(JOB.replace("IMAGE", name))
+    text = run(["manifests", "new.yaml", "--from", "old.yaml", "--jobs", "1"], tmp_path).stdout
+    assert "spec.template: Invalid value: field is immutable. The versions differ in" in text
+
+
+def test_verify_names_what_has_passed(tmp_path):
+    (tmp_path / "api.yaml").write_text(Path(API).read_text())
+    (tmp_path / "kubeproof.toml").write_text('manifests = { files = ".", events = ["install", "drain"] }')
+    text = run(["verify", "--jobs", "1"], tmp_path).stdout
+    assert text.splitlines()[1].strip() == "passed for this folder: install and drain"
+
+
+@pytest.mark.parametrize(
+    ("option", "key"),
+    [("--strict", "`strict = true`"), ("--single-replicas", "`single_replicas = true`"), ("--forbid a_b", '`forbid = ["a_b"]`')],
+)
+def test_verify_advises_no_option_that_it_lacks(option, key):
+    assert spell_as_keys(f"{option} counts it") == f"{key} under `manifests` counts it"
+
+
+def test_the_comparison_with_the_base_is_no_passed_check():
+    compared = decide(Account(["compared_with_base"])).make_summary("--base", "manifests", BaseDetails(1, 1, []))
+    assert format_total([Result(".", "manifests", Verdict.INVALID), compared]) == "0 of 1 check passed, 1 invalid"
+
+
+def test_schedule_names_the_pending_pod_and_no_devices():
+    cluster = DOCS / "findings/kube-scheduler-nomination-kept.yaml"
+    text = run(["schedule", "--cluster", str(cluster), "--pod", "web"]).stdout
+    assert "pod default/web is not schedulable: 0/1 nodes are available: 1 Insufficient cpu. preemption: 0/1 " in text
