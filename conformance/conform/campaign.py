@@ -75,7 +75,7 @@ class ComponentCampaign(Campaign):
         operator = make_operator(plan, subject, options.upgrade_from)
         require_features(operator)
         tester = ComponentTester(operator, plan.invariants, plan.accepted, has_pairs=options.has_pairs)
-        tester.hazards = [*self.hazards.values()]
+        tester.hazards = [*hazards.values()]
         tester.custom = subject.custom
         tester.compares_passes = not subject.is_survey
         super().__init__(plan, tester, options, limits)
@@ -155,15 +155,18 @@ class ComponentCampaign(Campaign):
         return [finding for finding in violations if identify(finding) not in reported], passed
 
     def _split_excused(self, outcome: Outcome) -> tuple[list[Effect], Pass]:
-        """Return the findings that neither a hazard nor the user excuses, and a summary of the others."""
+        """Return the findings that count, of which a forbidden hazard keeps its excuse, and a summary of the others."""
         findings = [self._accept_expected(finding, outcome.record) for finding in outcome.findings]
-        hazards = sorted({finding.property for finding in findings if finding.excuse})
+        hazards = sorted({finding.property for finding in findings if self._is_tolerated(finding)})
         findings, accepted = self._split_accepted(findings, outcome.record)
         passed = Pass(accepted=accepted, followers=outcome.followers, hazards=hazards)
-        return [finding for finding in findings if not finding.excuse], passed
+        return [finding for finding in findings if not self._is_tolerated(finding)], passed
+
+    def _is_tolerated(self, finding: Effect) -> bool:
+        return finding.excuse is not None and finding.property not in self.subject.forbidden
 
     def _accept_expected(self, finding: Effect, record: Record) -> Effect:
-        entry = self.expected.get(finding.property)
+        entry = self.plan.hazards.get(finding.property)
         if entry and entry.is_expected(list_triggered_faults(record)):
             return accept(finding, finding.property, entry.effect)
         return finding

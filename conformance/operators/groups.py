@@ -109,6 +109,7 @@ def explain_group(members: Sequence[Entry], replay: str) -> FailureGroup:
         timeline=[*_trim_around_fault(events)],
         replay=replay,
         advice=finding.advice or UNSET,
+        is_hazard=all(each.excuse for each in _list_findings(members)) or UNSET,
     )
 
 
@@ -125,7 +126,12 @@ def account_for_group(members: Sequence[Entry]) -> Account:
     first = find_simplest(members)
     if first.status is not Status.CONFIRMED:
         return Account(gaps=[Gap(GapKind.UNSETTLED, f"the failure of `{first.case}` has not recurred")])
-    return Account(findings=[finding for member in members if member.failure for finding in member.failure.findings])
+    # A finding that has failed a test has an excuse only if the user has forbidden that.
+    return Account(findings=[finding._replace(excuse=None) for finding in _list_findings(members)])
+
+
+def _list_findings(members: Sequence[Entry]) -> list[Effect]:
+    return [finding for member in members if member.failure for finding in member.failure.findings]
 
 
 def find_simplest(members: Sequence[Entry]) -> Entry:

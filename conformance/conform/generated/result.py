@@ -13,6 +13,8 @@ from collections import Counter, defaultdict
 from collections.abc import Iterator
 from pathlib import Path
 
+from msgspec import UNSET
+
 from kubeproof.conformance.conform.campaign import ComponentUnderTest, build_replay_command
 from kubeproof.conformance.conform.excuses.hazards.conditions import list_conditions
 from kubeproof.conformance.conform.excuses.hazards.general import HAZARDS
@@ -166,6 +168,7 @@ def _explain(campaign: GeneratedCampaign, group: Group, group_id: str, file: Pat
     )
     explained = explain_group([entry], shlex.join(replay))
     explained.id = group_id
+    explained.is_hazard = finding.excuse is not None or UNSET
     explained.faults = [*map(str, group.plans)]
     explained.file = str(file.with_suffix(".md"))
     explained.found_after_seconds = round(group.found_after_s, 1)

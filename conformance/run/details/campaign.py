@@ -59,6 +59,8 @@ class FailureGroup(Struct):
     """The command that runs this test again."""
     advice: str | UnsetType = UNSET
     """What to change, if the property suggests that."""
+    is_hazard: bool | UnsetType = UNSET
+    """True if these tests have only known hazards, and fail because of `--forbid`."""
     file: str | UnsetType = UNSET
     """With `--out`, the file with the whole timeline. With `--generate`, the file with its report."""
     found_after_seconds: float | UnsetType = UNSET

@@ -66,6 +66,7 @@ def test_the_example_of_the_manual_finds_the_deleted_claim():
     arguments = read_block("docs/conform.md", "--forbid").removeprefix("kubeproof conform ")
     result = conform(*shlex.split(arguments))
     assert (result["verdict"], result["properties"]["claims_are_kept"]) == ("violated", "violated")
+    assert any(group.get("is_hazard") for group in result["groups"])
 
 
 @pytest.mark.slow

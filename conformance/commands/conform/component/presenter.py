@@ -13,6 +13,7 @@ from kubeproof.conformance.report.hazards import tabulate_hazards
 from kubeproof.conformance.report.lines import abridge, indent, keep_first
 from kubeproof.conformance.report.tables import tabulate
 from kubeproof.conformance.run.details.campaign import ComponentDetails
+from kubeproof.conformance.run.verdict import Verdict
 
 
 class ComponentPresenter(OperatorPresenter):
@@ -24,9 +25,14 @@ class ComponentPresenter(OperatorPresenter):
     def details(self) -> ComponentDetails:
         return self.result.get_details(ComponentDetails)
 
+    @property
+    def has_only_forbidden_hazards(self) -> bool:
+        confirmed = [group for group in self.details.groups if group.verdict is Verdict.VIOLATED]
+        return bool(confirmed) and all(each.is_hazard for group in confirmed for each in (group, *(group.related or ())))
+
     def advise_on_violation(self) -> str:
-        if any("--forbid" in group.replay.split() for group in self.details.groups):
-            return "next: --forbid makes a known hazard of Kubernetes count; run it without --forbid to see whether more is wrong"
+        if self.has_only_forbidden_hazards:
+            return "next: this is a known hazard, and fails only because of --forbid; fix it in the component, or omit --forbid"
         return "next: fix the component and run the replay, or report it to its maintainers; -v prints more writes and log lines"
 
     def format_text(self) -> list[str]:

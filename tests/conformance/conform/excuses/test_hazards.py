@@ -6,6 +6,7 @@ from itertools import chain
 
 import pytest
 
+from kubeproof.conformance.commands.table import present
 from kubeproof.conformance.conform.campaign import ComponentCampaign, ComponentUnderTest, select_hazards
 from kubeproof.conformance.conform.components import COMPONENTS
 from kubeproof.conformance.conform.excuses.hazards.general import HAZARDS
@@ -15,7 +16,9 @@ from kubeproof.conformance.operators.harness.record import Ending
 from kubeproof.conformance.operators.hazards import ExpectedViolation
 from kubeproof.conformance.operators.ledger import Case, Status
 from kubeproof.conformance.operators.options import Options
+from kubeproof.conformance.operators.result import run_campaign
 from kubeproof.conformance.operators.tester import Outcome
+from kubeproof.conformance.run.details.campaign import ComponentDetails
 from kubeproof.conformance.run.limits import Limits
 from tests.conformance.conform.excuses.cases_of_hazards import CASES, fail_for_another_object, observe_all, report_an_update
 from tests.conformance.conform.excuses.hazard_runs import load_plan, replay
@@ -50,7 +53,7 @@ def decide_test(recording, forbidden=frozenset(), **expected):
     subject = ComponentUnderTest(MANAGER, ("fork",), has_own_flags=True, forbidden=forbidden)
     campaign = ComponentCampaign("replicaset", plan, subject, Options(), Limits())
     _, _, record = recording.replay()
-    findings = replay("replicaset", recording)([*campaign.hazards.values()])
+    findings = replay("replicaset", recording)(campaign._tester.hazards)
     [entry] = campaign.ledger.add([Case(record.test.faults, "forward")])
     campaign._decide(entry, Outcome(record, {}, findings=findings), is_replay=False)
     return campaign, entry
@@ -129,7 +132,26 @@ def test_a_hazard_fails_a_test_only_if_it_is_forbidden():
     _, entry = decide_test(recording)
     assert entry.passed.hazards == ["at_most_one_pod", "replica_set", "replicas_not_exceeded"]
     _, entry = decide_test(recording, frozenset({"replica_set"}))
-    assert collect_violated(entry.failure.findings) == {"replica_set"}
+    assert {finding.property for finding in entry.failure.findings} == {"replica_set"}
+
+
+@pytest.mark.parametrize(
+    ("has_cause", "is_own", "heading"), [(True, False, "HAZARD"), (False, True, "HAZARD"), (False, False, "VIOLATED")]
+)
+def test_a_forbidden_hazard_is_headed_as_one_only_if_its_cause_has_occurred(has_cause, is_own, heading):
+    recording = Recording.load("replicaset.freeze")
+    if not has_cause:
+        observe_all(recording)
+    names = "at_most_one_pod", "replica_set", "replicas_not_exceeded"
+    own = dict.fromkeys(names if is_own else (), ExpectedViolation(frozenset({"former-leader"}), ""))
+    campaign, entry = decide_test(recording, frozenset(names), **own)
+    campaign.ledger.mark_failed(entry, entry.failure, is_replay=True)
+    campaign.run = lambda: None
+    result = run_campaign(campaign, "conform")
+    presenter = present(replace(result, details=ComponentDetails(component=MANAGER.name) | result.details))
+    assert (result.verdict, presenter.format_text()[0].split()[0]) == ("violated", heading)
+    assert [result.details.properties[name] for name in names] == ["violated"] * 3
+    assert ("omit --forbid" in presenter.advise()) == (heading == "HAZARD")
 
 
 def test_the_hazard_of_a_user_needs_only_its_condition():

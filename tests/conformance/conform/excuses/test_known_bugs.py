@@ -17,6 +17,7 @@ from kubeproof.conformance.conform.excuses.scene import identify_release
 from kubeproof.conformance.conform.generated.accounting import account_for_campaign
 from kubeproof.conformance.conform.generated.campaign import GeneratedCampaign, Generation
 from kubeproof.conformance.conform.generated.excusing import check_record
+from kubeproof.conformance.conform.generated.result import _explain
 from kubeproof.conformance.conform.generated.runner import Run, Runner
 from kubeproof.conformance.conform.generated.trial import Investigator
 from kubeproof.conformance.operators.harness.in_process import REFERENCE
@@ -47,13 +48,17 @@ def make_runner(subject, recording):
     return SimpleNamespace(subject=subject, supports=lambda _: True, run=lambda plan, _: Run(plan, *test, findings, ()))
 
 
-def decide_campaign(plan, recording, forbidden=frozenset(), baseline=None):
-    """Return the decision about a campaign of one test."""
+def run_one_test(plan, recording, forbidden=frozenset(), baseline=None):
+    """Return a campaign of one test."""
     subject = ComponentUnderTest(find_component(plan), (REFERENCE,), forbidden=forbidden)
     investigate = Investigator(make_runner(subject, recording), baseline and make_runner(subject, baseline), 1)
     campaign = GeneratedCampaign(subject, Generation(1), Options(), Limits())
     campaign.add_trial(investigate(plan))
-    return decide(account_for_campaign(campaign))
+    return campaign
+
+
+def decide_campaign(*arguments, **keywords):
+    return decide(account_for_campaign(run_one_test(*arguments, **keywords)))
 
 
 def test_each_known_bug_has_an_example_a_near_miss_and_a_page():
@@ -96,6 +101,17 @@ def test_a_known_bug_fails_a_campaign_only_if_it_is_forbidden():
     assert tolerant.verdict is Verdict.HOLDS
     assert violated not in tolerant.properties
     assert decide_campaign(make_plan(name), Recording.load(name), {violated}).properties[violated] is Verdict.VIOLATED
+
+
+@pytest.mark.parametrize("is_fixed", [False, True])
+def test_a_forbidden_bug_is_a_hazard_only_in_a_release_that_has_it(is_fixed, tmp_path):
+    name = "repelling_pod_leaves"
+    recording = Recording.load(name)
+    if is_fixed:
+        _, recording.minor = BUGS[name].releases.fixed_in
+    campaign = run_one_test(make_plan(name), recording, frozenset(BUGS[name].properties))
+    [group] = campaign.groups.values()
+    assert bool(_explain(campaign, group, name, tmp_path / "plan.yaml").is_hazard) != is_fixed
 
 
 def test_a_bug_of_the_baseline_hides_no_later_violation():
