@@ -15,6 +15,7 @@ from kubeproof.conformance.report.lines import detail
 from kubeproof.conformance.report.presenter import Presenter
 from kubeproof.conformance.run.details.evidence import Evidence, PropertyViolation
 from kubeproof.conformance.run.details.replay import ReplayDetails
+from kubeproof.conformance.run.gaps import GapKind
 from kubeproof.conformance.run.properties import list_violated
 from kubeproof.conformance.run.verdict import Verdict
 
@@ -59,6 +60,8 @@ class ReplayPresenter(Presenter[ReplayDetails]):
             return "next: the real components behave as the search has predicted, so protect your workloads against this"
         if self.result.verdict is Verdict.HOLDS:
             return "next: real Kubernetes does not behave as the file says; unless you have edited it, report that to kubeproof"
+        if any(gap.kind is GapKind.LIMIT for gap in self.result.gaps):
+            return "next: raise that limit"
         if self.details.attempts:
             return "next: a real replay depends on timing, so repeat it, on an idle machine if you can"
         return "next: without --real, `kubeproof replay` repeats the steps on kubeproof's model"

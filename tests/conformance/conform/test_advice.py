@@ -43,6 +43,16 @@ def test_an_undecided_server_gets_advice(details, kind, advice):
     assert advice in present(report_gap("server", "conform", Gap(kind, "no response"), details)).advise()
 
 
+def test_a_limit_is_not_blamed_on_the_timing_of_a_real_replay():
+    details = ReplayDetails(version="v1.34.3", attempts=1, steps=1, evidence=[])
+    result = report_gap("run.ndjson", "replay", Gap(GapKind.LIMIT, "time limit of 1 s reached"), details)
+    assert present(result).advise() == "next: raise that limit"
+
+
+def test_an_unmet_requirement_is_not_blamed_on_the_api_server():
+    assert not present(report_gap("server", "conform", Gap(GapKind.UNCHECKED, "x is required"), API_SERVER)).advise()
+
+
 def test_each_guarantee_of_an_elector_has_a_sentence():
     assert SENTENCES.keys() == {*GUARANTEES, ONE_WORKER}
 

@@ -62,6 +62,8 @@ class ApiServerPresenter(Presenter[ApiServerDetails]):
     def advise_on_gaps(self) -> str:
         if any(gap.kind is GapKind.LIMIT for gap in self.result.gaps):
             return "next: raise that limit, or test less, such as with --no-races or a shorter --duration"
+        if all(gap.kind is GapKind.UNCHECKED for gap in self.result.gaps):  # Only `--require` is unmet.
+            return ""
         return "next: look for the cause in the logs of the API server and its store; if they are only slow, raise --timeout"
 
 
