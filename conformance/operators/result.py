@@ -138,7 +138,7 @@ def _report_group(campaign: Campaign, members: Sequence[Entry]) -> FailureGroup:
     group = explain_group(members, shlex.join(campaign.build_replay_command(first.case)))
     for invariant in campaign.plan.invariants:
         if invariant.name == group.property and first.failure:
-            expression = first.failure.record.conceal(" ".join(invariant.expression.split()))
+            expression = " ".join(first.failure.record.conceal(invariant.expression).split())
             group.effect += f" (the plan requires {shortened(expression)})"
     if campaign.options.out is not None and first.failure:
         group.file = str(Path(campaign.options.out, f"{group.id}.txt"))

@@ -357,6 +357,15 @@ def test_a_timer_explains_only_the_objects_that_are_written_in_its_step(scripted
     assert (found.verdict, "ConfigMap a: data.k" in found.masks) == (verdict, verdict != "violated")
 
 
+def test_a_quoted_invariant_conceals_a_value_with_several_spaces(scripted: Any) -> None:
+    secret = "open  sesame-4711"
+    run = Run(more={"confidential": frozenset({secret})})
+    scripted(lambda *_: run, f"invariants:\n  one: objects('cm').all(c, c.data.k == '{secret}')\n")
+    message = result().message
+    assert "the plan requires" in message
+    assert "sesame" not in message
+
+
 def test_a_write_after_a_slow_timer_leaves_a_gap(scripted: Any) -> None:
     def script(name: str, _: int, test: OperatorTest) -> Run | None:
         return Run("abc", silence_s=15 * (not test.faults)) if name == KILL or test.patience_s > 15 else None
