@@ -288,7 +288,8 @@ def _list_notes(campaign: Campaign, *, is_complete: bool) -> Iterator[str]:
     if is_complete and not (campaign.options.only or campaign.options.replay):
         unused = campaign.plan.accepted - {id_ for passed in passes for id_, _ in passed.accepted}
         unused -= {identify(doubt) for doubt in (*campaign.list_doubts(), *campaign.list_unserved_webhooks())}
-        yield from (f"no test has had the effect {id_}, so you can remove it from `accept` in the plan" for id_ in sorted(unused))
+        for id_ in sorted(unused):
+            yield f"no test has had the effect {id_}: remove it from `accept` in the plan, unless a run with more tests needs it"
     if campaign.resumed:
         yield f"{format_count(campaign.resumed, 'test')} passed in an interrupted run"
 

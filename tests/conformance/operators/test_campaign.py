@@ -366,6 +366,12 @@ def test_a_quoted_invariant_conceals_a_value_with_several_spaces(scripted: Any) 
     assert "sesame" not in message
 
 
+def test_an_accepted_effect_may_be_needed_by_tests_that_have_not_run(scripted: Any) -> None:
+    scripted(lambda *_: None, "accept: [same_state-012345]\n")
+    [note] = [note for note in result().notes if "same_state-012345" in note]
+    assert note.endswith("remove it from `accept` in the plan, unless a run with more tests needs it")
+
+
 def test_a_write_after_a_slow_timer_leaves_a_gap(scripted: Any) -> None:
     def script(name: str, _: int, test: OperatorTest) -> Run | None:
         return Run("abc", silence_s=15 * (not test.faults)) if name == KILL or test.patience_s > 15 else None
