@@ -173,7 +173,7 @@ def make_compared_node(node: str, setup: Setup, options: Options, own: Options |
     """Return the process to compare. Raises InvalidInput if the node is not a process, or lacks the reference's options."""
     child = create_node(node, setup.members, options, own) if options.keys() <= query_node_options(node).keys() else None
     if not isinstance(child, Child):
-        expected = "an implementation that returns its state as the reference does, such as etcd-raft"
+        expected = "an implementation that returns its state as the reference does and has its options, such as etcd-raft"
         raise InvalidInput("--node", None, f"expected {expected}, got {node}; --observable compares any other node")
     return child
 

@@ -126,7 +126,7 @@ def test_a_limit_is_no_pass() -> None:
     ("scenario", "settings", "node", "problem"),
     [
         ("register", [], NODE, "expected a scenario of the system raft, got one of register"),
-        ("raft-elections", [], "reference", "expected an implementation that returns its state as the reference does"),
+        ("raft-elections", [], "reference", "returns its state as the reference does and has its options"),
         ("raft-elections", ["partitions=1"], NODE, "partitions: expected none: only the reference supports it"),
         ("raft-asynchronous-writes", [], NODE, "vote_request_after_write: expected none"),
     ],
