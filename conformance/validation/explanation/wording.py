@@ -13,7 +13,12 @@ from kubeproof.conformance.validation.explanation.obstacles import Obstacle, for
 
 
 def word_rejection(specification: str, wording: Wording, event: Event, obstacle: Obstacle) -> str:
-    """Return what the event claims, and what contradicts it."""
+    """Return what the event claims, what contradicts it, and the name of the false guard, by which users can look it up."""
+    sentence = _word_contradiction(specification, wording, event, obstacle)
+    return f"{sentence} (guard {obstacle.guard})" if obstacle.guard else sentence
+
+
+def _word_contradiction(specification: str, wording: Wording, event: Event, obstacle: Obstacle) -> str:
     if obstacle.guard in wording.guards:
         return f"{event.says}, but {wording.guards[obstacle.guard].format_map(event.args)}"
     if event.objection:

@@ -214,7 +214,7 @@ def test_a_wrong_answer_is_rejected_with_its_line_and_guard(tmp_path):
 )
 def test_a_rejection_is_said_in_the_words_of_etcd(tmp_path, history, says):
     name, _, events = HISTORIES[history]
-    assert check(name, write_run(tmp_path / "run.ndjson", events)).message.endswith(says)
+    assert check(name, write_run(tmp_path / "run.ndjson", events)).message.partition(" (guard ")[0].endswith(says)
 
 
 def test_a_small_bump_is_the_mistake_of_whoever_has_restored(tmp_path):

@@ -78,6 +78,14 @@ def test_a_planted_mistake_is_rejected_at_its_line(guard, start, tmp_path):
     result = check_logs(logs, tmp_path)
     assert (result.verdict, result.details["line"]) == (Verdict.VIOLATED, len(logs.audit)), result.message
     assert result.get_details(CheckDetails).guard.guard == guard
+    assert f"(guard {guard})" in result.message
+
+
+@pytest.mark.parametrize(("guard", "advice"), [("own_record", "the leader election"), ("resource_version", "etcd was restored")])
+def test_the_advice_depends_on_the_mistake(guard, advice, tmp_path):
+    logs = elect()
+    MISTAKES[guard](logs)
+    assert advice in check_logs(logs, tmp_path).get_details(CheckDetails).violations[0].advice
 
 
 def test_a_watch_shows_an_early_takeover(tmp_path):
