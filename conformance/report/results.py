@@ -84,7 +84,7 @@ def format_rejection(presenter: AnyPresenter, evidence: Sequence[Evidence], *, h
         if line is None or item.line != line or rejection.rules == "raft" or is_cause:
             yield f"{_format_place(item, result)}{make_printable(item.what)}"
         elif rejection.event is not UNSET:  # The message names this event, but not its line.
-            yield f"{_format_place(item, result)}event {rejection.event}"
+            yield f"{_format_place(item, result)}event {rejection.event}, which violates {result.property}"
 
 
 def _format_other_violations(presenter: AnyPresenter, *, all_violations: bool) -> Iterator[str]:

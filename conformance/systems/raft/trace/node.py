@@ -146,8 +146,13 @@ class Node(Replica):
 
 
 def format_voters(voters: Voters, outgoing: Voters = ()) -> str:
-    """Format a configuration like `(1 2 3)`, or `(1 2 4)&&(1 2 3)` if it is joint."""
-    return f"({' '.join(voters)})" + (f"&&({' '.join(outgoing)})" if outgoing else "")
+    """Format a configuration like `(1 2 3)`, or `(1 2 4) and the outgoing (1 2 3)` if it is joint."""
+    return f"({' '.join(voters)})" + (f" and the outgoing ({' '.join(outgoing)})" if outgoing else "")
+
+
+def format_quorum(voters: Voters, outgoing: Voters = ()) -> str:
+    """Say what a quorum of a configuration is."""
+    return f"a majority of {'both ' if outgoing else ''}{format_voters(voters, outgoing)}"
 
 
 def is_majority(voters: Voters, members: Container[str]) -> bool:

@@ -16,7 +16,7 @@ from kubeproof.conformance.systems.raft.trace import guards
 from kubeproof.conformance.systems.raft.trace.guards import Guard
 from kubeproof.conformance.systems.raft.trace.ledger import Leadership, Ledger, Membership, PendingRead
 from kubeproof.conformance.systems.raft.trace.log_trie import Log
-from kubeproof.conformance.systems.raft.trace.node import Replica, format_voters
+from kubeproof.conformance.systems.raft.trace.node import Replica, format_quorum, format_voters
 from kubeproof.conformance.systems.raft.trace.properties import (
     COMMIT_QUORUM,
     ELECTION_QUORUM,
@@ -101,7 +101,7 @@ def explain_too_few_votes(
 ) -> WrongEvent:
     """Return the violation for a leader whose voters are no quorum of the members."""
     reason = "it becomes leader without a quorum of votes"
-    expected = f"votes of a majority of {format_voters(*members)}"
+    expected = f"votes of {format_quorum(*members)}"
     return WrongEvent(ELECTION_QUORUM, node.id, reason, "votes", expected, format_voters(voters), votes, guard)
 
 
@@ -162,7 +162,7 @@ def explain_too_few_holders(
 ) -> WrongEvent:
     """Return the violation for the commit of an entry that no quorum of the members has."""
     reason = f"entry {index} is held by {format_voters(tuple(sorted(holders)))} only"
-    expected = f"{node.commit}, without a majority of {format_voters(*members)}"
+    expected = f"{node.commit}, without {format_quorum(*members)}"
     return WrongEvent(COMMIT_QUORUM, node.id, reason, "state.commit", expected, index, evidence, guard)
 
 
