@@ -1,6 +1,7 @@
 """The first word of `check`, `replay`, `manifests` and `verify` tells the news, and their advice belongs to the finding."""
 
 import json
+import shlex
 import shutil
 from pathlib import Path
 
@@ -60,6 +61,22 @@ def test_each_command_tells_the_same_of_a_saved_path(tmp_path, search, word, adv
     assert tell(tmp_path, "replay", path)[:2] == (0, "REPRODUCED")
     # A replay would ignore the invariant.
     assert tell(tmp_path, "check", path, "--always", "never=false")[:2] == (3, "INVALID")
+
+
+def test_a_replay_that_differs_says_which_side_is_expected(tmp_path):
+    header, *events = (ROOT / "traces/good-plain.ndjson").read_text().splitlines(keepends=True)
+    (tmp_path / "edited.ndjson").write_text("".join([header, events[1], *events[1:]]))
+    code, first, text = tell(tmp_path, "replay", "edited.ndjson")
+    assert (code, first) == (1, "VIOLATED")
+    assert "next: the replay gives another event than the file expects" in text
+
+
+@pytest.mark.long
+def test_the_recording_of_an_elector_has_its_cause_and_fix(tmp_path):
+    path = ROOT / "docs/findings/electors-python-partition.ndjson"
+    text = tell(tmp_path, "check", path)[2]
+    assert text.count("hang or fail (no_deadline). To fix it in the elector: Give each attempt a deadline") == 1
+    assert f"next: `kubeproof check {shlex.quote(str(path))}` also says what to do" in tell(tmp_path, "replay", path)[2]
 
 
 def test_a_simulation_is_reproduced_only_if_it_has_a_violation(tmp_path):

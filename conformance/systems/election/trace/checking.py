@@ -239,7 +239,8 @@ def _check_vacancy(trace: Trace, vacancy: Vacancy, account: Account) -> None:
     if vacancy.has_exited:
         message = f"{vacancy.actor} exits {EXITS_MAX} times without a fault, and never becomes leader"
     else:
-        message = f"{vacancy.actor} has not become leader {format_seconds(end_ms - vacancy.since_ms)} after the last fault"
+        duration = format_seconds(end_ms - vacancy.since_ms)
+        message = f"{vacancy.actor} has not become leader in {duration} without any fault or other leader"
     line = trace.locate(len(trace.events) - 1)
     finding: TraceFinding = Finding(LEADS, message, cause.id, (vacancy.actor,), line, build_timeline(trace, end_ms))
     delay_ms = measure_delay_ms(trace, vacancy.actor, vacancy.since_ms, end_ms)

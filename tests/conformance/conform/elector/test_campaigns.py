@@ -283,6 +283,7 @@ def test_a_leader_that_waits_for_its_successor_is_late_by_a_clear_margin():
 def test_a_finding_without_a_leader_has_its_seconds():
     (finding,) = run_planted("needs-fields", "lock-empty").details.violations
     assert finding.no_leader_s == pytest.approx(50, abs=1)
+    assert re.fullmatch(r"driver-1 has not become leader in [\d.]+ s without any fault or other leader", finding.message)
 
 
 def test_a_pattern_that_matches_no_test_is_invalid():
