@@ -29,7 +29,10 @@ FOR_MODELS = "these steps are a path through a model: change its code or its set
 FOR_SIMULATIONS = "these events are from a simulation: look for the bug in the simulated code, or among the bugs switched on"
 FOR_RAFT = "look for the bug in the Raft library or its storage, unless the trace has lost or reordered a line"
 FOR_STORES = "report this to the makers of the store, unless the clients have logged a request or a response wrongly"
-FOR_ANSWERS = "the recorded program differs from the reference: make sure that it is of this release, and report it to its makers"
+FOR_ANSWERS = (
+    "the recording differs from what kubeproof expects of Kubernetes: make sure that the program is of this release, and report "
+    "it to its makers"
+)
 BY_FORMAT = {
     **dict.fromkeys(("etcd-raft", "raft-facts"), FOR_RAFT),
     **dict.fromkeys(("etcd-report", "porcupine-etcd", "porcupine-kv", "jepsen-edn", "jepsen-json", "jepsen-store"), FOR_STORES),

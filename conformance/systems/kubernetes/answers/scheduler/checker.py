@@ -56,9 +56,10 @@ class DecisionChecker(ComparingChecker):
             raise
         recorded = flatten_decision(case.expect)
         self._cluster.change(pod, case.then)
-        for key in sorted({*expected, *recorded}, key=lambda fact: (FIELDS.index(fact.field), fact)):
+        order = [*FIELDS]
+        for key in sorted({*expected, *recorded}, key=lambda fact: (order.index(fact.field), fact)):
             if expected.get(key) != recorded.get(key):
-                where = case.case, key.node and f"node {key.node}", key.plugin, key.field
+                where = case.case, key.node and f"node {key.node}", key.plugin, FIELDS[key.field]
                 fields = CheckDetails(case=case.case, node=key.node or None, plugin=key.plugin or None, field=key.field)
                 raise Mismatch(SAME_DECISIONS, line, where, fields, expected.get(key, MISSING), recorded.get(key, MISSING))
         self.has_compared = True

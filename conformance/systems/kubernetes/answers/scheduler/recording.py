@@ -88,24 +88,24 @@ class FactKey(NamedTuple):
     plugin: str = ""
 
 
-FIELDS = (
-    "prefilter.code",
-    "prefilter.reasons",
-    "refused.code",
-    "refused.reasons",
-    "alone.code",
-    "alone.reasons",
-    "score",
-    "total",
-    "preemption.victims",
-    "preemption.pdbViolations",
-    "preemption.best",
-    "preemption.cleared",
-    "result",
-    "best",
-    "message",
-)
-"""The fields in the order of comparison: causes come before their consequences."""
+FIELDS = {
+    "prefilter.code": "the status of PreFilter",
+    "prefilter.reasons": "the reasons of PreFilter",
+    "refused.code": "the status with which the node is rejected",
+    "refused.reasons": "the reasons for which the node is rejected",
+    "alone.code": "the status of this filter on its own",
+    "alone.reasons": "the reasons of this filter on its own",
+    "score": "the score",
+    "total": "the total score",
+    "preemption.victims": "the pods that preemption would evict",
+    "preemption.pdbViolations": "the number of victims that violate a disruption budget",
+    "preemption.best": "the best nodes for preemption",
+    "preemption.cleared": "the pods that lose their nomination",
+    "result": "what becomes of the pod",
+    "best": "the best nodes for the pod",
+    "message": "the scheduler's message",
+}
+"""What messages call the fields, in the order of comparison: causes come before their consequences."""
 
 
 def flatten_decision(decision: Decision) -> dict[FactKey, object]:
