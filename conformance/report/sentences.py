@@ -13,15 +13,16 @@ from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.presenter import AnyPresenter
 
 _OWN_START = re.compile(
-    r"(?:a(?! \w*[^\Wsu]s\b)"  # The verb in "a is leader" shows that this is a name.
+    # These may be names, too, as the next word shows in "a is leader", "a and b lead" or "node cannot start".
+    r"(?:(?:a|line|event|step|node|member|pod)(?! (?:\w*[^\Wsu]s|and|or|can|cannot|may|must|will|would|did|had)\b)"
     r"|an|the|this|these|that|it|its|there|no|not|none|nothing|all|each|every|some|only|one|two|both|at|after|before|during|in|on"
-    r"|for|of|to|with|within|without|outside|if|when|while|you|your|expected|missing|restarting|lost|line|event|step|node|member"
-    r"|pod|time limit|memory limit) "
+    r"|for|of|to|with|within|without|outside|if|when|while|you|your|expected|missing|restarting|lost|time limit|memory limit) "
 )
 _QUOTE_OR_END = re.compile(r'`[^`]*`|"[^"]*"|(?P<end>(?<=[\w)`"][.!?]) (?=[A-Z]))')
 _LEADS = {
-    Heading.HOLDS: "There is no violation",
-    Heading.VIOLATED: "There is a violation",
+    # A check also passes with an accepted or an expected violation, and fails if an expected one is absent.
+    Heading.HOLDS: "The check passes",
+    Heading.VIOLATED: "The check fails",
     Heading.UNKNOWN: "There is no verdict",
     Heading.INVALID: "The input cannot be checked",
     Heading.HAZARD: "There is a hazard",

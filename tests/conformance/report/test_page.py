@@ -474,8 +474,8 @@ def test_the_bounds_of_a_search_are_a_table(browser: object, tmp_path: Path) -> 
     ("message", "shown", "rest"),
     [
         ("a pod stays pending", "A pod stays pending.", []),
-        ("web-1 stays pending", "There is a violation: web-1 stays pending.", []),
-        ("a believes that it leads", "There is a violation: a believes that it leads.", []),
+        ("web-1 stays pending", "The check fails: web-1 stays pending.", []),
+        ("a believes that it leads", "The check fails: a believes that it leads.", []),
         ('the log has "No. Never". It ends at a/b', 'The log has "No. Never".', ["It ends at a/b"]),
     ],
 )
