@@ -16,6 +16,7 @@ from kubeproof.conformance.explore.interning import Memoized
 from kubeproof.conformance.explore.plain import ANY_SENDER, GlobalState, UnderWay
 from kubeproof.conformance.explore.system import Local, Model
 from kubeproof.conformance.interactive.views.parts import Branch, InFlight, TreeView
+from kubeproof.conformance.systems.kubernetes.objects.confidential import Concealer
 
 VALUE_LENGTH_MAX = 200
 LINE_LENGTH_MAX = 60
@@ -147,10 +148,12 @@ def _format_key(key: object) -> str:
 
 
 def _decode_object(value: object) -> object:
-    """Return the JSON object that a value is the text of, or else the value. A store keeps its objects so."""
+    """Return the JSON object that a value is the text of, or else the value. A store keeps its objects so, also Secrets."""
     if _name_parts(value) is None and (text := _format_leaf(value)).startswith('{"'):
         with suppress(ValueError, RecursionError):
-            return json.loads(text)
+            decoded = json.loads(text)
+            concealer = Concealer(shows_config_maps=True, shows_annotations=True)
+            return concealer.conceal(decoded) if _name_kubernetes_object(decoded) else decoded
     return value
 
 

@@ -45,3 +45,9 @@ POD = json.dumps({"kind": "Pod", "metadata": {"name": "web"}}).encode()
 )
 def test_a_value_is_shown_in_words(value, lines):
     assert dict(list_lines(_list_branches(Held(value)))) == lines
+
+
+def test_a_stored_secret_is_hidden():
+    secret = json.dumps({"kind": "Secret", "metadata": {"name": "db"}, "data": {"key": "aHVudGVyMg=="}})
+    lines = dict(list_lines(_list_branches(Held(secret))))
+    assert (lines["value"], lines["value/data"]) == ("Secret db", "{key: <hidden 1>}")
