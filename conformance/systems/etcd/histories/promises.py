@@ -90,8 +90,8 @@ def revision_monotone(recording: Recording, _: Known) -> Iterator[Broken]:
             highest = max(highest, next_returned.answer.revision)
             next_returned = next(returned, None)
         if operation.answer.revision < highest:
-            reason = f"it returns revision {operation.answer.revision}, although {highest} had been returned before its call"
-            yield Broken(operation, reason)
+            response = f"client {operation.client} gets a response with revision {operation.answer.revision}"
+            yield Broken(operation, f"{response}, although {highest} had been returned before its request")
 
 
 def header_revision(recording: Recording, _: Known) -> Iterator[Broken]:

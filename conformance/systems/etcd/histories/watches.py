@@ -53,13 +53,17 @@ def iter_events(watch: Watch) -> Iterator[tuple[Response, Event]]:
             yield response, event
 
 
+def _name_event(event: Event) -> str:
+    return f"an event of {event.key} at revision {event.revision}"
+
+
 def watch_filter(watch: Watch, _: Known) -> Iterator[Broken]:
     """All events are about keys that the watch has selected, and of types that it has not filtered out."""
     for response, event in iter_events(watch):
         if not watch.request.selects(event.key):
-            yield Broken(response, f"an event of {event.key}, which the watch of {watch.request.key} does not select")
+            yield Broken(response, f"the watch of {watch.request.key} delivers an event of {event.key}, which it does not select")
         elif event.type in watch.request.omitted:
-            yield Broken(response, f"an event of {event.key} at revision {event.revision} of a type that the watch filters out")
+            yield Broken(response, f"the watch delivers {_name_event(event)}, although it filters out that type")
 
 
 def watch_ordered(watch: Watch, _: Known) -> Iterator[Broken]:
@@ -67,7 +71,7 @@ def watch_ordered(watch: Watch, _: Known) -> Iterator[Broken]:
     last = 0
     for response, event in iter_events(watch):
         if event.revision < last:
-            yield Broken(response, f"an event of revision {event.revision} after one of revision {last}")
+            yield Broken(response, f"the watch delivers {_name_event(event)} after one of revision {last}")
         last = event.revision
 
 
@@ -77,7 +81,7 @@ def watch_unique(watch: Watch, known: Known) -> Iterator[Broken]:
     for response, event in iter_events(watch):
         key = (event.revision, "" if known.unique_revisions else event.key)
         if key in delivered:
-            yield Broken(response, f"a second event of {event.key} at revision {event.revision}")
+            yield Broken(response, f"the watch delivers a second event of {event.key} at revision {event.revision}")
         delivered.add(key)
 
 
@@ -87,7 +91,7 @@ def watch_atomic(watch: Watch, _: Known) -> Iterator[Broken]:
     for response in watch.responses or ():
         if response.events:
             if response.events[0].revision == last:
-                yield Broken(response, f"events of revision {last}, of which others came in an earlier response")
+                yield Broken(response, f"the watch splits the events of revision {last} over several responses")
             last = response.events[-1].revision
 
 
@@ -97,11 +101,12 @@ def watch_bookmarkable(watch: Watch, _: Known) -> Iterator[Broken]:
     for response in watch.responses or ():
         for event in response.events or ():
             if event.revision <= progress:
-                yield Broken(response, f"an event of revision {event.revision} after progress to revision {progress}")
+                yield Broken(response, f"the watch delivers {_name_event(event)} after reporting progress to revision {progress}")
             last = event.revision
         if response.is_progress_notify:
             if response.revision < max(progress, last):
-                yield Broken(response, f"progress to revision {response.revision} after revision {max(progress, last)}")
+                reason = f"the watch reports progress to revision {response.revision}, but has reached {max(progress, last)}"
+                yield Broken(response, reason)
             progress = response.revision
 
 
@@ -112,9 +117,8 @@ def watch_resumable(watch: Watch, known: Known) -> Iterator[Broken]:
         response, event = first
         for revision, changes in known.timeline.iter_changes(watch.request.revision, event.revision - 1):
             if missed := [key for key, pair in changes.items() if watch.request.wants(key, pair)]:
-                yield Broken(
-                    response, f"starts with revision {event.revision}, without that of {missed[0]} at revision {revision}"
-                )
+                skipped = f"the change of {missed[0]} at revision {revision}"
+                yield Broken(response, f"the watch skips {skipped}, and starts with revision {event.revision}")
                 return
 
 
@@ -124,29 +128,29 @@ def watch_is_create(watch: Watch, known: Known) -> Iterator[Broken]:
         if event.revision <= known.timeline.last and known.timeline.is_known(event.key, event.revision - 1):
             existed = known.timeline.get_pair(event.key, event.revision - 1) is not None
             if event.is_create == existed:
-                state = "existed" if existed else "did not exist"
-                yield Broken(response, f"the event of {event.key} at revision {event.revision} is wrong: the key {state}")
+                mistake = "as a creation, but the key existed" if existed else "as a change of a key that did not exist"
+                yield Broken(response, f"the watch delivers {_name_event(event)} {mistake}")
 
 
 def watch_reliable(watch: Watch, known: Known) -> Iterator[Broken]:
     """No change is missing between the first and the last revision of a watch, and each event is what has happened."""
     for response, event in iter_events(watch):
         if event.revision < watch.request.revision:
-            yield Broken(response, f"an event of revision {event.revision}, but the watch is from {watch.request.revision} on")
+            yield Broken(response, f"the watch from revision {watch.request.revision} delivers {_name_event(event)}")
         elif event.revision <= known.timeline.last:
             changed = known.timeline.changes.get(event.revision, {})
             pair = changed.get(event.key)
             is_put = event.type == PUT
             value = NO_VALUE if pair is None else pair.value
             if event.key not in changed or is_put != (pair is not None) or not value.is_same(event.value):
-                yield Broken(response, f"the event of {event.key} at revision {event.revision} is not what has happened")
+                yield Broken(response, f"the watch delivers {_name_event(event)}, but the store has made no such change")
             elif isinstance(event, FullEvent) and (problem := _check_event_fields(event, pair, known)):
                 yield Broken(response, f"in the event at revision {event.revision}, {problem}")
     delivered = {(event.revision, event.key) for _, event in iter_events(watch)}
     for revision, changes in known.timeline.iter_changes(watch.first, watch.last):
         for key, pair in changes.items():
             if (revision, key) not in delivered and watch.request.wants(key, pair):
-                yield Broken(_find_response_after(watch, revision), f"the change of {key} at revision {revision} is missing")
+                yield Broken(_find_response_after(watch, revision), f"the watch skips the change of {key} at revision {revision}")
     keys = known.uncertain_keys
     # If the watch selects every key that a guessed revision can have changed, it must deliver something for each.
     if keys is not None and not watch.request.omitted and all(map(watch.request.selects, keys)):
@@ -155,7 +159,7 @@ def watch_reliable(watch: Watch, known: Known) -> Iterator[Broken]:
             if revision not in revisions:
                 yield Broken(
                     _find_response_after(watch, revision),
-                    f"the change at revision {revision} is missing, whichever request has made it",
+                    f"the watch skips the change at revision {revision}, whichever request has made it",
                 )
 
 
@@ -193,7 +197,7 @@ def watch_prev_kv(watch: Watch, known: Known) -> Iterator[Broken]:
         delivered = event.prev_value
         if delivered is None:
             if watch.request.with_prev_kv and not event.is_create and event.revision > known.compacted:
-                yield Broken(response, f"lacks the previous value of {event.key} at revision {event.revision}")
+                yield Broken(response, f"the watch omits the previous value of {event.key} at revision {event.revision}")
         elif event.revision <= known.timeline.last and known.timeline.is_known(event.key, event.revision - 1):
             before = known.timeline.get_pair(event.key, event.revision - 1)
             if not known.timeline.is_certain(event.revision - 1):
@@ -203,7 +207,7 @@ def watch_prev_kv(watch: Watch, known: Known) -> Iterator[Broken]:
             else:
                 pair = Pair(event.key, delivered.value, delivered.mod_revision, delivered.version)
             if before is None or pair.key != event.key or _compare_pairs(before, pair, known):
-                yield Broken(response, f"delivers a wrong previous value of {event.key} at revision {event.revision}")
+                yield Broken(response, f"the watch delivers a wrong previous value of {event.key} at revision {event.revision}")
 
 
 WATCH_GUARANTEES: tuple[WatchGuarantee, ...] = (

@@ -131,6 +131,7 @@ def test_a_watch_that_breaks_a_promise(tmp_path: Path, name: str) -> None:
         watch["Request"] |= {"Key": "a"}
     result = judged(tmp_path, OPERATIONS, watch)
     assert (result.verdict, result.property) == ("violated", name)
+    assert result.message.startswith("the watch ")
     assert dict(result.details["properties"])["linearizable"] == "holds"  # type: ignore[call-overload]
 
 
