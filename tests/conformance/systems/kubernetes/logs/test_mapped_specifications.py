@@ -336,3 +336,9 @@ def test_a_watch_shows_no_forced_deletion():
 @pytest.mark.slow
 def test_lost_writes_are_no_reason_for_a_specification_without_writes():
     assert "the logs lack a Job" in check_recorded("kubernetes/restore_bump", "job").message
+
+
+@needs_recordings
+def test_a_watch_that_skips_an_event_is_named_once():
+    result = check_against("api", [str(TESTDATA / "kubernetes/edited_watch_event_missing")], None, Limits())
+    assert result.message.count("the watch ") == 1

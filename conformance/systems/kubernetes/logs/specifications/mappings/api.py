@@ -90,7 +90,7 @@ class _Requests(Changes):
             if coverage.names[stream] == ETCD:
                 continue
             if error := self.judge.check(_explain_events(is_delivered=stream in version.streams), writes=0):
-                what = f"the watch {coverage.names[stream]} skips {version.what} at resourceVersion {version.at}"
+                what = f"{coverage.names[stream]} skips {version.what} at resourceVersion {version.at}"
                 self.judge.suspect(error, Suspicion(version.place, version.life, what))
 
     def listed(self, listing: Listing) -> None:
