@@ -52,6 +52,10 @@ def test_a_documented_bug_names_the_settings_without_it() -> None:
     assert load("backup-without-bump", settings).size == load("backup-without-bump").control().size
 
 
+def test_each_setting_of_a_control_has_its_flag() -> None:
+    assert load("election-no-recovery").format_control() == "--set lease_recovery=true --set write_gate=true"
+
+
 def test_another_number_of_states_is_not_blamed_on_steps(tmp_path: Path) -> None:
     path = tmp_path / "own.yaml"
     path.write_text("system: register\ndistinct: [{size: {}, states: 1}]\n")
