@@ -27,6 +27,7 @@ def describe_scenario(scenario: Scenario, model: Model) -> ExploredScenario:
     is_custom = is_own(scenario.system)
     deadlock = () if model.may_end is None else (DEADLOCK,)
     claims = {each.id: each.sentence for each in (*model.always, *model.recoverable, *model.eventually, *deadlock)}
+    claims |= {id_: f"This hazard is not reached: {claims[id_]}" for id_ in model.preventions if id_ in claims}
     claims |= {witness.id: f"This must be possible: {witness.sentence}" for witness in model.sometimes}
     return ExploredScenario(
         scenario.system,

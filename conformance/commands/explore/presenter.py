@@ -248,7 +248,7 @@ def _format_claims(result: Result, details: ExplorationDetails) -> list[str]:
     claims = details.scenario.claims | dict.fromkeys(details.refines or (), "Each step is one that this specification allows.")
     checked = details.properties or {}
     lines = [f"checked: {id_}: {sentence}" for id_, sentence in claims.items() if id_ in checked]
-    lines += [f"checked: {id_}, a liveness property of that specification" for id_ in checked if id_ not in claims]
+    lines += [f"checked: {id_}, a liveness property of a specification" for id_ in checked if id_ not in claims]
     if list_reachable_hazards(result):
         return detail(lines, "checked property")
     return keep_first(lines, CLAIMS_SHOWN, "more checked property")

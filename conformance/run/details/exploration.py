@@ -86,7 +86,7 @@ class ExploredScenario(Struct):
     has_node: bool = False
     """Whether the system is a cluster of third-party nodes."""
     claims: dict[str, str] = {}
-    """What each property of the model says."""
+    """What it means that each property of the model holds."""
 
 
 class WorkloadSearch(Struct):

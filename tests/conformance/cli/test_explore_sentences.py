@@ -12,6 +12,7 @@ from kubeproof.conformance.commands.explore.sizes import AMOUNTS
 from kubeproof.conformance.commands.table import present
 from kubeproof.conformance.report.lines import list_brief
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.scenarios.coverage import describe_scenario
 from kubeproof.conformance.scenarios.explore import explore
 from kubeproof.conformance.scenarios.scenario import load
 from tests.timing import expire_after
@@ -54,6 +55,12 @@ def test_a_documented_bug_names_the_settings_without_it() -> None:
 
 def test_each_setting_of_a_control_has_its_flag() -> None:
     assert load("election-no-recovery").format_control() == "--set lease_recovery=true --set write_gate=true"
+
+
+def test_a_forbidden_hazard_is_not_claimed_to_happen() -> None:
+    scenario = load("coordinated-election-fixed")
+    claims = describe_scenario(scenario, scenario.model()).claims
+    assert [id_ for id_, claim in claims.items() if claim.startswith("This hazard is not reached: ")] == scenario.forbid
 
 
 def test_another_number_of_states_is_not_blamed_on_steps(tmp_path: Path) -> None:
