@@ -42,6 +42,8 @@ def _check_types(model: Model) -> Iterator[str]:
     for field in ("budgets", "bounds", "set_by", "verbs"):
         if not isinstance(value := getattr(model, field), Mapping):
             yield _format_problem(field, "a dict", value)
+    if not all(isinstance(verb, str) for verb in model.verbs.values()):
+        yield _format_problem("verbs", 'a sentence for each name, such as {"crash": "$actor crashes"}', model.verbs)
     if not model.component_names:
         yield _format_problem("component_names", "at least one name", model.component_names)
     if not isinstance(model.network, Network):

@@ -229,6 +229,7 @@ def test_every_way_evaluates_properties_alike(run: Any) -> None:
         ({"fields": 'recoverable=(Recoverable("r", "", bool, without=("crash",)),), budgets={"crashes": 1}'}, "r: without"),
         ({"fields": 'eventually=(Eventually("e", "", bool, unfair="count"),)'}, "e: unfair: expected a set"),
         ({"fields": 'budgets={"c": -1}'}, "budgets: c: expected a whole number"),
+        ({"fields": 'verbs={"count": str}'}, "verbs: expected a sentence for each name"),
         ({"fields": 'network="fifo"'}, "network: expected"),
         ({"fields": "link_max=1"}, "link_max: expected None"),
         ({"fields": 'joint_events=(JointEvent("tick", ()),)'}, "tick: parts: expected an Event or None for each"),
