@@ -256,9 +256,15 @@ def _format_observation(observed: Observed) -> str:
     if observed.voted_for:
         parts.append(f"voted for {observed.voted_for}")
     parts.append(f"commit index {observed.commit_index}")
-    if observed.log:
-        parts.append(f"log up to index {observed.log[-1].index} with terms {' '.join(str(entry.term) for entry in observed.log)}")
-    else:
-        parts.append("empty log")
+    parts.append(_format_log(observed))
     parts += [f"member {peer.node} has match index {peer.match_index} and next {peer.next_index}" for peer in observed.progress]
     return ", ".join(parts)
+
+
+def _format_log(observed: Observed) -> str:
+    """Describe a log. Its first entry stands for all up to it, and so for none if its index is 0."""
+    entries = [entry for entry in observed.log if entry.index]
+    if not entries:
+        return "empty log"
+    start = f" from index {entries[0].index} on" if entries[0].index > 1 else ""
+    return f"log up to index {entries[-1].index} with terms {' '.join(str(entry.term) for entry in entries)}{start}"
