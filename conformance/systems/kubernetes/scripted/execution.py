@@ -33,6 +33,7 @@ from kubeproof.conformance.systems.kubernetes.scripted.caches import (
     read_cached,
     read_sender_cache,
 )
+from kubeproof.conformance.systems.kubernetes.scripted.cloud_calls import describe_call
 from kubeproof.conformance.systems.kubernetes.scripted.processes import KUBELET, SCHEDULER, build_starters
 from kubeproof.conformance.systems.kubernetes.scripted.resyncs import Resync
 from kubeproof.conformance.systems.kubernetes.scripted.script import (
@@ -403,8 +404,8 @@ class Execution(Processes):
     def _call_cloud(self, call: Read | CloudChange, perform: Callable[[], Any]) -> Any:
         process = CLOUD_MANAGER
         self._sender_cache = read_sender_cache(self._running.get(process), self.history.now, self._responses)
-        self._offer_race(process, CLOUD, f"{process} calls {call}")
-        if self._pass_fault_point(process, CLOUD, {ERROR: f"the cloud refuses {call}"}, call):
+        self._offer_race(process, CLOUD, f"{process} calls {describe_call(call)}")
+        if self._pass_fault_point(process, CLOUD, {ERROR: f"the cloud refuses {describe_call(call)}"}, call):
             return Refusal("the cloud is unavailable")
         if not isinstance(call, Read) and self._offer_late_call(call):
             return Refusal("the call has timed out")
@@ -412,10 +413,11 @@ class Execution(Processes):
         before = self.history.cloud.state.resources
         result = perform()
         if self.history.cloud.state.resources != before:
-            self._record_step(CALL, f"the cloud completes {call}" if is_slow else f"{process} calls {call}", CLOUD, call)
+            opening = "the cloud completes" if is_slow else f"{process} calls"
+            self._record_step(CALL, f"{opening} {describe_call(call)}", CLOUD, call)
             self._offer_crash(process, CLOUD)
         elif self._slow_calls and not isinstance(call, Read):
-            self._record_step("idle call", f"{process} calls {call}, which changes nothing", cause=call)
+            self._record_step("idle call", f"{process} calls {describe_call(call)}, which changes nothing", cause=call)
         return result
 
     def _interleave_before_access(self, request: Request) -> None:
@@ -449,7 +451,7 @@ class Execution(Processes):
     def _offer_slow_call(self, call: Read | CloudChange) -> bool:
         """Return whether a call is slow, after all that happens in the meantime."""
         is_user_next = self._actions and isinstance(self._actions[0], Send | Change)
-        sentence = f"{CLOUD_MANAGER} calls {call}, which takes long"
+        sentence = f"{CLOUD_MANAGER} calls {describe_call(call)}, which takes long"
         if not (is_user_next and self._pass_fault_point(CLOUD_MANAGER, CLOUD, {SLOW_CALL: sentence}, call)):
             return False
         manager = self._running[CLOUD_MANAGER]
@@ -470,7 +472,7 @@ class Execution(Processes):
 
     def _offer_late_call(self, call: CloudChange) -> bool:
         """Return whether a call times out. It has a fault point for each action before which it may be applied."""
-        fault = {LATE_CALL: f"{CLOUD_MANAGER} calls {call}, which times out"}
+        fault = {LATE_CALL: f"{CLOUD_MANAGER} calls {describe_call(call)}, which times out"}
         for left in range(len(self._actions), 0, -1):
             if self._pass_fault_point(CLOUD_MANAGER, CLOUD, fault, call):
                 self._late_calls.append(_LateCall(left, call, self._sender_cache))
@@ -482,7 +484,8 @@ class Execution(Processes):
             self._late_calls.remove(late)
             self._sender_cache = late.sender_cache
             self._cloud.apply(late.call, self.history.now)
-            self._record_step(CALL, f"the cloud applies {late.call}, for which no worker waits any more", CLOUD, late.call)
+            sentence = f"the cloud applies {describe_call(late.call)}, for which no worker waits any more"
+            self._record_step(CALL, sentence, CLOUD, late.call)
 
     def _pass_fault_point(self, process: str, subject: str, faults: dict[str, str], cause: object = None) -> str:
         """Pass a point at which these faults are possible, each given with its sentence. Return the one to inject, or ""."""

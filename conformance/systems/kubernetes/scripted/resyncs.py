@@ -20,6 +20,7 @@ from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.objects.writes import SCHEDULER, Write
 from kubeproof.conformance.systems.kubernetes.rules.resyncs import Overdue
 from kubeproof.conformance.systems.kubernetes.rules.rule import RESYNC
+from kubeproof.conformance.systems.kubernetes.scripted.cloud_calls import describe_call
 from kubeproof.conformance.systems.kubernetes.scripted.processes import KUBELET
 from kubeproof.conformance.systems.kubernetes.scripted.script import Script
 from kubeproof.conformance.systems.kubernetes.scripted.server import Api
@@ -161,7 +162,7 @@ class Resync:
         before = cloud.advanced(self._cloud, now)
         self._cloud, response = cloud.answer(before, call, now)
         if (self._cloud.resources, self._cloud.begun) != (before.resources, before.begun):
-            self._changes.append(f"calls {call}")
+            self._changes.append(f"calls {describe_call(call)}")
         return response
 
     def _reconcile_again(self, task: _Task, timer_s: float | None) -> list[Overdue]:
