@@ -37,9 +37,9 @@ from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.lines import abridge, detail, indent, keep_first
 from kubeproof.conformance.report.opening import AFTER_RANDOM_WALKS, point_to_help
 from kubeproof.conformance.report.presenter import Presenter
-from kubeproof.conformance.report.results import format_heading, format_unchecked, make_printable
+from kubeproof.conformance.report.results import explain_guard, format_heading, format_unchecked, make_printable
 from kubeproof.conformance.report.sentences import split_first_sentence
-from kubeproof.conformance.run.details.evidence import Evidence
+from kubeproof.conformance.run.details.evidence import Evidence, FailedGuard
 from kubeproof.conformance.run.details.exploration import (
     ExplorationDetails,
     ExploredHazard,
@@ -215,7 +215,7 @@ def _format_coverage(result: Result, details: ExplorationDetails) -> list[str]:
     """Return what the search has covered and reached, and what it has not."""
     lines = format_searches(details)
     for spec, counts in (details.refines or {}).items():
-        refinement = [_format_refinement(spec, counts)]
+        refinement = [_format_refinement(spec, counts), *indent([*_explain_guards(spec, counts)], "  ")]
         lines += refinement if counts.refused else detail(refinement, "refinement check")
     lines += format_unchecked(result)
     is_scenario = ".py" not in result.subject  # A custom model expects no verdict.
@@ -311,3 +311,11 @@ def _format_refinement(spec: str, counts: RefinementCounts) -> str:
         return f"{line}: {', '.join(f'{count:,} by {reason}' for reason, count in counts.refused_by.items())}"
     unused = [name for name, count in counts.actions.items() if not count]
     return f"{line}; actions never taken: {', '.join(unused) or 'none'}"
+
+
+def _explain_guards(spec: str, counts: RefinementCounts) -> Iterator[str]:
+    """Yield what each guard requires that has rejected a step, if the specification ships."""
+    for reason in counts.refused_by:
+        action, _, guard = reason.partition(".")
+        if sentence := explain_guard(FailedGuard(spec=spec, action=action, guard=guard)):
+            yield f"{reason} requires: {sentence}"

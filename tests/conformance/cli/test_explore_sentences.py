@@ -13,8 +13,9 @@ from kubeproof.conformance.commands.table import present
 from kubeproof.conformance.report.lines import list_brief
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.scenarios.coverage import describe_scenario
-from kubeproof.conformance.scenarios.explore import explore
+from kubeproof.conformance.scenarios.explore import How, explore
 from kubeproof.conformance.scenarios.scenario import load
+from kubeproof.models.guards import get_guard_sentence
 from tests.timing import expire_after
 
 
@@ -61,6 +62,13 @@ def test_a_forbidden_hazard_is_not_claimed_to_happen() -> None:
     scenario = load("coordinated-election-fixed")
     claims = describe_scenario(scenario, scenario.model()).claims
     assert [id_ for id_, claim in claims.items() if claim.startswith("This hazard is not reached: ")] == scenario.forbid
+
+
+@pytest.mark.long
+def test_a_guard_that_rejects_steps_is_explained() -> None:
+    result = explore("raft-vote-granted-twice", (), Limits(), How(refines=("raft",)))
+    sentence = get_guard_sentence("raft", "grant_vote", "voted_for_no_other")
+    assert f"grant_vote.voted_for_no_other requires: {sentence}" in map(str.strip, present(result).format_text())
 
 
 def test_another_number_of_states_is_not_blamed_on_steps(tmp_path: Path) -> None:
