@@ -403,12 +403,12 @@ def _recognise_folder(path: str, format_: str | None, limits: Limits) -> FolderF
     for row in rows:
         if row.recognises(find_root(Path(path)), limits):
             return row
-    expected = " or ".join(row.contains for row in rows) or f"a file of the format {format_}"
+    expected = ", or ".join(row.contains for row in rows) or f"a file of the format {format_}"
     if get_archive(Path(path)):
-        raise InvalidInput(
-            path, None, f"expected {expected}, got an archive that has none: name one of its files, as ARCHIVE/FILE"
-        )
-    raise InvalidInput(path, None, f"expected {expected}, got a folder that has none: name a file to learn why it is not read")
+        got = "an archive that has none: name one of its files, as ARCHIVE/FILE"
+    else:
+        got = "a folder that has none: check one of its files alone to see what is wrong with it"
+    raise InvalidInput(path, None, f"expected {expected}, got {got}")
 
 
 def _recognise_file(path: str, format_: str | None, limits: Limits) -> Recognised | None:

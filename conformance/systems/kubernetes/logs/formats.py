@@ -28,7 +28,7 @@ NAME = "kubernetes"
 DEFAULT_OPTIONS = LogOptions()
 PRETTY_PRINTED_STARTS = (b'    "apiVersion": "', b'    "type": "ADDED"')
 """How the second line of a pretty-printed object or first watch event starts."""
-CONTAINS = "logs of a Kubernetes control plane: audit events, watches, etcd's events, clients' requests or ordinary logs"
+CONTAINS = "logs of a Kubernetes control plane (audit events, watches, etcd's events, clients' requests or ordinary logs)"
 
 
 def _recognises(line: bytes) -> bool:

@@ -91,3 +91,10 @@ def test_an_absent_field_is_no_value(logged, reference, expected):
     fields = dict.fromkeys(Deviation._fields) | {"controller": "job-controller", "request": request, "reference": request}
     deviation = Deviation(**fields | {"differences": [Difference(("spec", "priority"), logged, reference)]})
     assert describe_deviation(deviation) == f"job-controller creates pods in shop {expected}"
+
+
+def test_a_folder_without_logs_says_how_to_find_out_why(tmp_path):
+    (tmp_path / "notes.txt").write_text("no log")
+    done = run(["check", ".", "--jobs", "1"], tmp_path)
+    assert done.returncode == 3
+    assert "ordinary logs), got a folder that has none: check one of its files alone" in done.stdout + done.stderr
