@@ -171,7 +171,8 @@ def _make_invariant(id_: str, sentence: str) -> Property:
 
 
 def _make_hazard(rule: Rule) -> Property:
-    sentence = f"Kubernetes does not guarantee this: {rule.sentence}"
+    promise = rule.sentence.partition(". ")[0].removesuffix(".")  # Further sentences only make exceptions.
+    sentence = f"Kubernetes does not guarantee this: {promise}."
     return Property(rule.id, sentence, lambda state: rule.id not in state.violated)
 
 
