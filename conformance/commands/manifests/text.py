@@ -12,7 +12,7 @@ import shlex
 from collections.abc import Callable, Iterator, Sequence
 
 from kubeproof.conformance.commands.manifests.causes import Cause, Obstacle, Symptom, find_causes, find_obstacles, find_warnings
-from kubeproof.conformance.commands.manifests.wording import name_event, spell_as_keys, state_claims
+from kubeproof.conformance.commands.manifests.wording import CLAIMS, name_event, spell_as_keys, state_claims
 from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.lines import INDENT, abridge, detail, indent, keep_first, keep_whole, set_layout, wrap
 from kubeproof.conformance.report.results import format_time, format_verdict, make_printable
@@ -102,7 +102,7 @@ def _format_hazards(details: ManifestsDetails, held: Sequence[str]) -> Iterator[
     """Yield what holds if a leader crashes, and what other faults can do."""
     from kubeproof.conformance.systems.kubernetes.model.failover.properties import HAZARDS
 
-    yield f"these hold if a leader crashes: {state_claims(held) or ', '.join(held)}"
+    yield f"these hold if a leader crashes: {'; '.join(CLAIMS.get(name, name) for name in held)}"
     yield "with other faults too, such as a paused leader, Kubernetes allows these hazards, which fail no check:"
     for name, workloads in (details.hazards or {}).items():
         yield f"  {name}: {HAZARDS[name].sentence} ({_name_applications(workloads)})"
@@ -180,15 +180,25 @@ def format_coverage(results: Sequence[Result]) -> str:
 
 
 def list_passed_events(results: Sequence[Result]) -> list[str]:
-    """Return a line for the applications in which the same events hold."""
-    events: dict[str, list[str]] = {}
+    """Return a line for the applications in which the same checks have passed."""
+    events: dict[str, dict[str, None]] = {}
     for result in results:
         if result and isinstance(result.details, ManifestsDetails):
-            events.setdefault(result.subject, []).append(name_event(result.details.event))
+            events.setdefault(result.subject, {}).update(dict.fromkeys(_name_passed(result)))
     subjects: dict[str, list[str]] = {}
     for subject, names in events.items():
         subjects.setdefault(join_with_and(names), []).append(subject)
     return [f"passed for {_name_applications(names)}: {text}" for text, names in subjects.items()]
+
+
+def _name_passed(result: Result) -> list[str]:
+    """Return the event of a result that holds. If its search has no verdict, return only what was checked instead."""
+    from kubeproof.conformance.systems.kubernetes.manifests.properties import PROPERTIES
+
+    held = list_checked(result)
+    if PROPERTIES.keys().isdisjoint(held):
+        return ["the rendering" if name == "rendered" else name for name in held]
+    return [name_event(result.get_details(ManifestsDetails).event)]
 
 
 def format_comparison(result: Result) -> list[str]:
@@ -268,8 +278,12 @@ def _format_comment(text: str) -> str:
 
 def _explain_unchecked(event: ManifestsDetails) -> list[str]:
     """Return why properties have no verdict. Those that are `unknown` or accepted have their reasons elsewhere."""
-    explained = {*(event.properties or ()), *[violation.property for violation in event.accepted_violations]}
-    return [f"{name}: {why}" for name, why in (event.not_judged or {}).items() if name not in explained]
+    return [
+        f"{name}: {why}"
+        for name, why in (event.not_judged or {}).items()
+        if name not in (event.properties or ())
+        and not any(each.property == name and why.endswith(each.reason) for each in event.accepted_violations)
+    ]
 
 
 def _list_accepted(event: ManifestsDetails) -> list[str]:
@@ -361,7 +375,8 @@ def _format_cause(cause: Cause, *, is_told: bool, has_events: bool = False, step
 
 def format_events(cause: Cause) -> list[str]:
     """Return the line with the events that show a cause. An error that takes no step depends on none."""
-    return [f"during: {', '.join(map(name_event, cause.events))}"] if cause.first.violation.steps else []
+    has_steps = any(violation.steps for symptoms in cause.workloads for _, violation in symptoms)
+    return [f"during: {', '.join(map(name_event, cause.events))}"] if has_steps else []
 
 
 def list_other_workloads(cause: Cause) -> list[str]:

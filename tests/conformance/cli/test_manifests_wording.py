@@ -1,17 +1,24 @@
 """What `manifests`, `verify` and `schedule` print is clear without the manual."""
 
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
+from msgspec import structs
 
+import kubeproof
+from kubeproof.conformance.cli.init import EXAMPLES
+from kubeproof.conformance.commands.manifests.text import format_closing_notes
 from kubeproof.conformance.commands.manifests.wording import CLAIMS, spell_as_keys
-from kubeproof.conformance.commands.verify.summary import format_total
+from kubeproof.conformance.commands.table import present
+from kubeproof.conformance.commands.verify.summary import format_passed, format_total
 from kubeproof.conformance.run.decision import Account, decide
-from kubeproof.conformance.run.details.manifests import BaseDetails
+from kubeproof.conformance.run.details.manifests import AcceptedViolation, BaseDetails
 from kubeproof.conformance.run.verdict import Result, Verdict
 from kubeproof.conformance.systems.kubernetes.manifests.properties import PROPERTIES
 from kubeproof.conformance.systems.kubernetes.manifests.wiring import WIRING
 from tests.commands import run
+from tests.conformance.cli.test_pull_requests import git
 
 DOCS = Path(__file__).parents[3] / "docs"
 API = str(DOCS / "tutorial/api.yaml")
@@ -70,3 +77,41 @@ def test_schedule_names_the_pending_pod_and_no_devices():
     cluster = DOCS / "findings/kube-scheduler-nomination-kept.yaml"
     text = run(["schedule", "--cluster", str(cluster), "--pod", "web"]).stdout
     assert "pod default/web is not schedulable: 0/1 nodes are available: 1 Insufficient cpu. preemption: 0/1 " in text
+
+
+@pytest.mark.long
+def test_an_event_has_not_passed_if_only_its_rendering_has(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    Path("api.yaml").write_text(Path(API).read_text())
+    Path("kubeproof.toml").write_text('manifests = { files = ".", events = ["install", "drain"] }')
+    for command in (["init"], ["add", "."], ["commit", "-m", "Deploy"]):
+        git(*command)
+    Path("api.yaml").write_text(Path(API).read_text().replace("api:1.0", "api:1.1"))
+    Path("cache.yaml").write_text("{apiVersion: example.com/v1, kind: Cache, metadata: {name: a}, spec: {replicas: 2}}")
+    assert "passed for this folder: the rendering\n" in run(["verify", "--base", "HEAD", "--jobs", "1"]).stdout
+
+
+@pytest.fixture(scope="module")
+def installed():
+    """The result of installing a Deployment."""
+    return kubeproof.manifests(API, events=["install"], jobs=1)[0]
+
+
+def accept_available(result, reason, why_unchecked):
+    accepted = [AcceptedViolation("available", "Service api", "Service api has no ready pod", reason)]
+    details = structs.replace(result.details, accepted_violations=accepted, not_judged={"available": why_unchecked})
+    return replace(result, details=details)
+
+
+def test_an_accepted_violation_hides_no_other_reason_for_a_missing_verdict(installed):
+    other = "it fails for Deployment db, which is only roughly modelled"
+    assert f"  - available: {other}" in format_closing_notes([accept_available(installed, "known", other)])
+    assert "Not checked:" not in format_closing_notes([accept_available(installed, "known", "its violation is accepted: known")])
+
+
+@pytest.mark.long
+def test_a_passed_failover_names_its_fault_once():
+    results = kubeproof.failover(EXAMPLES / "cluster.yaml", jobs=1)
+    [line] = format_passed([*map(present, results)])
+    assert line.endswith("cluster.yaml: lose worker-1: all recovers within the limits")
+    assert line.count("lose worker-1") == 1

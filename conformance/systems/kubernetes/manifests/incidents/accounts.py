@@ -177,4 +177,4 @@ def _list_outside(outcome: Outcome) -> Iterator[tuple[str, str]]:
         yield "available", f"the outage of a single pod is not counted for {names}; --single-replicas counts it"
     for name in dict.fromkeys(loss.property for loss in outcome.losses if loss.property in outcome.checked):
         names = abbreviate_names([*dict.fromkeys(str(loss.subject) for loss in outcome.losses if loss.property == name)])
-        yield name, f"an outage that no scheduling could prevent is not counted for {names}; --strict counts it"
+        yield name, f"a failure that no scheduling could prevent is not counted for {names}; --strict counts it"
