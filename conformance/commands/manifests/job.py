@@ -75,11 +75,17 @@ def collect_results(subject: str, check: Callable[[Limits], list[Result]], limit
 
 
 def generate_event_jobs(results: Sequence[Result], subject: str | None) -> Iterator[Job]:
-    """Yield a job that prints each result. Results name their application unless it is `subject`."""
+    """Yield a job that prints each result. Results name their application unless it is `subject`; `verify` has none."""
     causes = find_causes(results)
     obstacles = find_obstacles(results)
     for result in results:
-        present = partial(ManifestsPresenter, is_named=result.subject != subject, causes=causes, obstacles=obstacles)
+        present = partial(
+            ManifestsPresenter,
+            is_named=result.subject != subject,
+            is_configured=subject is None,
+            causes=causes,
+            obstacles=obstacles,
+        )
         yield Job("manifests", result.subject, partial(lambda known, *_: known, result), present)
 
 

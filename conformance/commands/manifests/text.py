@@ -55,12 +55,14 @@ def format_manifests_result(
     result: Result,
     *,
     is_named: bool = False,
+    is_configured: bool = False,
     causes: Sequence[Cause] | None = None,
     obstacles: Sequence[Obstacle] = (),
 ) -> list[str]:
     """Return the verdict of an event with its violations. With `is_named`, the title also names the application.
 
-    `causes` and `obstacles` are those of all results that are printed together with this one.
+    `causes` and `obstacles` are those of all results that are printed together with this one. If the check `is_configured` in
+    a file, its options are spelled as the keys of that.
     """
     details = result.details
     if isinstance(details, BaseDetails):
@@ -87,7 +89,8 @@ def format_manifests_result(
     if details.violations:
         incidents = [line for cause in _list_incidents(result) for line in _format_cause(cause, is_told=True, steps_max=None)]
         lines += abridge(incidents, _format_event_causes(result, find_causes([result]) if causes is None else causes))
-    lines += detail([f"not checked: {text}" for text in _explain_unchecked(details)])
+    unchecked = [f"not checked: {text}" for text in _explain_unchecked(details)]
+    lines += detail(map(spell_as_keys, unchecked) if is_configured else unchecked)
     lines += detail([f"accepted: {text}" for text in _list_accepted(details)])
     if result.verdict is Verdict.VIOLATED:
         undecided = [name for name in list_unchecked(result) if name in (details.properties or ())]
@@ -228,10 +231,10 @@ def format_closing_notes(results: Sequence[Result], *, has_warnings: bool = True
 
     If the check `is_configured` in a file, its options are spelled as the keys of that.
     """
+    spell = spell_as_keys if is_configured else str
 
     def collect(select: Callable[[ManifestsDetails], Sequence[str]]) -> list[str]:
-        remarks = _collect_remarks(results, select)
-        return [*map(spell_as_keys, remarks)] if is_configured else remarks
+        return _collect_remarks(results, lambda event: [*map(spell, select(event))])
 
     releases = collect(lambda event: [f"the cluster runs Kubernetes {event.release} (see --release)"] if event.release else [])
     assumptions = collect(lambda event: event.assumptions_made)
@@ -242,13 +245,13 @@ def format_closing_notes(results: Sequence[Result], *, has_warnings: bool = True
     )
     return [
         *(_format_warnings(results) if has_warnings else ()),
-        *_format_remarks("Incomplete", _collect_remarks(results, explain_missing_hazards), "more limit"),
+        *_format_remarks("Incomplete", collect(explain_missing_hazards), "more limit"),
         *_format_remarks("Accepted violations", collect(_list_accepted), "more accepted violation"),
         *_format_remarks("Not checked", collect(_explain_unchecked), "more unchecked property"),
         *_format_remarks("Notes", collect(_list_plain_notes), "more note"),
         *_format_remarks("Assumptions", assumptions + releases, "more assumption"),
         *_format_remarks("Not modelled", collect(lambda event: event.not_modelled), "more unmodelled part"),
-        *([spell_as_keys(SEARCH_FIXES) if is_configured else SEARCH_FIXES] if has_unsought_fixes else ()),
+        *([spell(SEARCH_FIXES)] if has_unsought_fixes else ()),
     ]
 
 

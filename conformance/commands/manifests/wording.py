@@ -20,8 +20,9 @@ CLAIMS = {
     "objects_accepted": "the API server accepts the objects",
 }
 """What it means that a property holds."""
-SWITCH = re.compile(r"--(strict|single-replicas|no-suggestions)\b")
-FORBID = re.compile(r"--forbid (\w+)")
+SWITCH = re.compile(r"--(strict|single-replicas)(?= counts it$)|(?<=run it again without )--no-suggestions$")
+FORBID = re.compile(r"--forbid (\w+)(?= makes that a violation)")
+"""Both match only our own advice, since a user's text may have the same options."""
 
 
 def state_claims(properties: Iterable[str]) -> str:
@@ -36,6 +37,5 @@ def name_event(event: str) -> str:
 
 def spell_as_keys(text: str) -> str:
     """Replace the options of `manifests` by their keys in the configuration, since `verify` has no such options."""
-    text = SWITCH.sub(lambda match: f"`{match[1].replace('-', '_')} = true` under `manifests`", text)
-    text = FORBID.sub(r'`forbid = ["\1"]` under `manifests`', text)
-    return text.replace("--zones", "`zones` under `manifests`")
+    text = SWITCH.sub(lambda match: f"`{match[0][2:].replace('-', '_')} = true` under `manifests`", text)
+    return FORBID.sub(r'`forbid = ["\1"]` under `manifests`', text)

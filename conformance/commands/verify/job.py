@@ -54,7 +54,8 @@ def choose_project(options: VerifyOptions) -> Project | None:
     if options.base:
         return Project(manifests=["."])
     if options.release:
-        raise reject_option("--release", "--release needs a configuration: run `kubeproof init`, and omit --shipped")
+        advice = "omit it or --shipped" if options.shipped else "run `kubeproof init` first"
+        raise reject_option("--release", f"--release needs a configuration: {advice}")
     return None
 
 

@@ -1,5 +1,6 @@
 """What `manifests`, `verify` and `schedule` print is clear without the manual."""
 
+import re
 from dataclasses import replace
 from pathlib import Path
 
@@ -61,11 +62,35 @@ def test_verify_names_what_has_passed(tmp_path):
 
 
 @pytest.mark.parametrize(
-    ("option", "key"),
-    [("--strict", "`strict = true`"), ("--single-replicas", "`single_replicas = true`"), ("--forbid a_b", '`forbid = ["a_b"]`')],
+    ("advice", "option", "key"),
+    [
+        ("{} counts it", "--strict", "`strict = true`"),
+        ("{} counts it", "--single-replicas", "`single_replicas = true`"),
+        ("({} makes that a violation)", "--forbid a_b", '`forbid = ["a_b"]`'),
+        ("run it again without {}", "--no-suggestions", "`no_suggestions = true`"),
+    ],
 )
-def test_verify_advises_no_option_that_it_lacks(option, key):
-    assert spell_as_keys(f"{option} counts it") == f"{key} under `manifests` counts it"
+def test_only_advice_is_spelled_as_a_key(advice, option, key):
+    assert spell_as_keys(advice.format(option)) == advice.format(f"{key} under `manifests`")
+    assert spell_as_keys(f"our script passes {option}") == f"our script passes {option}"
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("flags", [[], ["-v"]])
+def test_verify_advises_no_option_that_it_lacks(tmp_path, flags):
+    service = "{apiVersion: v1, kind: Service, metadata: {name: api}, spec: {selector: {app: api}, ports: [{port: 80}]}}"
+    (tmp_path / "api.yaml").write_text(f"{Path(API).read_text().replace('replicas: 3', 'replicas: 1')}---\n{service}")
+    (tmp_path / "kubeproof.toml").write_text('manifests = { files = ".", events = ["drain", "zone_loss"], zones = 1 }')
+    text = run(["verify", "--jobs", "1", *flags], tmp_path).stdout
+    assert "raise the number of zones" in text
+    assert "`single_replicas = true` under `manifests` counts it" in text
+    assert not re.findall("--(?:zones|single-replicas|forbid)", text)
+
+
+@pytest.mark.parametrize(("flags", "advice"), [([], "run `kubeproof init` first"), (["--shipped"], "omit it or --shipped")])
+def test_a_release_needs_a_configuration(tmp_path, flags, advice):
+    done = run(["verify", "--release", "1.34", *flags], tmp_path)
+    assert (done.returncode, f"--release needs a configuration: {advice}" in done.stderr) == (3, True)
 
 
 def test_the_comparison_with_the_base_is_no_passed_check():

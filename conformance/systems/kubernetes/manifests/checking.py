@@ -364,7 +364,8 @@ def _advise_values(application: Application, error: InvalidInput) -> InvalidInpu
         return error
     if chart is None or chart.values or chart.inline or not Path(where).is_relative_to(Path(chart.folder, "templates")):
         return error
-    return InvalidInput(where, line, f"{problem}; correct the template, or give the values that it needs with --values")
+    advice = "correct the template, or give the values that it needs with --values, or as `values` in kubeproof.toml"
+    return InvalidInput(where, line, f"{problem}; {advice}")
 
 
 def _report_limit(subject: str, limit: LimitReached, started: float) -> Result:
