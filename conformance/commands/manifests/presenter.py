@@ -108,4 +108,5 @@ def _annotate(symptom: Symptom) -> Annotation:
     presenter = ManifestsPresenter(symptom.result)
     story = [item.what for item in violation.evidence if item.line is None]
     story += [f"fix: {suggestion.what}" for suggestion in violation.suggestions or ()]
+    story += [f"fix: {violation.advice}"] if violation.advice else []
     return annotate_violation(presenter, violation.property, violation.message, story, symptom.place)

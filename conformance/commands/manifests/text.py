@@ -403,6 +403,8 @@ def _format_steps(violation: ManifestViolation, count_max: int | None) -> list[s
 
 def _format_fixes(violations: Sequence[ManifestViolation]) -> list[str]:
     texts = [*dict.fromkeys(_describe_suggestion(each) for violation in violations for each in violation.suggestions or ())]
+    if not texts and (advice := violations[0].advice):
+        return [f"fix: {advice}"]
     if not texts and (reason := violations[0].why_no_suggestion):
         return [f"no fix: {reason}"]
     return [f"{'or' if number else 'fix'}: {text}" for number, text in enumerate(texts)]

@@ -140,3 +140,10 @@ def test_a_passed_failover_names_its_fault_once():
     [line] = format_passed([*map(present, results)])
     assert line.endswith("cluster.yaml: lose worker-1: all recovers within the limits")
     assert line.count("lose worker-1") == 1
+
+
+def test_an_error_without_steps_has_a_fix(tmp_path):
+    (tmp_path / "job.yaml").write_text(JOB)
+    lines = run(["manifests", "job.yaml", "--event", "install", "--jobs", "1"], tmp_path).stdout.splitlines()
+    assert "containers_created: Job migrate: " in lines[1]
+    assert lines[3].strip() == "fix: correct spec.template.spec.containers[0].image"

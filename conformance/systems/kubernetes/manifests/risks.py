@@ -64,6 +64,8 @@ class Risk(NamedTuple):
     accepted_as: str = UNMODELLED
     is_of_guess: bool = False
     """Whether the explored objects may not be the deployed ones. Then nothing holds, even if the base has this risk, too."""
+    fix: str = ""
+    """What removes a fact, unless its text says so."""
 
     @property
     def key(self) -> Hashable:
@@ -91,9 +93,11 @@ def locate(origin: Origin | None, *keys: Key) -> Location | None:
     return Location(origin.file, origin.find_line(*keys)) if origin else None
 
 
-def make_fact(property_: str, ref: Ref, location: Location | None, text: str, code: Hashable, target: Ref | None = None) -> Risk:
+def make_fact(
+    property_: str, ref: Ref, location: Location | None, text: str, code: Hashable, target: Ref | None = None, *, fix: str = ""
+) -> Risk:
     """Return a certain fact that violates a property."""
-    return Risk(ref, location, text, code, Effect.FACT, (property_,), target=target)
+    return Risk(ref, location, text, code, Effect.FACT, (property_,), target=target, fix=fix)
 
 
 def make_withdrawal(ref: Ref, location: Location | None, action: str, code: Hashable, target: Ref | None = None) -> Risk:

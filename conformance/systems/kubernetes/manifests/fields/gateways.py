@@ -69,7 +69,8 @@ def _check_parents(version: AppVersion, ref: Ref, route: Manifest) -> Iterator[R
         if all(problems):
             text = f"no listener of {target} {problems[0] if problems else 'has its sectionName and port'}"
             code = "listener", str(parent.get("sectionName")), str(parent.get("port"))
-            yield make_fact(NAMES_RESOLVE, ref, locate(route.origin, "spec", "parentRefs", index), text, code, target)
+            fix = "name a listener that accepts this route, or change the listener"
+            yield make_fact(NAMES_RESOLVE, ref, locate(route.origin, "spec", "parentRefs", index), text, code, target, fix=fix)
 
 
 def _list_objects(version: AppVersion, group: str, kind: str) -> list[tuple[Ref, Manifest]]:
@@ -115,7 +116,8 @@ def _check_grants(version: AppVersion, ref: Ref, manifest: Manifest) -> Iterator
             and not _is_granted(version, Target(GATEWAY_API, ref), named)
         ):
             text = f"no ReferenceGrant lets it use {target} of the namespace {target.namespace}"
-            yield make_fact(NAMES_RESOLVE, ref, locate(manifest.origin, *keys), text, "grant", target)
+            fix = f"add a ReferenceGrant for it in the namespace {target.namespace}"
+            yield make_fact(NAMES_RESOLVE, ref, locate(manifest.origin, *keys), text, "grant", target, fix=fix)
 
 
 def _is_granted(version: AppVersion, user: Target, target: Target) -> bool:
@@ -147,9 +149,13 @@ def _check_subsets(version: AppVersion, old: AppVersion, ref: Ref, route: Manife
         location = locate(route.origin, *keys)
         text = f"it sends requests to the subset {name} of {service}, which"
         if selectors:
-            yield make_fact(NAMES_RESOLVE, ref, location, f"{text} selects no pod", ("empty subset", str(name)), service)
+            fix = "give the subset the labels of some pods, or route to another subset"
+            yield make_fact(NAMES_RESOLVE, ref, location, f"{text} selects no pod", ("empty subset", str(name)), service, fix=fix)
         elif subsets or any(_list_subsets(old, service)):
-            yield make_fact(NAMES_RESOLVE, ref, location, f"{text} no DestinationRule defines", ("subset", str(name)), service)
+            fix = "define the subset in a DestinationRule, or route to another subset"
+            yield make_fact(
+                NAMES_RESOLVE, ref, location, f"{text} no DestinationRule defines", ("subset", str(name)), service, fix=fix
+            )
         else:  # The rule may come from elsewhere.
             yield Risk(ref, location, f"{text} the input does not define", ("subset", str(name)), Effect.WARNING, target=service)
 

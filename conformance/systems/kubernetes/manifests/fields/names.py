@@ -51,10 +51,12 @@ def find_broken_names(
                 continue
             if target in pruned:
                 text = f"it names {target}, which the change removes"
-                yield make_fact(NAMES_RESOLVE, ref, locate(manifest.origin, *keys), text, "pruned", target)
+                fix = f"keep {target}, or remove this reference to it"
+                yield make_fact(NAMES_RESOLVE, ref, locate(manifest.origin, *keys), text, "pruned", target, fix=fix)
             elif "parentRefs" in keys and (former := _find_left_gateway(old, new, ref, target)):
                 text = f"it names {target}, which neither version has, instead of {former}"
-                yield make_fact(NAMES_RESOLVE, ref, locate(manifest.origin, *keys), text, "replaced", target)
+                fix = f"add {target}, or name {former} again"
+                yield make_fact(NAMES_RESOLVE, ref, locate(manifest.origin, *keys), text, "replaced", target, fix=fix)
 
 
 def _find_left_gateway(old: AppVersion, new: AppVersion, route: Ref, target: Ref) -> Ref | None:
@@ -75,7 +77,8 @@ def find_pruned_claims(old: AppVersion, new: AppVersion, pruned: Collection[Ref]
         for user in old.users.get(Reference(claim.ref), ()):
             if user in new.by_ref:
                 text = f"the change deletes its {claim.ref}, and the workload continues without that data"
-                fact = make_fact(CLAIMS_KEPT, user, locate(new.by_ref[user].origin), text, "pruned", claim.ref)
+                fix = f"keep {claim.ref}, or move its data first"
+                fact = make_fact(CLAIMS_KEPT, user, locate(new.by_ref[user].origin), text, "pruned", claim.ref, fix=fix)
                 yield fact._replace(accepted_as=WITHDRAWN)
 
 
@@ -89,7 +92,8 @@ def find_deserted_services(old: AppVersion, new: AppVersion, pruned: Collection[
             continue
         if service.value["spec"].get("selector") == old.by_ref[service.ref].value["spec"].get("selector"):
             text = f"it selects the pods of {servers[0]}, which the change removes"
-            yield make_fact(NAMES_RESOLVE, service.ref, locate(service.origin), text, "pruned", servers[0])
+            fix = "remove the Service too, or keep the workload"
+            yield make_fact(NAMES_RESOLVE, service.ref, locate(service.origin), text, "pruned", servers[0], fix=fix)
 
 
 def _list_names(ref: Ref, manifest: Manifest) -> Iterator[tuple[tuple[Key, ...], Ref]]:

@@ -48,10 +48,12 @@ def find_rejections(old: AppVersion | None, new: AppVersion, deployer: Deployer,
         api_version = str(manifest.value["apiVersion"])
         if (api_version, ref.kind) in versions.SAME_MEANING or ref.kind == "PodSecurityPolicy":
             text = f"Kubernetes no longer serves it as {api_version}"
-            yield make_fact(OBJECTS_ACCEPTED, ref, locate(manifest.origin, "apiVersion"), text, "removed API")
+            fix = "migrate it as https://kubernetes.io/docs/reference/using-api/deprecation-guide/ describes"
+            yield make_fact(OBJECTS_ACCEPTED, ref, locate(manifest.origin, "apiVersion"), text, "removed API", fix=fix)
         elif ref.kind in late_kinds and not is_hook(manifest.value, deployer):
             text = "Helm cannot install it together with a template that defines its kind"
-            yield make_fact(OBJECTS_ACCEPTED, ref, locate(manifest.origin), text, "late kind")
+            fix = "move the definition of its kind to the folder crds/ of the chart, or install it in an earlier release"
+            yield make_fact(OBJECTS_ACCEPTED, ref, locate(manifest.origin), text, "late kind", fix=fix)
         elif ref in new.unread:
             yield from _report_defects(server, decoder, ref, manifest)
 
@@ -68,7 +70,8 @@ def _report_defects(server: Alone, decoder: Decoder, ref: Ref, manifest: Manifes
         text = f"it cannot be applied: {problem.removeprefix(f'{manifest}: ')}"
         location = Location(file, line or 1)
         if any(defect.cause == other.cause for other in certain):
-            yield make_fact(OBJECTS_ACCEPTED, ref, location, text, defect.cause)
+            fix = "correct the field at this line"
+            yield make_fact(OBJECTS_ACCEPTED, ref, location, text, defect.cause, fix=fix)
         else:
             text += "; an earlier Kubernetes accepts it, so give --release"
             yield Risk(ref, location, text, ("release", defect.cause), Effect.GAP, (OBJECTS_ACCEPTED, *START))

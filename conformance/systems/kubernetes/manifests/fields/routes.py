@@ -51,12 +51,16 @@ def find_dead_ends(
             if service := _find_service(new, wanted):
                 if not _has_port(service, port, _list_port_fields(new, manifest)):
                     text = f"it sends requests to the port {port}, which {wanted} lacks"
-                    yield make_fact(NAMES_RESOLVE, ref, locate(manifest.origin, *keys), text, ("port", str(port)), wanted)
+                    fix = f"name a port of {wanted}, or add this one to it"
+                    yield make_fact(
+                        NAMES_RESOLVE, ref, locate(manifest.origin, *keys), text, ("port", str(port)), wanted, fix=fix
+                    )
             elif not is_external(wanted, ref):
                 location = locate(manifest.origin, *keys)
                 text = f"it sends requests to {wanted} in the namespace {wanted.namespace}"
                 if old and (cause := _explain_break(old, new, pruned, ref, wanted)):
-                    yield make_fact(NAMES_RESOLVE, ref, location, f"{text}, {cause}", "lost backend", wanted)
+                    fix = f"route to a Service that exists, or add {wanted}"
+                    yield make_fact(NAMES_RESOLVE, ref, location, f"{text}, {cause}", "lost backend", wanted, fix=fix)
                 else:
                     yield Risk(ref, location, f"{text}, which the input lacks", "backend", Effect.REMARK, target=wanted)
 
@@ -145,4 +149,5 @@ def _check_monitor(version: AppVersion, ref: Ref, manifest: Manifest) -> Iterato
         if (port := endpoint.get("port")) and port not in known:
             text = f"it scrapes the port {port}, which {selected[0].ref} lacks"
             location = locate(manifest.origin, "spec", "endpoints", index, "port")
-            yield make_fact(NAMES_RESOLVE, ref, location, text, ("port", str(port)))
+            fix = f"name a port of {selected[0].ref}, or give one of its ports this name"
+            yield make_fact(NAMES_RESOLVE, ref, location, text, ("port", str(port)), fix=fix)

@@ -136,7 +136,11 @@ def _account_for_facts(outcome: Outcome, inputs: Inputs, inherited: Collection[H
             continue
         [name] = risk.properties
         finding = Finding(
-            name, f"{risk.ref}: {risk.text}", objects=risk.objects, evidence=[risk.make_place(format_ref(risk.ref))]
+            name,
+            f"{risk.ref}: {risk.text}",
+            objects=risk.objects,
+            evidence=[risk.make_place(format_ref(risk.ref))],
+            advice=risk.fix,
         )
         reasons = [inputs.find_acceptance_reason(given, outcome.event, risk.objects) for given in (name, risk.accepted_as)]
         if reason := next(filter(None, reasons), None):

@@ -292,6 +292,7 @@ def _report_fact(finding: AnyFinding) -> ManifestViolation:
         property=finding.property,
         message=finding.message,
         evidence=[Evidence(place.file, place.line, place.what)],
+        advice=finding.advice or UNSET,
         object=place.what,
         file=place.file,
         line=place.line,
