@@ -44,9 +44,10 @@ from kubeproof.conformance.commands.verify.summary import (
 )
 from kubeproof.conformance.report.presenter import AnyPresenter
 from kubeproof.conformance.run.files import write_atomically
+from kubeproof.conformance.run.gaps import GapKind
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.progress import show_position
-from kubeproof.conformance.run.verdict import Result
+from kubeproof.conformance.run.verdict import Result, Verdict
 
 if TYPE_CHECKING:
     from kubeproof.conformance.workers.cluster import Cluster
@@ -111,11 +112,20 @@ def print_groups(groups: Iterable[tuple[str, Iterable[Result]]], report: Report)
         for name, group in groups:
             pending = (present(report.required.apply(result)) for result in group)
             presenters += _print_group(name, pending, report, time.perf_counter(), has_caveats=False)
+        has_limit = report.time_limit is not None or report.memory_limit is not None  # Then the last lines name it.
         for presenter in presenters:
-            if not presenter.has_passed:
+            if has_limit and _is_only_stopped(presenter.result):
+                report.omitted["stopped check"] += 1
+                report.annotate(presenter)
+            elif not presenter.has_passed:
                 report.show(presenter)
     report.print_lines([format_total([presenter.result for presenter in presenters])])
     return report.end(presenters)
+
+
+def _is_only_stopped(result: Result) -> bool:
+    """Whether a limit is all that a result has to tell. Once the time is up, hundreds are like that."""
+    return result.verdict is Verdict.UNKNOWN and {gap.kind for gap in result.gaps} == {GapKind.LIMIT}
 
 
 def _print_each(report: Report, jobs: Iterable[Job], limits: Callable[[], Limits]) -> int:

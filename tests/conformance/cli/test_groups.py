@@ -12,7 +12,8 @@ from kubeproof.conformance import commands as folders
 from kubeproof.conformance.cli.main import GROUPS, cli
 from kubeproof.conformance.cli.output import Report
 from kubeproof.conformance.commands.verify.cli import print_groups
-from kubeproof.conformance.run.decision import Account, decide
+from kubeproof.conformance.run.decision import Account, decide, report_gap
+from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.verdict import Result, Verdict
 from tests import commands
 
@@ -34,6 +35,19 @@ def test_failures_follow_the_groups(capsys):
 def test_a_part_that_checked_nothing_is_no_pass(capsys):
     assert print_groups([("explorations", [PROVEN, EMPTY])], Report(as_json=False)) == 2
     assert capsys.readouterr().out.startswith("UNKNOWN   explorations")
+
+
+def test_the_parts_that_a_limit_has_stopped_are_only_counted(capsys):
+    stopped = report_gap("raft", "proof", Gap(GapKind.LIMIT, "time limit of 0 s reached"))
+    assert print_groups([("proofs", [stopped, stopped, EMPTY])], Report(as_json=False, time_limit=9)) == 2
+    group, shown, _, *ending = capsys.readouterr().out.splitlines()
+    assert group.startswith("UNKNOWN   proofs  (0 of 3 hold, 3 unknown, ")
+    assert shown.startswith("UNKNOWN   empty")
+    assert ending == [
+        "0 of 3 checks passed, 3 unknown",
+        "next: the check is incomplete; run it again with a higher --time-limit",
+        "-v also prints: 2 stopped checks",
+    ]
 
 
 def test_json_has_every_part(capsys):
