@@ -48,7 +48,9 @@ class PlacementPresenter(Presenter[PlacementDetails]):
 
     def advise_on_gaps(self) -> str:
         if any(gap.kind is GapKind.UNSETTLED for gap in self.result.gaps):
-            return "next: create the claim first and save the cluster again, or use a StorageClass with WaitForFirstConsumer"
+            return (
+                "next: save the cluster again once the claim exists and is Bound, or use a StorageClass with WaitForFirstConsumer"
+            )
         return ""
 
     def advise_on_violation(self) -> str:

@@ -318,7 +318,9 @@ def test_the_commands_take_a_saved_path(start, tmp_path):
         assert replayed.returncode == 0
         assert "again and again" not in replayed.stdout
         assert "etcd elects a new leader" in run(["show", "harmless.ndjson"]).stdout
-        assert run(["verify"]).returncode == 0
+        verified = run(["verify"])
+        assert (verified.returncode, verified.stdout.partition("  (")[0]) == (0, "REPRODUCED  replays")
+        assert "passed: hazard.ndjson: every event is as recorded, and the hazard occurs again: more_pods" in verified.stdout
         assert run(["report", "harmless.ndjson"]).returncode == 0
         assert "etcd elects a new leader" in (tmp_path / "report.html").read_text()
         assert run(["report", "hazard.ndjson"]).returncode == 1

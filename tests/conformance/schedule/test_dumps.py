@@ -6,6 +6,7 @@ import json
 
 import pytest
 
+from kubeproof.conformance.commands.table import present
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput, Verdict
 from kubeproof.conformance.schedule.placement import place
@@ -252,3 +253,37 @@ def test_a_missing_claim_awaits_no_provisioner_whatever_the_message_quotes(place
 def test_the_real_scheduler_agrees(name, fits):
     result = place([str(FIELD / "cluster.json.gz")], str(FIELD / f"{name}.yaml"), None, Limits())
     assert result.verdict is (Verdict.HOLDS if fits else Verdict.VIOLATED)
+
+
+FAST = new("StorageClass", "fast", "storage.k8s.io/v1", provisioner="example.com/disk")
+WANTED = {"accessModes": ["ReadWriteOnce"], "storageClassName": "fast", "resources": {"requests": {"storage": "1Gi"}}}
+
+
+@pytest.mark.parametrize(
+    ("cluster", "manifest", "outcome", "advice"),
+    [
+        (
+            [URGENT],
+            pod("web", "2", priorityClassName="urgent"),
+            "pod default/web is not schedulable: 0/1 nodes",
+            "next: to avoid that eviction, change the pod or the nodes",
+        ),
+        (
+            [saved(new("ResourceQuota", "few", spec={"hard": {"pods": "2"}}))],
+            workload(spec=PLAIN, replicas=2),
+            "a pod is not schedulable: the API server rejects a pod of Deployment web",
+            "next: change the workload, or the object for which the API server rejects its pod",
+        ),
+        (
+            [FAST, new("PersistentVolumeClaim", "data", spec=WANTED)],
+            pod("web", volumes=[{"name": "data", "persistentVolumeClaim": {"claimName": "data"}}]),
+            "the provisioner chooses the zone of a new volume",
+            "next: save the cluster again once the claim exists and is Bound",
+        ),
+    ],
+    ids=["eviction", "quota", "unbound claim"],
+)
+def test_the_advice_fits_the_obstacle(placed, cluster, manifest, outcome, advice):
+    text = "\n".join(present(placed(cluster, manifest)).format_text())
+    assert outcome in text
+    assert advice in text
