@@ -7,16 +7,17 @@ from pathlib import Path
 import pytest
 from msgspec import structs
 
-import kubeproof
 from kubeproof.conformance.cli.init import EXAMPLES
 from kubeproof.conformance.commands.manifests.text import format_closing_notes
 from kubeproof.conformance.commands.manifests.wording import CLAIMS, spell_as_keys
-from kubeproof.conformance.commands.table import present
-from kubeproof.conformance.commands.verify.summary import format_passed, format_total
+from kubeproof.conformance.commands.verify.summary import format_total
 from kubeproof.conformance.run.decision import Account, decide
 from kubeproof.conformance.run.details.manifests import AcceptedViolation, BaseDetails
+from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Result, Verdict
+from kubeproof.conformance.systems.kubernetes.manifests.checking import check_applications
 from kubeproof.conformance.systems.kubernetes.manifests.properties import PROPERTIES
+from kubeproof.conformance.systems.kubernetes.manifests.settings import Settings
 from kubeproof.conformance.systems.kubernetes.manifests.wiring import WIRING
 from tests.commands import run
 from tests.conformance.cli.test_pull_requests import git
@@ -119,7 +120,7 @@ def test_an_event_has_not_passed_if_only_its_rendering_has(tmp_path, monkeypatch
 @pytest.fixture(scope="module")
 def installed():
     """The result of installing a Deployment."""
-    return kubeproof.manifests(API, events=["install"], jobs=1)[0]
+    return check_applications(Settings(files=[API], events=["install"]), Limits(), (), ())[0]
 
 
 def accept_available(result, reason, why_unchecked):
@@ -135,11 +136,11 @@ def test_an_accepted_violation_hides_no_other_reason_for_a_missing_verdict(insta
 
 
 @pytest.mark.long
-def test_a_passed_failover_names_its_fault_once():
-    results = kubeproof.failover(EXAMPLES / "cluster.yaml", jobs=1)
-    [line] = format_passed([*map(present, results)])
-    assert line.endswith("cluster.yaml: lose worker-1: all recovers within the limits")
-    assert line.count("lose worker-1") == 1
+def test_a_passed_failover_names_its_fault_once(tmp_path):
+    for name in ("cluster.yaml", "chart.yaml"):
+        (tmp_path / name).write_text((EXAMPLES / name).read_text())
+    (tmp_path / "kubeproof.toml").write_text('failover = ["cluster.yaml"]')
+    assert "passed: cluster.yaml: lose worker-1: all recovers within the limits\n" in run(["verify"], tmp_path).stdout
 
 
 def test_an_error_without_steps_has_a_fix(tmp_path):
