@@ -110,13 +110,13 @@ class Scenario(msgspec.Struct, forbid_unknown_fields=True):
         if find_effective_sizes := getattr(self.maker(), "find_effective_sizes", None):
             sizes = {key: parameter.default for key, parameter in parameters.items() if type(parameter.default) is int}
             settings |= find_effective_sizes(sizes | self.size, self.options)
-        return " ".join(_format_assignment(key, value) for key, value in settings.items())
+        return _format_assignments(settings)
 
     def format_control(self) -> str:
-        """Return the flags that remove the documented bug, or nothing if that needs another node."""
+        """Return the settings that remove the documented bug, as `--set` takes them, or nothing if that needs another node."""
         if self.bug is None or self.bug.node:
             return ""
-        return " ".join(f"--set {_format_assignment(key, value)}" for key, value in self.bug.control.items())
+        return _format_assignments(self.bug.control)
 
     def find_release(self) -> Release | None:
         """Return the release that is explored, or None if the system is not Kubernetes. Raises InvalidInput."""
@@ -205,8 +205,8 @@ class Scenario(msgspec.Struct, forbid_unknown_fields=True):
         )
 
 
-def _format_assignment(key: str, value: object) -> str:
-    return f"{key}={str(value).lower() if isinstance(value, bool) else value}"
+def _format_assignments(settings: Mapping[str, object]) -> str:
+    return " ".join(f"{key}={str(value).lower() if isinstance(value, bool) else value}" for key, value in settings.items())
 
 
 def is_goal(id_: str) -> bool:

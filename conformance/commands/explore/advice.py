@@ -25,7 +25,7 @@ def choose_next_step(result: Result, scenario: ExploredScenario) -> str:
     if details.as_expected and bugs:
         return f"nothing to fix, as this scenario demonstrates the bug {bugs}; `kubeproof help {scenario.bugs[0]}` has its source"
     if details.as_expected and scenario.control:
-        return f"this scenario demonstrates the violation; with {scenario.control} it holds"
+        return f"this scenario demonstrates the violation; with --set {scenario.control} it holds"
     if details.as_expected and scenario.has_node:
         return "this scenario expects the violation; if you use this implementation, look for a version or an option with a fix"
     if details.as_expected:

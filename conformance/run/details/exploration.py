@@ -82,7 +82,7 @@ class ExploredScenario(Struct):
     bugs: list[str] = []
     """The injected bugs."""
     control: str = ""
-    """For a documented bug that ships, the flags with which the scenario holds."""
+    """For a documented bug that ships, the settings with which the scenario holds."""
     has_node: bool = False
     """Whether the system is a cluster of third-party nodes."""
     claims: dict[str, str] = {}

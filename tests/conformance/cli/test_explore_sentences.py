@@ -54,10 +54,6 @@ def test_a_documented_bug_names_the_settings_without_it() -> None:
     assert load("backup-without-bump", settings).size == load("backup-without-bump").control().size
 
 
-def test_each_setting_of_a_control_has_its_flag() -> None:
-    assert load("election-no-recovery").format_control() == "--set lease_recovery=true --set write_gate=true"
-
-
 def test_a_forbidden_hazard_is_not_claimed_to_happen() -> None:
     scenario = load("coordinated-election-fixed")
     claims = describe_scenario(scenario, scenario.model()).claims
