@@ -8,12 +8,13 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.scenarios.explore import explore
 from kubeproof.conformance.systems.kubernetes.rules.cloud import FINALIZER
+from kubeproof.conformance.systems.kubernetes.scripted.cloud_calls import describe_call
 from kubeproof.conformance.systems.kubernetes.scripted.execution import CRASH, ERROR, LATE_CALL, SLOW_CALL, Execution
 from kubeproof.conformance.systems.kubernetes.scripted.objects import node
 from kubeproof.conformance.systems.kubernetes.scripted.script import Converge, Script, Wait, create, delete, patch
 from kubeproof.conformance.systems.kubernetes.scripted.watches import DELAY
 from kubeproof.impl.client.requests import NODES, SERVICES
-from kubeproof.impl.cloud import services
+from kubeproof.impl.cloud import calls, services
 from kubeproof.impl.release import MIXED, Release
 
 pytestmark = pytest.mark.long
@@ -99,3 +100,18 @@ def test_the_two_workers_refine_the_specification_under_the_other_faults():
     result = explore("scripted-balancers", ["release=1.36"], Limits())
     assert result.verdict is Verdict.HOLDS
     assert "cloud" in result.details["refines"]
+
+
+@pytest.mark.parametrize(
+    ("call", "expected"),
+    [
+        (calls.ListRoutes(), "ListRoutes"),
+        (calls.InstanceExists("a", "cloud://a"), "InstanceExists for Node a"),
+        (calls.DeleteRoute("a", "10.0.1.0/24"), "DeleteRoute for 10.0.1.0/24 to Node a"),
+        (calls.AttachDisk("a", "data"), "AttachDisk for volume data and Node a"),
+        (calls.GetLoadBalancer("shop/web"), "GetLoadBalancer for Service shop/web"),
+        (calls.UpdateLoadBalancer("shop/web", ()), "UpdateLoadBalancer for Service shop/web with no Node"),
+    ],
+)
+def test_a_call_is_told_in_words(call, expected):
+    assert describe_call(call) == expected
