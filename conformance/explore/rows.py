@@ -15,10 +15,14 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
+from kubeproof.conformance.explore.growing import GrowingArray
+
 Column = NDArray[np.int64]
 _EMPTY = -1
 _SLOTS_PER_ROW = 8
 """With so many, few rows need a second probe."""
+_PAGE_BITS = 6
+_PAGE = 1 << _PAGE_BITS
 _GOLDEN_RATIO = np.int64(0x9E3779B97F4A7C15 - (1 << 64))
 
 
@@ -102,25 +106,42 @@ class Rows:
 
 
 class Singles:
-    """Does the same as `Rows` for a single column, whose integers are small enough to be the indexes of an array."""
+    """Does the same as `Rows` for a single column, whose integers are small enough to be the indexes of an array.
+
+    A column has few of all integers, but runs of them. So the array is divided into pages, and only those in use exist.
+    """
 
     def __init__(self) -> None:
         self._count = 0
-        self._numbers = np.empty(0, np.int32)
+        # The first page stays empty, and stands for all that do not exist.
+        self._numbers = GrowingArray(_EMPTY)
+        self._numbers.reserve(_PAGE - 1)
+        self._page_starts = GrowingArray()
 
     def number(self, columns: Sequence[Column]) -> tuple[Column, Column]:
         """Return the number of each row, and the positions of the new ones in the order of their numbers."""
         (column,) = columns
-        if (lacking := column.max(initial=0) + 1 - len(self._numbers)) > 0:
-            self._numbers = np.concatenate([self._numbers, np.full(lacking, _EMPTY, np.int32)])
-        numbers = take(self._numbers, column).astype(np.int64)
+        self._page_starts.reserve(int(column.max(initial=0)) >> _PAGE_BITS)
+        numbers = take(self._numbers.array, self._locate(column)).astype(np.int64)
         new = missing = (numbers == _EMPTY).nonzero()[0]
         if len(missing):
             new = missing[_find_firsts(column[missing])]
-            self._numbers[column[new]] = np.arange(self._count, self._count + len(new))
-            self._count += len(new)
-            numbers[missing] = self._numbers[column[missing]]
+            self._add(column[new])
+            numbers[missing] = self._numbers.array[self._locate(column[missing])]
         return numbers, new
+
+    def _locate(self, column: Column) -> Column:
+        return take(self._page_starts.array, column >> _PAGE_BITS) + (column & (_PAGE - 1))
+
+    def _add(self, column: Column) -> None:
+        """Give the next numbers to some integers that are new and distinct."""
+        starts = self._page_starts.array
+        pages = column >> _PAGE_BITS
+        pages = np.unique(pages[starts[pages] == 0])
+        starts[pages] = len(self._numbers) + _PAGE * np.arange(len(pages))
+        self._numbers.reserve(len(self._numbers) + _PAGE * len(pages) - 1)
+        self._numbers.array[self._locate(column)] = np.arange(self._count, self._count + len(column))
+        self._count += len(column)
 
 
 def take(array: NDArray[Any], indexes: Column) -> NDArray[Any]:

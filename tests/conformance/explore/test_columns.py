@@ -10,7 +10,7 @@ import numpy as np
 import pytest
 
 from kubeproof.conformance.explore import rows as of_rows
-from kubeproof.conformance.explore.columns import NONE, Columns, merge
+from kubeproof.conformance.explore.columns import NONE, Columns, insert_after, merge
 from kubeproof.conformance.explore.rows import Column
 
 pytestmark = pytest.mark.long
@@ -87,3 +87,21 @@ def test_a_merge_keeps_the_order_of_rows_with_the_same_key():
 
     merged = merge(Table(np.array([0, 2, 2]), np.array([1, 4, 5])), Table(np.array([0, 1, 2]), np.array([2, 3, 6])))
     assert merged.value.tolist() == [1, 2, 3, 4, 5, 6]
+
+
+def test_scattered_integers_are_numbered_in_the_order_of_their_appearance():
+    random = Random(0)
+    table = of_rows.Singles()
+    expected = {}
+    for limit in (100, 10**6, 10**3, 10**7):
+        column = [random.randrange(limit) for _ in range(500)]
+        numbers, _ = table.number([np.array(column)])
+        assert numbers.tolist() == [expected.setdefault(each, len(expected)) for each in column]
+
+
+def test_inserted_rows_follow_their_positions():
+    class Letters(NamedTuple):
+        code: Column
+
+    table = insert_after(Letters(np.array([10, 20, 30])), np.array([0, 2, 2]), Letters(np.array([11, 31, 32])))
+    assert table.code.tolist() == [10, 11, 20, 30, 31, 32]
