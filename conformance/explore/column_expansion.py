@@ -152,8 +152,11 @@ class ColumnExpansion:
         arguments = [self._read(states, name) for name in predicate.fields] or [np.full_like(next(iter(states.values())), NONE)]
         outcomes = columns.apply(predicate, *arguments)
         results = np.empty(len(outcomes), np.bool_)
-        for integer in np.unique(outcomes).tolist():
+        is_open = np.ones(len(outcomes), np.bool_)
+        while is_open.any():
+            integer = outcomes[is_open.argmax()]
             rows = outcomes == integer
+            is_open &= ~rows
             outcome = columns.values[integer]
             if isinstance(outcome, bool):
                 results[rows] = outcome

@@ -13,7 +13,7 @@ Kinds of fault can be mixed. They share the budget `faults`, so each fault of a 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
-from functools import cache, partial
+from functools import cache, lru_cache, partial
 from itertools import permutations
 from typing import Any, NamedTuple, cast
 
@@ -21,7 +21,7 @@ from msgspec.structs import replace
 
 from kubeproof.conformance.run.names import require_known
 from kubeproof.conformance.systems.kubernetes.model.failover.effects import NO_EFFECT, Effect, compute_effect
-from kubeproof.conformance.systems.kubernetes.model.failover.items import Items
+from kubeproof.conformance.systems.kubernetes.model.failover.items import Items, intern_value
 from kubeproof.conformance.systems.kubernetes.model.failover.sharing import share
 from kubeproof.conformance.systems.kubernetes.model.failover.state import (
     BACKUP,
@@ -284,16 +284,14 @@ class Fault:
     def _restore_backup(self, state: State) -> Move:
         """Return the loss of etcd's quorum, after which the backup is restored and all components restart."""
         backup = next((delay for delay in state.delays if delay.holder == BACKUP), None)
-        current = select_stored(state.items)
-        old = [item.restored for item in backup.items] if backup else current
-        changes = (*[(item, None) for item in current if item not in old], *[(None, item) for item in old if item not in current])
-        past = state.past._replace(former=(), lost_machines=0, is_restored=state.past.is_restored or bool(changes))
-        effect = compute_effect((), changes)
+        effect = _compute_restore(select_stored(state.items), backup.items) if backup else NO_EFFECT
+        loses_writes = bool(effect.outside)
+        past = state.past._replace(former=(), lost_machines=0, is_restored=state.past.is_restored or loses_writes)
         move = self._steps.complete_move(
             Move(RESTORE, replace(state, delays=(), past=past), A_USER, effect, ended=backup, costs=FAULTS)
         )
-        marks = [OUTAGE, WRITES_LOST] if changes else [OUTAGE]
-        return replace(move, after=replace(move.after, marks=frozenset(marks)))
+        marks = frozenset([OUTAGE, WRITES_LOST] if loses_writes else [OUTAGE])
+        return replace(move, after=replace(move.after, marks=intern_value(marks)))
 
     def _carry_over(self, delay: Delay, process: str) -> Delay | None:
         """Return what becomes of a delay when the leader of `process` loses its Lease, or None if it ends with that leader."""
@@ -318,6 +316,13 @@ class Fault:
 def loses_quorum(masters: int, lost: int, etcd: str) -> bool:
     """Whether etcd has no majority without so many control-plane nodes."""
     return etcd == STACKED and masters - lost <= masters // 2
+
+
+@lru_cache(1 << 16)
+def _compute_restore(current: Items, backup: Items) -> Effect:
+    old = [item.restored for item in backup]
+    changes = (*[(item, None) for item in current if item not in old], *[(None, item) for item in old if item not in current])
+    return compute_effect((), changes)
 
 
 def _spend_fault(state: State) -> State:
