@@ -12,7 +12,7 @@ CLAUSES = {
     "pause": "the leader is paused",
     "partition": "the leader is cut off",
     "slow API server": "the API server is slow",
-    "dead connections": "connections hang after a crash",
+    "dead connections": "dead connections after a crash",
     "crash with its API server": "leader and API server crash",
     "crash and lost write": "a write is lost after a crash",
     "older candidate": "an older version starts",
