@@ -58,6 +58,13 @@ def write_page(file: BinaryIO, presenters: Sequence[AnyPresenter]) -> None:
     file.write(page.encode("utf-8", "replace"))
 
 
+def _count_checks(verdict: str, count: int) -> str:
+    """Return how many checks have a verdict. Of its words, only "holds" is a verb and needs a subject."""
+    if verdict == "holds":
+        return "1 check passed" if count == 1 else f"{count} checks passed"
+    return f"{count} {verdict}{'s' if verdict == 'exception' and count > 1 else ''}"
+
+
 @cache
 def _load_template() -> Any:
     """Return page.html, with the functions that the templates call."""
@@ -65,6 +72,7 @@ def _load_template() -> Any:
     environment.globals |= {
         "as_json": _embed_json,
         "brief": list_brief,
+        "count_checks": _count_checks,
         "counted": format_property_counts,
         "end_sentence": end_sentence,
         "figure": _format_figure,
