@@ -79,6 +79,8 @@ class TimelineMark(Struct, omit_defaults=True):
     """How much it explains of other events: 0 for nothing, 1 for a timeout, 2 for a symptom, 3 for a stop, 4 for a root cause."""
     diff: list[str] = []
     """In a report, the fields of a write, as the lines of a diff."""
+    cause: str = ""
+    """A sentence about what another line shows of its cause, such as a sync of the disk that spans an election."""
 
     def describe(self) -> str:
         """Return what happened, with the quoted error."""

@@ -1,7 +1,7 @@
 """Sums up an incident in the three sentences with which a report opens: what happened, to what, and why.
 
-What happened is the most severe mark of the timeline. Its cause is the error that its own lines state. An event that is merely
-close in time may be a coincidence, so it is offered as a sign, and never as the cause.
+What happened is the most severe mark of the timeline. Its cause is the error that its own lines state, or a stall that spans
+it. An event that is merely close in time may be a coincidence, so it is offered as a sign, and never as the cause.
 """
 
 from __future__ import annotations
@@ -85,13 +85,15 @@ def _explains_more(mark: TimelineMark, main: TimelineMark) -> bool:
         return False
     if mark.error and mark.depth == Depth.SYMPTOM and not classify_error(mark.error):
         return False  # An unknown error explains only its own line.
+    if main.cause:
+        return mark.depth > Depth.SYMPTOM  # Other slow operations add nothing to a stall.
     if main.severity == Severity.WARNING and not mark.severity and not mark.error:
         return False  # A slow apply is not explained by a less slow one.
     return mark.depth > (main.depth if main.error else Depth.TIMEOUT)
 
 
 def _describe_cause(main: TimelineMark, sign: TimelineMark | None) -> str:
-    stated = "The logs state no cause"
+    stated = main.cause or "The logs state no cause"
     if main.error:
         stated = f'The logs state {"only the timeout" if main.depth == Depth.TIMEOUT else "the cause"} "{main.error}"'
     if sign is None:

@@ -14,13 +14,14 @@ from heapq import heappop, heappush
 from itertools import zip_longest
 from math import inf
 from operator import attrgetter
+from pathlib import PurePath
 
 from kubeproof.conformance.systems.kubernetes.logs.incident.timeline import Band, Severity, Timeline, Weight, make_mark
 from kubeproof.conformance.systems.kubernetes.logs.incident.wording import format_time_span
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.entries import SIMULTANEOUS_S, Entry
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.errors import Depth
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.members import Cluster
-from kubeproof.conformance.systems.kubernetes.logs.readers.components.messages import Kind
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.messages import SYNCS_SLOWLY, Kind
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.raft import Witness, find_leader_witnesses
 
 LATE_S = 1.5
@@ -36,13 +37,16 @@ _get_time = attrgetter("time")
 class _Index:
     """Finds the lines around an election without a scan of the log, since a cluster may go through 500,000 terms."""
 
-    def __init__(self, entries: Entries, elections: Iterable[Witness]) -> None:
+    def __init__(self, entries: Entries, elections: Iterable[Witness], syncs: Entries) -> None:
         self.positions = {entry: position for position, (_, entry) in enumerate(entries)}
         self.own_ends = _find_own_ends(entries, elections)
         self._first_positions: dict[str, int] = {}
         self._losses: dict[str, list[Entry]] = defaultdict(list)
         self._candidacies: dict[str, list[Entry]] = defaultdict(list)
         self._broken: dict[str, list[Entry]] = defaultdict(list)
+        self._syncs: dict[str, list[Entry]] = defaultdict(list)
+        for member, entry in sorted(syncs, key=lambda pair: _compute_sync_end(pair[1])):
+            self._syncs[member].append(entry)
         for position, (member, entry) in enumerate(entries):
             self._first_positions.setdefault(member, position)
             if entry.kind is Kind.LOSES:
@@ -69,9 +73,35 @@ class _Index:
         lines = self._broken[peer]
         return lines[bisect_right(lines, begin, key=_get_time) : bisect_left(lines, end, key=_get_time)]
 
+    def find_sync(self, member: str, time: float) -> Entry | None:
+        """Return the slow sync of its disk that a member was waiting for at a time. A member syncs one write at a time."""
+        syncs = self._syncs[member]
+        position = bisect_left(syncs, time, key=_compute_sync_end)
+        if position < len(syncs) and _compute_sync_end(syncs[position]) - syncs[position].duration_s < time:
+            return syncs[position]
+        return None
+
     def _find_period(self, lines: Sequence[Entry], since: float, before: Entry) -> range:
         end = bisect_left(lines, self.positions[before], key=self.positions.__getitem__)
         return range(bisect_left(lines, since, key=_get_time), end)
+
+
+def _compute_sync_end(sync: Entry) -> float:
+    """Return when the longest of some repeated slow syncs has ended, which is when etcd logs it."""
+    return sync.time + sync.longest_after_s
+
+
+def _describe_stall(cluster: Cluster, leader: Witness, successor: Witness, index: _Index) -> str:
+    """Return what a leader's own log shows of a sync that spans the election of its successor, if there is one."""
+    sync = index.find_sync(leader.leader, successor.entry.time)
+    if sync is None or leader.leader == successor.leader:
+        return ""
+    before_s = successor.entry.time - (_compute_sync_end(sync) - sync.duration_s)
+    return (
+        f"The log of {cluster.name_member(leader.leader)} shows a slow disk: one sync took {format_time_span(sync.duration_s)}, "
+        f"and began {format_time_span(before_s)} before the election "
+        f"({PurePath(sync.log.path).name}:{sync.longest_line or sync.line})"
+    )
 
 
 def _find_own_ends(entries: Entries, elections: Iterable[Witness]) -> dict[tuple[int, str], Entry]:
@@ -90,13 +120,15 @@ def _find_own_ends(entries: Entries, elections: Iterable[Witness]) -> dict[tuple
 
 def draw_cluster(cluster: Cluster, timeline: Timeline) -> None:
     """Add the lanes of a cluster's members, and one for the times without a leader."""
-    entries = [(member, entry) for member, entry in cluster.list_entries() if entry.kind is not Kind.HINT]
+    all_entries = cluster.list_entries()
+    entries = [(member, entry) for member, entry in all_entries if entry.kind is not Kind.HINT]
+    syncs = [(member, entry) for member, entry in all_entries if entry.hint == SYNCS_SLOWLY]
     for member in sorted(cluster.members, key=cluster.name_member):
         _draw_member(cluster, member, timeline)
     elected: dict[tuple[int, str], Witness] = {}
     for witness in find_leader_witnesses(cluster):
         elected.setdefault((witness.term, witness.leader), witness)
-    index = _Index(entries, elected.values())
+    index = _Index(entries, elected.values(), syncs)
     previous = cut_off = None
     for witness, following in zip_longest(elected.values(), [*elected.values()][1:]):
         _draw_election(cluster, previous, cut_off, witness, index, timeline)
@@ -156,8 +188,11 @@ def _draw_election(
         gap = f"at least {format_time_span(seconds)} without a leader"
         timeline.add("no Raft leader", Band(lost.time, witness.entry.time, "gap", gap, (lost.log.path, lost.line)))
         what += f", after {gap}"
+    stall = ""
+    if previous is not None and (stall := _describe_stall(cluster, previous, witness, index)):
+        what += f", while {cluster.name_member(previous.leader)} waits for its disk"
     severity = Severity.FAILOVER if previous else Severity.NONE
-    timeline.add(name, make_mark(witness.entry, Weight.LEADER, what, severity, cluster.title))
+    timeline.add(name, make_mark(witness.entry, Weight.LEADER, what, severity, cluster.title)._replace(cause=stall))
 
 
 def _find_last_loss(previous: Witness, witness: Witness, index: _Index) -> Entry | None:
@@ -185,14 +220,16 @@ def _draw_term(cluster: Cluster, witness: Witness, following: Witness | None, in
             end = cut_off.time
             timeline.add(name, make_mark(cut_off, Weight.FAULT, f"{name}, the leader, becomes unreachable", depth=Depth.STOP))
     elif following is not None and own_end is not None and own_end.time - following.entry.time > LATE_S:
-        delay = (
-            f"{format_time_span(own_end.time - following.entry.time)} after {cluster.name_member(following.leader)} was elected"
-        )
+        delay = format_time_span(own_end.time - following.entry.time)
+        successor = cluster.name_member(following.leader)
         timeline.add(
             name, Band(end, own_end.time, "former", f"stale leader of term {witness.term}", (own_end.log.path, own_end.line))
         )
-        what = f"{name} does not step down until {delay}: it was paused or partitioned"
-        timeline.add(name, make_mark(own_end, Weight.LEADER, what, Severity.OUTAGE, cluster.title))
+        if stall := _describe_stall(cluster, witness, following, index):
+            what = f"{name} was waiting for its disk when {successor} was elected, and does not step down until {delay} later"
+        else:
+            what = f"{name} does not step down until {delay} after {successor} was elected: it was paused, stalled or partitioned"
+        timeline.add(name, make_mark(own_end, Weight.LEADER, what, Severity.OUTAGE, cluster.title)._replace(cause=stall))
     timeline.add(name, Band(start, end, "leader", f"term {witness.term}", place))
     return cut_off
 

@@ -76,6 +76,7 @@ class Mark(NamedTuple):
     subject: str = ""
     error: str = ""
     depth: Depth = Depth.NONE
+    cause: str = ""
 
     def attribute_to(self, entries: Sequence[Entry]) -> Mark:
         """Return this mark with the error of some lines that explains most."""
@@ -146,7 +147,8 @@ def _export_mark(mark: Mark) -> TimelineMark:
     kind = "fault" if mark.weight is Weight.CRASH else mark.weight.name.lower()
     severity = mark.severity or _USUAL_SEVERITY.get(mark.weight, Severity.NONE)
     subject = mark.subject if severity else ""
-    return TimelineMark(mark.time, mark.what, *mark.place, kind, int(severity), subject, mark.error, int(mark.depth))
+    depth = int(mark.depth)
+    return TimelineMark(mark.time, mark.what, *mark.place, kind, int(severity), subject, mark.error, depth, cause=mark.cause)
 
 
 def make_mark(

@@ -377,3 +377,42 @@ def test_a_failed_start_of_minikube_has_its_reason(tmp_path, sign):
         "This affects minikube start.",
         f'The logs state the cause "{reason}".',
     ]
+
+
+def stall(folder, syncs, member="a", steps_down=25):
+    """Member b is elected at second 15. Each sync has the second of its end, and its duration."""
+    logs = cluster()
+    logs["cp-a"] = [*start(0, "a", 1), *wins(5, "a", 2), *follows(steps_down, "a", "b", 3)]
+    logs[f"cp-{member}"] += [(second, f"slow fdatasync took={took}") for second, took in syncs]
+    return saved(folder, logs)
+
+
+@pytest.mark.parametrize("earlier", [[], [(11, "1.5s")]])
+def test_a_sync_that_spans_the_election_comes_first(tmp_path, earlier):
+    what, _, why = summarize(stall(tmp_path, [*earlier, (18, "5s")], steps_down=19))
+    assert what.endswith("cp-a was waiting for its disk when cp-b was elected, and does not step down until 4.0 s later.")
+    place = f"cp-a.log:{7 + len(earlier)}"
+    assert why == f"The log of cp-a shows a slow disk: one sync took 5.0 s, and began 2.0 s before the election ({place})."
+
+
+def test_a_sync_is_also_named_if_the_leader_steps_down_soon(tmp_path):
+    what, _, why = summarize(stall(tmp_path, [(16, "3s")], steps_down=16))
+    assert what.endswith("instead of cp-a, while cp-a waits for its disk.")
+    assert why.startswith("The log of cp-a shows a slow disk")
+
+
+@pytest.mark.parametrize(
+    ("syncs", "member"),
+    [([], "a"), ([(14, "5s")], "a"), ([(24, "5s")], "a"), ([(16, "0.5s"), (24, "5s")], "a"), ([(18, "5s")], "b")],
+)
+def test_another_sync_explains_no_election(tmp_path, syncs, member):
+    what, _, why = summarize(stall(tmp_path, syncs, member))
+    assert what.endswith("it was paused, stalled or partitioned.")
+    assert why.startswith("The logs state no cause")
+
+
+def test_the_page_counts_checks_and_properties_in_words(tmp_path):
+    page = BytesIO()
+    write_report(page, [present(stall(tmp_path, []))])
+    assert b"<title>kubeproof: 1 check passed</title>" in page.getvalue()
+    assert b"<summary>Verdicts by property (" in page.getvalue()

@@ -67,6 +67,9 @@ class Entry:
     """How much later the last of the equal lines is."""
     error: str = ""
     """The error that the line states."""
+    longest_after_s: float = 0.0
+    """How much later the equal line with the longest duration is. `longest_line` is its number, unless it is this one."""
+    longest_line: int = 0
 
     @property
     def duration_s(self) -> float:

@@ -131,6 +131,7 @@ _NO_HEARTBEAT = "cannot renew its heartbeat"
 FAILED = "fails"
 """The hint of a campaign that is known to have failed."""
 APPLIES_SLOWLY = "applies a request slowly"
+SYNCS_SLOWLY = "syncs its disk slowly"
 QUERIES_SLOWLY = "waits for a slow SQL query of its datastore"
 LOSES_EVENTS = "loses audit events, since its audit backend fails"
 
@@ -250,8 +251,8 @@ PATTERNS = (
     _pattern(Kind.HINT, "took too long", rf"apply request took too long(?:{_GAP} took={_DURATION})?", APPLIES_SLOWLY),
     _pattern(Kind.HINT, "took too long", rf"took too long \({_DURATION}\) to execute", APPLIES_SLOWLY),
     _pattern(Kind.HINT, "took too long", "ReadIndex response took too long", "waits for its leader to confirm a read"),
-    _pattern(Kind.HINT, "slow fdatasync", rf"slow fdatasync(?:{_GAP} took={_DURATION})?", "syncs its disk slowly"),
-    _pattern(Kind.HINT, "wal: sync duration of", rf"sync duration of {_DURATION}", "syncs its disk slowly"),
+    _pattern(Kind.HINT, "slow fdatasync", rf"slow fdatasync(?:{_GAP} took={_DURATION})?", SYNCS_SLOWLY),
+    _pattern(Kind.HINT, "wal: sync duration of", rf"sync duration of {_DURATION}", SYNCS_SLOWLY),
     _pattern(Kind.HINT, "eartbeat timeout ", r"eartbeat timeout (?:from \S{1,255} )?reached", "misses its leader's heartbeats"),
     _pattern(Kind.HINT, "no leader", "serving /health false; no leader|etcdserver: no leader|no leader at term", _NO_LEADER),
     _pattern(Kind.HINT, "No cluster leader", "", _NO_LEADER),

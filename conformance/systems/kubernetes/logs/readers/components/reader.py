@@ -212,6 +212,8 @@ def _append(log: Log, entry: Entry) -> None:
             first.repeated_s = max(first.repeated_s, entry.time - first.time)
             if entry.kind is Kind.HINT and entry.other and entry.duration_s > first.duration_s:
                 first.other = entry.other
+                first.longest_after_s = entry.time - first.time
+                first.longest_line = entry.line
             return
         log.bursts[key] = entry
     log.entries.append(entry)
