@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import partial
 from math import ceil
@@ -13,7 +14,7 @@ from kubeproof.conformance.report.presenter import Presenter
 from kubeproof.conformance.report.results import format_verdict, make_printable
 from kubeproof.conformance.report.tables import tabulate
 from kubeproof.conformance.run.decision import Account, account_for, decide
-from kubeproof.conformance.run.details.failover import REDUNDANT_BALANCER, FailoverDetails, OutageTimes
+from kubeproof.conformance.run.details.failover import REDUNDANT_BALANCER, Excess, FailoverDetails, OutageTimes
 from kubeproof.conformance.run.gaps import GapKind
 from kubeproof.conformance.run.verdict import Result, Verdict
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count, join_with_and
@@ -37,6 +38,9 @@ AFTER_UNREAD_INPUT = (
     "next: what is not modelled prevents a verdict; supply what its line asks for, "
     "or list it under `ignore` if it makes no difference (`kubeproof help reference/control-plane.md`)"
 )
+NO_FIX = "no setting that was tried helps"
+VOLUME_CONFLICT = "didn't match PersistentVolume's node affinity"
+"""The scheduler's words for a node that cannot use a pod's volume."""
 NAMED_MAX = 3
 WORKLOAD_COLUMNS_MAX = 4
 CELL_WIDTH_MIN = 14
@@ -263,7 +267,28 @@ def _group_explanations(
     for row in rows:
         if lines := tuple(explain(row)):
             explained.setdefault(lines, []).append(row)
-    return explained
+    return {(*lines, *_offer_acceptance(alike)): alike for lines, alike in explained.items()}
+
+
+def _offer_acceptance(rows: Sequence[FailoverDetails]) -> Iterator[str]:
+    """Yield how to accept some failures with the same causes, if no fix is known for one of these."""
+    if rows[0].accepted is None and any(map(_lacks_fix, rows[0].excesses)):
+        names = json.dumps([row.failure for row in rows[:NAMED_MAX]], ensure_ascii=False)
+        others = ", and likewise the other failures" if len(rows) > NAMED_MAX else ""
+        yield label_advice("  or", f"if you can live with this, add `accept: {names}` to your cluster file{others}")
+
+
+def _lacks_fix(excess: Excess) -> bool:
+    return excess.verdict is Verdict.VIOLATED and bool(excess.measures) and not excess.fix
+
+
+def _advise_without_fix(excess: Excess) -> str:
+    if VOLUME_CONFLICT in excess.cause:
+        return (
+            f"{NO_FIX}: the pod can run only where its PersistentVolume is, such as in one zone; "
+            "use storage that the remaining nodes can attach"
+        )
+    return NO_FIX
 
 
 def _merge_explanations(rows: Sequence[FailoverDetails], explain: Callable[[FailoverDetails], Iterable[str]]) -> Iterator[str]:
@@ -283,9 +308,8 @@ def _explain_excesses(row: FailoverDetails) -> Iterator[str]:
         return
     fixes: dict[str | None, list[str]] = {}
     for excess in row.excesses:
-        is_unfixed = excess.verdict is Verdict.VIOLATED and excess.measures
         cause = excess.cause if excess.verdict is Verdict.VIOLATED else f"undecided: {excess.cause}"
-        fixes.setdefault(excess.fix or ("no setting that was tried helps" if is_unfixed else None), []).append(cause)
+        fixes.setdefault(_advise_without_fix(excess) if _lacks_fix(excess) else excess.fix, []).append(cause)
     if row.excesses and row.procedure and row.procedure.beside and row.procedure.risk:
         yield row.procedure.risk
     for fix, causes in fixes.items():
