@@ -78,6 +78,8 @@ class Report:
     verbose: bool = False
     omitted: Counter[str] = field(default_factory=Counter)
     """What the text has lacked so far without `verbose`. Copies of a report share it."""
+    advised: list[Result] = field(default_factory=list)
+    """The results whose own text has said which limit to raise. Copies share it, too."""
 
     def make_limits(self) -> Limits:
         """Return the limits of the command line, which start now."""
@@ -104,7 +106,7 @@ class Report:
         if self.as_json:
             print(json.dumps(presenter.result.as_json()), flush=True)
         else:
-            self.print_lines(presenter.format_text())
+            self.print_lines(self._format_text(presenter))
         if not presenter.shares_causes:
             self.annotate(presenter)
 
@@ -140,8 +142,22 @@ class Report:
         has_internal_error = any(gap.kind is GapKind.INTERNAL_ERROR for result in results for gap in result.gaps)
         return INTERNAL_ERROR if has_internal_error else exit_code(presenter.ci_verdict for presenter in presenters)
 
-    def _advise_on_limits(self, results: Sequence[Result]) -> Iterator[str]:
+    def _format_text(self, presenter: AnyPresenter) -> list[str]:
+        """Return the text of a result. Its advice to check less also names the limits, which only the command line knows."""
+        lines = presenter.format_text()
+        advice = presenter.advise_on_size()
+        limits = self._name_limits()
+        if not advice or not limits:
+            return lines
+        self.advised.append(presenter.result)
+        both = f"next: run it again with a higher {limits}, or {advice.removeprefix('next: ')}"
+        return [line.replace(advice, both) if line.endswith(advice) else line for line in lines]
+
+    def _name_limits(self) -> str:
         limits = {"--time-limit": self.time_limit, "--memory-limit": self.memory_limit}
-        given = [option for option, limit in limits.items() if limit is not None]
-        if given and any(gap.kind is GapKind.LIMIT for result in results for gap in result.gaps):
-            yield f"next: the check is incomplete; run it again with a higher {' or '.join(given)}"
+        return " or ".join(option for option, limit in limits.items() if limit is not None)
+
+    def _advise_on_limits(self, results: Sequence[Result]) -> Iterator[str]:
+        limits = self._name_limits()
+        if limits and any(gap.kind is GapKind.LIMIT for result in results if result not in self.advised for gap in result.gaps):
+            yield f"next: the check is incomplete; run it again with a higher {limits}"

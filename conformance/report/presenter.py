@@ -164,6 +164,10 @@ class Presenter(Generic[DetailsT_co]):
         """Return what to do about `unknown`."""
         return ""
 
+    def advise_on_size(self) -> str:
+        """Return the advice if it is to check less, since a limit has stopped the check."""
+        return ""
+
     def advise_on_violation(self) -> str:
         """Return what to do about `violated`."""
         if self.violations:

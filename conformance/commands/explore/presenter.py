@@ -114,8 +114,12 @@ class ExplorationPresenter(Presenter[ExplorationDetails]):
         scope = " within the bounds below" if any(format_sizes(self.details)) else " in any state of this model"
         return f"no checked property is violated{scope}"
 
+    def advise_on_size(self) -> str:
+        is_stopped = self.result.verdict is Verdict.UNKNOWN and any(gap.kind is GapKind.LIMIT for gap in self.result.gaps)
+        return advise_on_limit(self.details) if is_stopped else ""
+
     def advise_on_gaps(self) -> str:
-        if any(gap.kind is GapKind.LIMIT for gap in self.result.gaps) and (advice := advise_on_limit(self.details)):
+        if advice := self.advise_on_size():
             return advice
         if self.details.control_plane and not self.details.searches:
             return "next: give the manifests of a Deployment, StatefulSet, DaemonSet, Job or CronJob that can be searched"

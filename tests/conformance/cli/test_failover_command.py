@@ -146,3 +146,45 @@ def test_ci_is_pointed_to_the_first_of_several_files(tmp_path, monkeypatch):
     read_text("my cluster.yaml", "config.yaml", "--seeds", "0", "--sarif", "out.sarif")
     [result] = json.loads((tmp_path / "out.sarif").read_text())["runs"][0]["results"]
     assert result["locations"][0]["physicalLocation"]["artifactLocation"]["uri"] == "my%20cluster.yaml"
+
+
+STATEFUL_SET = """
+apiVersion: apps/v1
+kind: StatefulSet
+metadata: {name: db}
+spec:
+  serviceName: db
+  selector: {matchLabels: {app: db}}
+  template:
+    metadata: {labels: {app: db}}
+    spec: {containers: [{name: db, image: db, volumeMounts: [{name: data, mountPath: /data}]}]}
+  volumeClaimTemplates:
+  - metadata: {name: data}
+    spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}
+"""
+
+
+def test_a_failure_without_a_fix_says_what_to_do(tmp_path):
+    (tmp_path / "db.yaml").write_text(STATEFUL_SET)
+    cluster = tmp_path / "cluster.yaml"
+    zones = ", ".join(f"{name}: {{control-plane: 1, workers: 1}}" for name in "abc")
+    description = f"zones: {{{zones}}}\nfencing: 60s\nfailures: [zone]\nworkloads: [db.yaml]\n"
+    cluster.write_text(description)
+    text = read_text(str(cluster), "--seeds", "0")
+    assert text.startswith("VIOLATED")
+    assert "the pod can run only where its PersistentVolume is" in text
+    cluster.write_text(description + text.partition("if you can live with this, add `")[2].partition("`")[0])
+    text = read_text(str(cluster), "--seeds", "0")
+    assert not text.startswith("VIOLATED")
+    assert "accepted: lose zone a" in text
+    assert "live with this" not in text
+
+
+def test_a_stopped_search_has_one_next_step(monkeypatch, tmp_path):
+    monkeypatch.setattr("kubeproof.conformance.failover.search.result.STATES_MAX", 10)
+    # The limit of states stands in for that of time, so that the machine's speed does not matter.
+    monkeypatch.setattr("kubeproof.conformance.run.limits.Limits.has_time_limit", False)
+    (tmp_path / "db.yaml").write_text(STATEFUL_SET)
+    text = read_text(str(tmp_path / "db.yaml"), "--search", "--time-limit", "1h", "--jobs", "1")
+    assert text.count("next:") == 1
+    assert "next: run it again with a higher --time-limit, or search fewer kinds of fault at a time" in text
