@@ -51,6 +51,14 @@ _SPACE = re.compile(r"\s*")
 Key = str | int
 
 
+class Kustomized(NamedTuple):
+    """An object in JSON before and after kustomize, and the kustomization or application that renders it."""
+
+    written: str
+    rendered: str
+    renderer: Location
+
+
 @dataclass(frozen=True, slots=True)
 class Origin:
     """Where a value is written. `source` is the template of a chart that has produced it."""
@@ -68,6 +76,8 @@ class Origin:
     """The other application that deploys the value, so that it exists independently of this release."""
     unset_variables: tuple[str, ...] = ()
     """The variables in the value that Flux has replaced by nothing."""
+    kustomized: Kustomized | None = field(default=None, repr=False, compare=False)
+    """What kustomize has made of the object in the file."""
 
     @property
     def line(self) -> int:
@@ -137,6 +147,8 @@ class Printed(NamedTuple):
     text: bytes
     locate: Callable[[str, str, str | None, str | None], Location] | None = None
     """Finds where an object is written, by its kind, its name, its namespace and its source."""
+    trace: Callable[[str, str, str | None, str], Kustomized | None] | None = None
+    """Finds what kustomize has made an object from, by its kind, its name, its namespace and its text."""
 
     def __str__(self) -> str:
         return self.command

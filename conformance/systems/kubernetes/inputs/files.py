@@ -141,8 +141,10 @@ def _relocate(manifest: Manifest, path: str | Printed) -> Manifest:
     """Give a rendered object the place in the repository from which it comes."""
     if not isinstance(path, Printed) or path.locate is None:
         return manifest
-    file, line = path.locate(manifest.value["kind"], manifest.name, manifest.metadata.get("namespace"), manifest.origin.source)
-    return manifest._replace(origin=replace(manifest.origin, file=file, first_line=line, is_rendered=True))
+    identity = manifest.value["kind"], manifest.name, manifest.metadata.get("namespace")
+    file, line = path.locate(*identity, manifest.origin.source)
+    kustomized = path.trace(*identity, manifest.origin.text) if path.trace else None
+    return manifest._replace(origin=replace(manifest.origin, file=file, first_line=line, is_rendered=True, kustomized=kustomized))
 
 
 def _list_files(path: str | Printed, is_recursive: bool) -> Sequence[str | Printed]:

@@ -15,7 +15,7 @@ from pathlib import Path
 
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
-from kubeproof.conformance.systems.kubernetes.inputs.documents import Location
+from kubeproof.conformance.systems.kubernetes.inputs.documents import Location, Origin
 from kubeproof.conformance.systems.kubernetes.inputs.files import CHART, Manifest, read_manifests
 
 VALUES = "values.yaml"
@@ -42,7 +42,12 @@ class SourceIndex:
                 self._manifests += read_manifests([os.path.relpath(file)], Limits())
 
     def locate(self, kind: str, name: str, namespace: str | None = None) -> Location | None:
-        """Return where an object is written. An overlay may add a prefix and a suffix to its name, so the longest match wins.
+        """Return where an object is written."""
+        origin = self.find_origin(kind, name, namespace)
+        return Location(origin.file, origin.line) if origin else None
+
+    def find_origin(self, kind: str, name: str, namespace: str | None) -> Origin | None:
+        """Return an object as it is written. An overlay may add a prefix and a suffix to its name, so the longest match wins.
 
         It may also set the namespace. So that only decides between equal names, and so does a folder that is named after it.
         """
@@ -52,7 +57,4 @@ class SourceIndex:
             return len(manifest.name), written == namespace, namespace in Path(manifest.origin.file).parts, not written
 
         fitting = [own for own in self._manifests if own.value["kind"] == kind and own.name and own.name in name]
-        if not fitting:
-            return None
-        origin = max(fitting, key=rank).origin
-        return Location(origin.file, origin.line)
+        return max(fitting, key=rank).origin if fitting else None

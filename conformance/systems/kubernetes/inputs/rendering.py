@@ -34,7 +34,7 @@ from kubeproof.conformance.systems.kubernetes.inputs.charts import (
     list_missing,
 )
 from kubeproof.conformance.systems.kubernetes.inputs.digests import digest_files, walk_files
-from kubeproof.conformance.systems.kubernetes.inputs.documents import Location, Printed
+from kubeproof.conformance.systems.kubernetes.inputs.documents import Kustomized, Location, Printed
 from kubeproof.conformance.systems.kubernetes.inputs.files import CHART
 from kubeproof.conformance.systems.kubernetes.inputs.kustomizations import Parts, find_kustomization, read_parts
 from kubeproof.conformance.systems.kubernetes.inputs.locating import SourceIndex, locate_in_chart
@@ -288,7 +288,12 @@ def _run_kustomize(
 
 def _locate_objects(printed: Printed, parts: Parts, default: Location) -> Printed:
     written = SourceIndex(parts.resources)
-    return printed._replace(locate=lambda kind, name, namespace, _: written.locate(kind, name, namespace) or default)
+
+    def trace(kind: str, name: str, namespace: str | None, rendered: str) -> Kustomized | None:
+        origin = written.find_origin(kind, name, namespace)
+        return Kustomized(origin.text, rendered, default) if origin else None
+
+    return printed._replace(locate=lambda kind, name, namespace, _: written.locate(kind, name, namespace) or default, trace=trace)
 
 
 def _explain_failure(problem: str, command: str) -> str:

@@ -12,6 +12,7 @@ import re
 from collections.abc import Iterator, Sequence
 from copy import copy
 from dataclasses import replace
+from itertools import takewhile
 from typing import Any
 
 import msgspec
@@ -118,7 +119,8 @@ def _translate_fix(suggestion: Suggestion, stand_ins: Sequence[StandIn]) -> Sugg
                 inner = inner.setdefault(key, {})
             inner[source[-1]] = value
         _require_no_other_effect(stand_in, merged(stand_in.manifest.value, owner_patch))
-        documents.append(f"{text.splitlines()[0]}\n{yaml.safe_dump(owner_patch, sort_keys=False)}")
+        comments = takewhile(lambda line: line.startswith("#"), text.splitlines(keepends=True))
+        documents.append("".join(comments) + yaml.safe_dump(owner_patch, sort_keys=False))
     if not fields:
         return suggestion
     return structs.replace(suggestion, what=f"{suggestion.what} ({join_with_and(fields)})", patch="---\n".join(documents))

@@ -7,7 +7,7 @@ containers becomes a strategic merge patch instead (`derive_container_patch`).
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from typing import Any
 
 from kubeproof.conformance.run.details.manifests import Suggestion
@@ -40,6 +40,28 @@ def contains(value: Any, patch: Any) -> bool:
     if isinstance(patch, dict):
         return isinstance(value, dict) and all(contains(value.get(name), child) for name, child in patch.items())
     return bool(value == patch)
+
+
+def find_overridden(patch: Any, written: Any, rendered: Any, path: str = "") -> Iterator[tuple[str, Any, Any]]:
+    """Yield each field of a patch that is not rendered as it is written, with its written and its rendered value."""
+    if written == rendered:
+        return
+    if isinstance(patch, dict):
+        for name, child in patch.items():
+            values = [value.get(name) if isinstance(value, dict) else None for value in (written, rendered)]
+            yield from find_overridden(child, values[0], values[1], f"{path}.{name}" if path else name)
+    elif isinstance(patch, list) and path.rpartition(".")[2] in CONTAINERS:
+        for container in patch:
+            name = container["name"]
+            values = [_find_container(containers, name) for containers in (written, rendered)]
+            yield from find_overridden(container, values[0], values[1], f"{path}[{name}]")
+    else:
+        yield path, written, rendered
+
+
+def _find_container(containers: Any, name: str) -> Json | None:
+    listed = containers if isinstance(containers, list) else []
+    return next((container for container in listed if isinstance(container, dict) and container.get("name") == name), None)
 
 
 def describe_unexplored(what: str) -> Suggestion:

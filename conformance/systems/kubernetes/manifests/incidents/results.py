@@ -252,7 +252,7 @@ class _Reporter:
                     problem = Problem(tuple(self.inputs.assessment.objects), None, tuple(self.inputs.assessment.evaluated))
                 runs.write(file, source, problem, counterexample, places)
         advice = (
-            self.adviser.suggest(counterexample, self._format_location) if self.adviser and counterexample.group else Advice([])
+            self.adviser.suggest(counterexample, self.inputs.origins) if self.adviser and counterexample.group else Advice([])
         )
         if is_installed_at_minimum(self.problem, counterexample.event, counterexample.workloads):
             counterexample = replace(counterexample, is_at_minimum=True)
@@ -280,9 +280,6 @@ class _Reporter:
     def _find_invariants(self, counterexample: Counterexample) -> list[Invariant]:
         invariants = [*self.problem.invariants, *self.inputs.assessment.evaluated]
         return [invariant for invariant in invariants if invariant.name == counterexample.violation.property]
-
-    def _format_location(self, ref: Ref) -> str:
-        return str(self.inputs.origins.get(ref) or format_ref(ref))
 
 
 def _report_fact(finding: AnyFinding) -> ManifestViolation:

@@ -12,7 +12,7 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from heapq import heappop, heappush
@@ -24,6 +24,7 @@ import yaml
 from kubeproof.conformance.run.details.manifests import Suggestion
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.verdict import InvalidInput, Verdict
+from kubeproof.conformance.systems.kubernetes.inputs.documents import Origin
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.inventory import find_autoscaler_limits
 from kubeproof.conformance.systems.kubernetes.manifests.events import DEFAULT_EVENTS
 from kubeproof.conformance.systems.kubernetes.manifests.explorer import Explorer
@@ -36,6 +37,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.incidents.patches import
     derive_container_patch,
     derive_patch,
     describe_unexplored,
+    find_overridden,
     restore_containers,
 )
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.remedies import BUDGET, Remedy, propose_remedies
@@ -98,7 +100,7 @@ class Adviser:
         self._outcomes: dict[tuple[str, tuple[Ref, ...], str], Outcome] = {}
         self._states = 0
 
-    def suggest(self, counterexample: Counterexample, place_of: Callable[[Ref], str]) -> Advice:
+    def suggest(self, counterexample: Counterexample, origins: Mapping[Ref, Origin]) -> Advice:
         """Return what to change, or why nothing was found."""
         if advice := dict.fromkeys(advise_on_change(counterexample, self._problem)):
             return Advice([*map(describe_unexplored, advice)], suggestions_complete=True)
@@ -106,7 +108,7 @@ class Adviser:
         failures: list[str] = []
         try:
             for chosen in self._search_combinations(counterexample, failures):
-                found.append(self._build_suggestion(counterexample, chosen, place_of))
+                found.append(self._build_suggestion(counterexample, chosen, origins))
                 # The user of a chart needs a change that its values can make, so an alternative is worth more.
                 lacks_values = self._finder is not None and not found[-1].values
                 enough = STATES_MAX // 2 if lacks_values else ALTERNATIVES_STATES_MAX
@@ -214,12 +216,12 @@ class Adviser:
         return {ref: value for ref, value in {**self._objects, **changes}.items() if value is not None}
 
     def _build_suggestion(
-        self, counterexample: Counterexample, chosen: Sequence[Remedy], place_of: Callable[[Ref], str]
+        self, counterexample: Counterexample, chosen: Sequence[Remedy], origins: Mapping[Ref, Origin]
     ) -> Suggestion:
         """Return a suggestion as it stands in a result. `patch` is YAML: a document for each changed or new object."""
         drawbacks = [*dict.fromkeys(remedy.drawback for remedy in chosen if remedy.drawback)]
         changes = _merge_changes(chosen)
-        documents = [*self._format_patches(changes, place_of)]
+        documents = [*self._format_patches(changes, origins)]
         events = self._events if chosen[-1].objects else self._asked
         finished = [
             event for event in events if not self._explore_changed(changes, _find_affected(counterexample, changes), event).gaps
@@ -259,29 +261,53 @@ class Adviser:
                 written[ref] = new | {"spec": new["spec"] | {"replicas": self._objects[ref]["spec"]["replicas"]}}
         return written
 
-    def _format_patches(self, changes: Changes, place_of: Callable[[Ref], str]) -> Iterator[str]:
+    def _format_patches(self, changes: Changes, origins: Mapping[Ref, Origin]) -> Iterator[str]:
         for ref, new in self._leave_replicas_to_autoscalers(changes).items():
             old = self._objects.get(ref)
             if ref.kind == "Node" or new == old:  # no manifest makes a machine
                 continue
             metadata = {"name": ref.name} | ({} if ref.namespace in ("", "default") else {"namespace": ref.namespace})
             head = {"apiVersion": (new or old or {})["apiVersion"], "kind": ref.kind, "metadata": metadata}
-            where = " ".join(place_of(ref).split())
-            bodies: dict[str, Json]
+            origin = origins.get(ref)
+            where = str(origin or format_ref(ref))
+            bodies: list[tuple[list[str], Json]]
             if new is None:
-                bodies = {f"delete {where}": {"$patch": "delete"}}
+                bodies = [([f"delete {where}"], {"$patch": "delete"})]
             elif old is None:
-                bodies = {"a new object": {name: value for name, value in new.items() if name not in head}}
+                bodies = [(["a new object"], {name: value for name, value in new.items() if name not in head})]
             # Custom kinds have no strategic merge.
             elif ref not in self._stand_ins and (containers := derive_container_patch(old, new)):
-                bodies = {f"merge into {where}, by the container's name (--type strategic)": containers}
+                bodies = [(_direct_patch(containers, where, origin, ", by the container's name (--type strategic)"), containers)]
                 if rest := derive_patch(old, restore_containers(old, new)):
-                    bodies[f"merge into {where}"] = rest
+                    bodies.append((_direct_patch(rest, where, origin), rest))
             else:
-                bodies = {f"merge into {where}": derive_patch(old, new)}
-            for comment, body in bodies.items():
+                patch = derive_patch(old, new)
+                bodies = [(_direct_patch(patch, where, origin), patch)]
+            for comments, body in bodies:
+                heading = "".join(f"# {' '.join(comment.split())}\n" for comment in comments)
                 # Through JSON, shared values become copies, for which YAML needs no anchors.
-                yield f"# {comment}\n{yaml.safe_dump(json.loads(json.dumps(head | body)), sort_keys=False)}"
+                yield heading + yaml.safe_dump(json.loads(json.dumps(head | body)), sort_keys=False)
+
+
+def _direct_patch(patch: Json, where: str, origin: Origin | None, manner: str = "") -> list[str]:
+    """Return the comments that say where a patch belongs. That is not the object's file if kustomize overrides its fields."""
+    if origin and origin.kustomized:
+        written, rendered, (file, line) = origin.kustomized
+        if overridden := [*find_overridden(patch, json.loads(written), json.loads(rendered))]:
+            differences = [_describe_override(path, before, after, where) for path, before, after in overridden]
+            return [*differences, f"so change {file}:{line}, or an overlay or patch that it uses, to render this{manner}"]
+    return [f"merge into {where}{manner}"]
+
+
+def _describe_override(path: str, written: object, rendered: object, where: str) -> str:
+    """Say how a field is overridden. Only numbers are quoted, since other values may be confidential."""
+    if written is None:
+        return f"{path} is absent from {where}, but is set when rendered"
+    if rendered is None:
+        return f"{path} is set in {where}, but is absent when rendered"
+    if type(written) is int and type(rendered) is int:
+        return f"{path} is {written} in {where}, but {rendered} when rendered"
+    return f"{path} has one value in {where}, but another when rendered"
 
 
 def _propose(counterexample: Counterexample, objects: Mapping[Ref, Json]) -> Iterator[Remedy]:

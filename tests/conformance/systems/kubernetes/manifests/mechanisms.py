@@ -74,5 +74,5 @@ def explain(objects: Sequence[Json], event: str, name: str, **options: Any) -> t
     problem = read(objects, **options)
     outcomes = explore(problem, [event]).outcomes
     found = next(each for each in outcomes[0].counterexamples if each.violation.property == name)
-    suggestions = Adviser(problem, outcomes, Limits()).suggest(found, str)[0]
+    suggestions = Adviser(problem, outcomes, Limits()).suggest(found, {})[0]
     return "\n".join([found.violation.message, *describe_ending(found)]), [each.what for each in suggestions]
