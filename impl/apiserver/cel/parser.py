@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from contextlib import contextmanager
+from itertools import pairwise
 
 from kubeproof.impl.apiserver.cel.macros import expand
 from kubeproof.impl.apiserver.cel.syntax import CompileError, Node
@@ -15,7 +16,8 @@ NESTING_MAX = 50
 HEIGHT_MAX = 200
 """Kubernetes admits 250 for both. Python's stack has no room for that, here and in the checker."""
 LOGICAL = ("||", "&&")
-PRECEDENCE = (("||",), ("&&",), ("<", "<=", ">", ">=", "==", "!=", "in"), ("+", "-"), ("*", "/", "%"))
+RELATIONS = ("<", "<=", ">", ">=", "==", "!=", "in")
+PRECEDENCE = (("||",), ("&&",), RELATIONS, ("+", "-"), ("*", "/", "%"))
 """The binary operators, from the loosest to the tightest."""
 
 
@@ -81,14 +83,25 @@ class _Parser:
     def _parse_binary(self, level: int = 0) -> Node:
         if level == len(PRECEDENCE):
             return self._parse_unary()
+        start = self._position
         node = self._parse_binary(level + 1)
         while (operator := self._peek().kind) in PRECEDENCE[level]:
+            middle = self._position
             self._take()
             terms = [node, self._parse_binary(level + 1)]
+            if operator in RELATIONS:
+                terms[0].text = self._quote_tokens(start, middle)
+                terms[1].text = self._quote_tokens(middle + 1, self._position)
             while operator in LOGICAL and self._accept(operator):
                 terms.append(self._parse_binary(level + 1))
             node = _balance("@in" if operator == "in" else f"_{operator}_", terms)
         return node
+
+    def _quote_tokens(self, start: int, end: int) -> str:
+        """Return the source of some tokens, with one space for any layout and comments between two."""
+        tokens = self._tokens[start:end]
+        spaces = [" " * (after.offset > before.offset + len(before.text)) for before, after in pairwise(tokens)]
+        return "".join(space + token.text for space, token in zip(["", *spaces], tokens, strict=True))
 
     def _parse_unary(self) -> Node:
         operator = self._peek().kind

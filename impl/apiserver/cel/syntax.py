@@ -34,6 +34,8 @@ class Node:
     type: Type = DYN
     overloads: tuple[Overload, ...] = ()
     """Those that fit the types of a call."""
+    text: str = ""
+    """How an operand of a relation is written, on one line."""
 
     def walk(self) -> Iterator[Node]:
         """Yield this node and all below it."""

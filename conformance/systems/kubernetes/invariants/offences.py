@@ -16,6 +16,7 @@ from math import nan
 from typing import Any, NamedTuple
 
 from kubeproof.conformance.run.findings import Finding
+from kubeproof.conformance.run.verdict import shortened
 from kubeproof.conformance.systems.kubernetes.host.libraries import LIBRARIES
 from kubeproof.conformance.systems.kubernetes.invariants.expressions import OBJECT, PODS, READY_PODS, name_operation, outline
 from kubeproof.conformance.systems.kubernetes.invariants.fields import COMPARISONS
@@ -164,7 +165,16 @@ def _compare(node: Node, variables: Variables, path: Path, *, wanted: bool) -> I
             yield from (_Offence(node, path + steps) for steps in surplus)
         else:
             excess = left - right if operator == "==" else abs(left - right)
-            yield _Offence(node, path, excess, f"expected {operator} {right}, got {left}")
+            yield _Offence(node, path, excess, _describe_comparison(node, operator, left, right))
+
+
+def _describe_comparison(node: Node, operator: str, left: float, right: float) -> str:
+    """Name the side of a failed comparison that is no constant, with its value and the expected one."""
+    operand = node.parts[0]
+    if operand.kind == "literal":
+        operand, left, right = node.parts[1], right, left
+        operator = operator.translate(str.maketrans("<>", "><"))
+    return f"`{shortened(operand.text)}` is {left}, expected {operator} {right}"
 
 
 def _list_counted(node: Node, variables: Variables) -> list[tuple[Any, Path]]:

@@ -6,6 +6,7 @@ import pytest
 
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.invariants import read_invariants
+from kubeproof.conformance.systems.kubernetes.invariants.offences import View, find_offences
 from kubeproof.impl.apiserver.registry.kinds import KINDS
 from kubeproof.impl.apiserver.strategy import Kind
 
@@ -82,3 +83,16 @@ def test_names_are_identifiers_that_no_property_has(name):
 def test_a_list_is_no_map_of_invariants():
     with pytest.raises(InvalidInput, match="expected a map from names to expressions"):
         read_invariants(["true"], "plan.yaml")
+
+
+@pytest.mark.parametrize(
+    ("expression", "remark"),
+    [
+        ('objects("pods").size() * 2 > 5', '`objects("pods").size() * 2` is 4, expected > 5'),
+        ('5 <= objects("pods").size() // pods\n  + 1', '`objects("pods").size() + 1` is 3, expected >= 5'),
+        ('true && !(objects("pods").size() * 2 == 4)', '`objects("pods").size() * 2` is 4, expected != 4'),
+    ],
+)
+def test_a_failed_comparison_names_the_expression_that_has_the_value(expression, remark):
+    [finding] = find_offences(invariant(expression), View(lambda kind: OBJECTS[kind.plural]))
+    assert finding.message == f"the invariant mine is false: {remark}"
