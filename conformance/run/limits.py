@@ -15,6 +15,8 @@ from collections.abc import Callable, Iterator
 from math import ceil, inf
 from pathlib import Path
 
+_State = tuple[float | None, float | None, float | None, float | None, bool]
+
 
 def available_processors(root: Path = Path("/")) -> int:
     """Return the number of processors that this process may use, by its affinity mask and its container's CPU quota.
@@ -62,6 +64,7 @@ class Limits:
     """The time and memory that some work may use.
 
     `time_limit_s` counts from construction, and `memory_limit_mb` is the resident size of this process. None means no limit.
+    With `is_for_all`, all inputs share the time, so `restart` does not renew it.
     `clock` returns the time in seconds. Tests replace it, to stop the work at the same point on every machine.
     """
 
@@ -70,8 +73,10 @@ class Limits:
         time_limit_s: float | None = None,
         memory_limit_mb: float | None = None,
         *,
+        is_for_all: bool = False,
         clock: Callable[[], float] = time.monotonic,
     ) -> None:
+        self._is_for_all = is_for_all
         self._clock = clock
         self._time_limit_s = time_limit_s
         self._deadline = None if time_limit_s is None else self._clock() + time_limit_s
@@ -79,13 +84,13 @@ class Limits:
         self._whole_s = time_limit_s
         """The limit that the user has given, of which this may be a share."""
 
-    def __getstate__(self) -> tuple[float | None, ...]:
+    def __getstate__(self) -> _State:
         """Send the remaining seconds instead of the deadline, since another machine has another monotonic clock."""
         left = None if self._deadline is None else self._deadline - self._clock()
-        return self._time_limit_s, left, self._memory_limit_mb, self._whole_s
+        return self._time_limit_s, left, self._memory_limit_mb, self._whole_s, self._is_for_all
 
-    def __setstate__(self, state: tuple[float | None, ...]) -> None:
-        self._time_limit_s, left, self._memory_limit_mb, self._whole_s = state
+    def __setstate__(self, state: _State) -> None:
+        self._time_limit_s, left, self._memory_limit_mb, self._whole_s, self._is_for_all = state
         self._clock = time.monotonic
         self._deadline = None if left is None else self._clock() + left
 
@@ -100,7 +105,9 @@ class Limits:
         return self._memory_limit_mb is not None
 
     def restart(self) -> Limits:
-        """Return the same limits for the next input, with the time counted from now."""
+        """Return the same limits for the next input, with the time counted from now unless it is for all."""
+        if self._is_for_all:
+            return self
         return Limits(self._time_limit_s, self._memory_limit_mb, clock=self._clock)
 
     def share(self, fraction: float) -> Limits:

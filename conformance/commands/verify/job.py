@@ -5,7 +5,6 @@ All jobs share one time limit. After an interruption, unchanged traces and scena
 
 from __future__ import annotations
 
-import time
 from collections.abc import Callable, Iterable, Iterator
 from functools import partial
 from itertools import chain, groupby, starmap
@@ -76,8 +75,8 @@ def check_shipped(options: VerifyOptions, execution: Execution) -> Iterator[tupl
 
 def share_limits(time_limit_s: float | None, memory_limit_mb: float | None) -> Callable[[], Limits]:
     """Return a function that gives each job the time that is left."""
-    end = None if time_limit_s is None else time.monotonic() + time_limit_s
-    return lambda: Limits(None if end is None else max(0.0, end - time.monotonic()), memory_limit_mb)
+    limits = Limits(time_limit_s, memory_limit_mb, is_for_all=True)
+    return lambda: limits
 
 
 class Verification:

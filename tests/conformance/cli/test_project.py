@@ -107,8 +107,9 @@ def test_a_missed_violation_is_a_failure(tmp_path: Path) -> None:
 @pytest.mark.long
 def test_the_time_limit_is_for_everything(tmp_path: Path) -> None:
     (tmp_path / "pyproject.toml").write_text('[tool.kubeproof]\nexplore = ["two-phase-commit", "raft-crash"]\n')
-    done = kubeproof(tmp_path, "verify", "--json", "--time-limit", "0")
+    done = kubeproof(tmp_path, "verify", "--json", "--time-limit", "1e-06")
     assert (done.returncode, [json.loads(line)["verdict"] for line in done.stdout.splitlines()]) == (2, ["unknown"] * 2)
+    assert all("time limit of 1e-06 s reached" in line for line in done.stdout.splitlines())
 
 
 def test_entries(tmp_path, monkeypatch):

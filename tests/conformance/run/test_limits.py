@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import pickle
 from pathlib import Path
 
 import pytest
@@ -58,3 +59,12 @@ def test_a_share_of_the_time_names_the_limit_of_the_user() -> None:
     assert whole.check_time() == 74
     with pytest.raises(LimitReached, match=r"^time limit of 25 s \(its share of 100 s\) reached$"):
         part.check()
+
+
+def test_a_limit_for_all_inputs_is_not_renewed() -> None:
+    now = [0.0]
+    limits = Limits(100, is_for_all=True, clock=lambda: now[0])
+    now[0] = 101
+    for later in (limits.restart(), pickle.loads(pickle.dumps(limits)).restart()):
+        with pytest.raises(LimitReached, match=r"^time limit of 100 s reached$"):
+            later.check()
