@@ -29,7 +29,18 @@ _LABELS = {
 }
 _SINGULAR = {"entries committed": "entry committed"} | {
     label: label[:-1]
-    for label in ("states", "steps", "walks", "events", "tests", "elections", "attempts", "obligations", "directives")
+    for label in (
+        "states",
+        "steps",
+        "walks",
+        "events",
+        "tests",
+        "elections",
+        "attempts",
+        "obligations",
+        "directives",
+        "recordings",
+    )
 }
 
 

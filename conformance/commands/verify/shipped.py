@@ -42,6 +42,7 @@ from kubeproof.conformance.scenarios.ahead import Ahead
 from kubeproof.conformance.scenarios.explore import How, explore_scenario
 from kubeproof.conformance.scenarios.scenario import list_shipped, load
 from kubeproof.conformance.scenarios.track_record import find_skip_reason
+from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
 from kubeproof.conformance.systems.raft.interaction import run_file
 from kubeproof.conformance.systems.raft.simulation import simulate_varied
 from kubeproof.conformance.workers.executor import Executor
@@ -184,7 +185,7 @@ def replay_real_traces(
     for component, its_names in groupby(names, lambda name: Path(name).parent):
         results = [*map(replayed, its_names)]
         failures = [result for result in results if result.verdict is not Verdict.HOLDS]
-        message = f"the reference agrees with {len(results)} traces"
+        message = f"the reference agrees with {format_count(len(results), 'trace')}"
         seconds = sum(result.seconds for result in results)
         details = CheckDetails(recordings=len(results))
         merged = decide(_merge_accounts(results)).make_result(str(component), "check", details, message=message, seconds=seconds)

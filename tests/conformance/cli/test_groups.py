@@ -12,7 +12,9 @@ from kubeproof.conformance import commands as folders
 from kubeproof.conformance.cli.main import GROUPS, cli
 from kubeproof.conformance.cli.output import Report
 from kubeproof.conformance.commands.verify.cli import print_groups
+from kubeproof.conformance.report.opening import list_amounts
 from kubeproof.conformance.run.decision import Account, decide, report_gap
+from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.verdict import Result, Verdict
 from tests import commands
@@ -70,3 +72,8 @@ def test_the_help_lists_each_command_once():
 def test_help_is_also_a_command(command):
     done = commands.run(["help", *command])
     assert (done.returncode, done.stdout) == (0, commands.run([*command, "--help"]).stdout)
+
+
+def test_one_recording_is_counted_in_the_singular():
+    results = [Result("traces", "check", Verdict.HOLDS, details=CheckDetails(recordings=count)) for count in (1, 2)]
+    assert [[*list_amounts(result, has_statistics=False)] for result in results] == [["1 recording"], ["2 recordings"]]
