@@ -47,7 +47,7 @@ _SINGULAR = {"entries committed": "entry committed"} | {
 def list_amounts(result: Result, *, has_statistics: bool) -> Iterator[str]:
     """Yield the counts among the details, such as "10 events"."""
     for field, count in structs.asdict(result.details).items():
-        if type(count) is not int or field in _NO_FIGURES:
+        if type(count) is not int or field in _NO_FIGURES or (field == "assumptions" and not count):
             continue
         if has_statistics or field not in _STATISTICS:
             label = get_field_label(field)

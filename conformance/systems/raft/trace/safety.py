@@ -161,9 +161,12 @@ def explain_too_few_holders(
     guard: Guard | None = None,
 ) -> WrongEvent:
     """Return the violation for the commit of an entry that no quorum of the members has."""
-    reason = f"entry {index} is held by {format_voters(tuple(sorted(holders)))} only"
-    expected = f"{node.commit}, without {format_quorum(*members)}"
-    return WrongEvent(COMMIT_QUORUM, node.id, reason, "state.commit", expected, index, evidence, guard)
+    stored = f"{'node' if len(holders) == 1 else 'nodes'} {', '.join(sorted(holders))}" if holders else "no node"
+    voters = f"{'both ' if members.outgoing else ''}the voters {format_voters(*members)}"
+    reason = f"it commits entry {index}, which is held by {stored}, and not by a majority of {voters}"
+    for other in sorted(set(holders).difference(*members)):
+        reason += f"; node {other} is not a voter"
+    return WrongEvent(COMMIT_QUORUM, node.id, reason, "state.commit", node.commit, index, evidence, guard)
 
 
 # ---- the state machine
