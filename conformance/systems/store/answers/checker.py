@@ -63,7 +63,8 @@ class OtherAnswer(Rejected):
     def message(self) -> str:
         """One sentence for people."""
         location = "" if self._file is None else f" at {self._file}:{self._line}"
-        return f"{self._where}{location}: {self._what}; the {self._accepted} responses before are the same"
+        before = "; the responses before are as expected" if self._accepted else ""
+        return f"{self._where}{location}: {self._what}{before}"
 
     def details(self, path: str) -> RejectionDetails:
         """Return the details of the result. `path` is the checked file."""
