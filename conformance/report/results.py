@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING
 from msgspec import UNSET
 
 from kubeproof.conformance.report.fields import get_kept_time, get_line, get_rejection
+from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.headings import format_verdict as format_verdict
 from kubeproof.conformance.report.lines import INDENT as INDENT
 from kubeproof.conformance.report.lines import abridge, detail, keep_whole
@@ -24,6 +25,9 @@ from kubeproof.conformance.run.verdict import Result, Verdict
 
 if TYPE_CHECKING:
     from kubeproof.conformance.report.presenter import AnyPresenter
+
+FEW_NAMES = 5
+"""A line that starts with more ids than this hides what it says about them."""
 
 
 def format_heading(presenter: AnyPresenter, remark: str = "") -> list[str]:
@@ -66,9 +70,15 @@ def format_unchecked(result: Result) -> list[str]:
     by_reason: dict[str, list[str]] = {}
     for name, reason in unchecked.items():
         by_reason.setdefault(reason, []).append(name)
-    reasons = [f"not checked: {', '.join(names)}: {reason}" for reason, names in by_reason.items()]
+    reasons = [_format_reason(reason, names) for reason, names in by_reason.items()]
     # After bad input nothing is checked, which the default output need not count.
     return detail(reasons, "" if result.verdict is Verdict.INVALID else "unchecked property", len(unchecked))
+
+
+def _format_reason(reason: str, names: Sequence[str]) -> str:
+    if len(names) > FEW_NAMES:
+        return f"not checked: {len(names)} properties: {reason} ({', '.join(names)})"
+    return f"not checked: {', '.join(names)}: {reason}"
 
 
 def format_rejection(presenter: AnyPresenter, evidence: Sequence[Evidence], *, has_guard: bool = True) -> Iterator[str]:
@@ -97,7 +107,8 @@ def _format_other_violations(presenter: AnyPresenter, *, all_violations: bool) -
     named = {main.property}
     advised = {main.advice}
     for other in others:
-        lines = [f"{other.property}: {other.message}"]
+        is_set_apart = presenter.label_finding(other.property)[0] == Heading.HAZARD.word != presenter.heading.word
+        lines = [f"{'hazard: ' if is_set_apart else ''}{other.property}: {other.message}"]
         if other.guard:
             lines += presenter.format_guard(other.guard)
         lines += [f"{_format_place(item, result)}{item.what}" for item in presenter.sort_evidence(other.evidence)]

@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 from collections import Counter
+from collections.abc import Sequence
 
 from msgspec.structs import asdict
 
 from kubeproof.conformance.report.lines import abridge, detail, indent, keep_first, keep_whole
+from kubeproof.conformance.report.results import FEW_NAMES
 from kubeproof.conformance.run.details.check import CheckDetails, UnexplainedWrite
 from kubeproof.conformance.run.details.evidence import PropertyViolation
 
@@ -49,10 +51,15 @@ def _advise_on_policy(details: CheckDetails) -> list[str]:
         return []
     from kubeproof.conformance.systems.kubernetes.logs.policy import lacks_writes
 
-    lines = detail([keep_whole(f"audit rule to check {', '.join(names)}: {rule}") for rule, names in details.audit_rules.items()])
+    lines = detail([keep_whole(_format_audit_rule(rule, names)) for rule, names in details.audit_rules.items()])
     if lacks_writes(details.audit_rules):
         lines.append(CHANGE_POLICY)
     return lines
+
+
+def _format_audit_rule(rule: str, names: Sequence[str]) -> str:
+    properties = f"{len(names)} properties" if len(names) > FEW_NAMES else ", ".join(names)
+    return f"audit rule to check {properties}: {rule}"
 
 
 def _format_writes(details: CheckDetails) -> list[str]:

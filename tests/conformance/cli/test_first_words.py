@@ -95,7 +95,10 @@ def test_a_hazard_hides_no_violation(tmp_path):
     logs = Path(shutil.copytree(EXAMPLES / "failover", tmp_path / "logs"))
     log = logs / "etcd-m1.log"
     log.write_text(log.read_text().replace("became leader at term 4", "became leader at term 3"))
-    assert tell(tmp_path, "check", logs)[:2] == (1, "VIOLATED")
+    code, word, text = tell(tmp_path, "check", logs)
+    assert (code, word) == (1, "VIOLATED")
+    assert "hazard: one_active_leader: kcm-1 believes" in text
+    assert "etcd-m1 becomes leader of term 3, which etcd-m3 has already won\n" in text
 
 
 def test_the_examples_can_be_written_again(tmp_path):

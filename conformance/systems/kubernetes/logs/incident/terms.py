@@ -182,7 +182,10 @@ def _draw_election(
     lost = cut_off
     if lost is None and previous is not None:
         lost = _find_last_loss(previous, witness, index)
-    if previous is not None and previous.leader != witness.leader:
+    if previous is not None and previous.leader != witness.leader and previous.term == witness.term:
+        what += f", which {cluster.name_member(previous.leader)} has already won"
+        lost = None  # With two leaders of one term, the loss of one proves no time without a leader.
+    elif previous is not None and previous.leader != witness.leader:
         what += f" instead of {cluster.name_member(previous.leader)}"
     if lost is not None and (seconds := witness.entry.time - lost.time) >= 0.005:
         gap = f"at least {format_time_span(seconds)} without a leader"
