@@ -114,4 +114,11 @@ def _is_equal(one: Any, other: Any) -> bool:
 
 def _format_value(value: Any) -> str:
     text = "nothing" if value is None else _encode_canonical(value).decode()
-    return text if len(text) <= MAX_VALUE_LENGTH else f"{text[:MAX_VALUE_LENGTH]}..."
+    return shorten_value(text, MAX_VALUE_LENGTH)
+
+
+def shorten_value(text: str, length: int) -> str:
+    """Return a value in JSON, or its beginning if it is too long. A string keeps its closing quote."""
+    if len(text) <= length:
+        return text
+    return text[:length] + ('..."' if text.startswith('"') else "...")

@@ -22,7 +22,7 @@ from kubeproof.conformance.systems.kubernetes.logs.facts.coverage import Coverag
 from kubeproof.conformance.systems.kubernetes.logs.facts.facts import DELETED, PARTIAL, REDUCED, Outcome, Request, Sighting
 from kubeproof.conformance.systems.kubernetes.logs.facts.objects import EVENTS, Object, describe_named_object
 
-TOO_FEW_VERSIONS = "the logs have fewer than two lines with a resourceVersion"
+TOO_FEW_VERSIONS = "the logs show fewer than two versions of objects"
 REMEMBERED = 20_000
 """This many earlier versions, and as many removed objects, are kept in addition to the latest version of each live object."""
 

@@ -10,6 +10,7 @@ import json
 from collections.abc import Iterator, Mapping
 from typing import Any
 
+from kubeproof.conformance.systems.kubernetes.logs.facts.content import shorten_value
 from kubeproof.conformance.systems.kubernetes.objects.confidential import conceal_both
 
 MAX_LINES = 60
@@ -37,7 +38,7 @@ def diff_objects(before: Mapping[str, Any], after: Mapping[str, Any]) -> list[st
             continue
         for sign, fields in (("-", old), ("+", new)):
             if path in fields:
-                lines.append(f"{sign} {path}: {_shorten(fields[path])}")
+                lines.append(f"{sign} {path}: {shorten_value(fields[path], MAX_VALUE)}")
     if len(lines) > MAX_LINES:
         lines[MAX_LINES:] = [f"and {len(lines) - MAX_LINES:,} more lines"]
     return lines
@@ -64,7 +65,3 @@ def _index_items(items: list[dict[str, Any]]) -> dict[str, dict[str, Any]]:
         if len(by_key) == len(items):
             return {key: item | {field: None} for key, item in by_key.items()}
     return {str(index): item for index, item in enumerate(items)}
-
-
-def _shorten(text: str) -> str:
-    return text if len(text) <= MAX_VALUE else f"{text[:MAX_VALUE]}..."

@@ -330,7 +330,7 @@ class Controllers(of_logs.Rule):
         if self.history.count < 2:
             return TOO_FEW_VERSIONS
         if not tally.last:
-            return "the logs have no write that it is about"
+            return "the logs have no write of the kind in question"
         return self._find_incomplete(tally.kinds, tally.first, tally.last)
 
 

@@ -143,10 +143,13 @@ class Revisions(Rule):
 
     def _report(self, first: Sighting, second: Sighting, field: str, one: str, other: str) -> None:
         what = f"{describe_named_object(second.resource, second.name)} at resourceVersion {second.at}"
+        where, elsewhere = SOURCES[first.source], SOURCES[second.source]
+        if where == elsewhere:
+            elsewhere = elsewhere.replace("a ", "another ")
         self.violated(
             "bind_once" if field == "spec.nodeName" else choose_violated_property(first, second),
             first,
-            f"{what}: {field} is {one} in {SOURCES[first.source]}, but {other} in {SOURCES[second.source]}",
+            f"{what}: {field} is {one} in {where}, but {other} in {elsewhere}",
             (first.place, f"{field} is {one}"),
             (second.place, f"{field} is {other}"),
         )

@@ -132,5 +132,5 @@ def test_a_single_event_gets_one_reason_for_all_properties(tmp_path):
     event = {"type": "ADDED", "object": {"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "a", "resourceVersion": "5"}}}
     (tmp_path / "watch.json").write_text(f"{json.dumps(event)}\n")
     message = check_file(str(tmp_path / "watch.json"), None, Limits()).message
-    assert message.startswith("no property was checked: the logs have fewer than two lines with a resourceVersion")
+    assert message.startswith("no property was checked: the logs show fewer than two versions of objects")
     assert "it needs" not in message

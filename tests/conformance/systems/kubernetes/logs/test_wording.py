@@ -2,6 +2,7 @@
 
 import gzip
 import json
+import re
 from pathlib import Path
 
 import pytest
@@ -9,6 +10,7 @@ import pytest
 from kubeproof.conformance.cli.init import EXAMPLES
 from kubeproof.conformance.systems.kubernetes.explain.accounts import Deviation, Difference
 from kubeproof.conformance.systems.kubernetes.explain.wording import describe_deviation
+from kubeproof.conformance.systems.kubernetes.logs.facts.content import shorten_value
 from tests.commands import run
 
 ROLLOUT = Path(__file__).parents[5] / "traces/specifications/audit/rollout.log.gz"
@@ -61,7 +63,7 @@ def test_a_misspelt_requirement_is_not_blamed_on_the_logs(tell):
 def test_a_single_write_has_one_reason_and_no_script(tell):
     lines = gzip.decompress(ROLLOUT.read_bytes()).decode().splitlines()
     text = tell(next(line for line in lines if "replicaset-controller" in json.loads(line)["user"]["username"]))
-    assert "no property was checked: the logs have fewer than two lines with a resourceVersion" in text
+    assert "no property was checked: the logs show fewer than two versions of objects" in text
     assert text.count("could not be checked") <= 1
     assert "see `kubeproof help snapshots.md`" in text
     assert "bash" not in text
@@ -98,3 +100,13 @@ def test_a_folder_without_logs_says_how_to_find_out_why(tmp_path):
     done = run(["check", ".", "--jobs", "1"], tmp_path)
     assert done.returncode == 3
     assert "ordinary logs), got a folder that has none: check one of its files alone" in done.stdout + done.stderr
+
+
+def test_a_long_list_of_ids_follows_its_reason(tell):
+    text = tell(watch_pod("a", "b"), "-v")
+    assert re.search(r"not checked: \d+ properties: the logs have no write of the kind in question \(\w+, ", text)
+    assert re.search(r"audit rule to check \d+ properties: \{level", text)
+
+
+def test_a_shortened_string_keeps_its_closing_quote():
+    assert [shorten_value(text, 4) for text in ('"abcdef"', '"ab"', "[1,2,3]")] == ['"abc..."', '"ab"', "[1,2..."]
