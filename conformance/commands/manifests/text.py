@@ -84,14 +84,13 @@ def format_manifests_result(
     lines = _explain_gaps(result, obstacles) if result.verdict is Verdict.UNKNOWN else []
     if heading is Heading.HAZARD:
         lines += _format_hazards(details, held)
-    elif heading is Heading.HOLDS and (claims := state_claims(held)):
-        lines.append(claims)
+    elif heading is Heading.HOLDS:
+        lines += _state_held(details, held)
     if details.violations:
         incidents = [line for cause in _list_incidents(result) for line in _format_cause(cause, is_told=True, steps_max=None)]
         lines += abridge(incidents, _format_event_causes(result, find_causes([result]) if causes is None else causes))
-    unchecked = [f"not checked: {text}" for text in _explain_unchecked(details)]
-    lines += detail(map(spell_as_keys, unchecked) if is_configured else unchecked)
-    lines += detail([f"accepted: {text}" for text in _list_accepted(details)])
+    exceptions = _list_exceptions(details, has_closing_notes=causes is not None)
+    lines += detail(map(spell_as_keys, exceptions) if is_configured else exceptions)
     if result.verdict is Verdict.VIOLATED:
         undecided = [name for name in list_unchecked(result) if name in (details.properties or ())]
         if undecided:
@@ -99,6 +98,28 @@ def format_manifests_result(
     if "failover" in re.split("[+,]", details.event):
         lines.append(SEARCH_FAILOVERS)
     return [f"{title}  ({figures})", *indent(lines)]
+
+
+def _state_held(event: ManifestsDetails, held: Sequence[str]) -> Iterator[str]:
+    """Yield what an event guarantees. An accepted violation comes first, since the verdict hides it."""
+    messages = [*dict.fromkeys(each.message for each in event.accepted_violations)]
+    if messages:
+        more = f" (and {len(messages) - 1:,} more)" if len(messages) > 1 else ""
+        yield f"this can happen, but is accepted: {messages[0]}{more}"
+    if claims := state_claims(held):
+        yield f"apart from that, {claims}" if messages else claims
+
+
+def _list_exceptions(event: ManifestsDetails, *, has_closing_notes: bool) -> list[str]:
+    """Return what the verdict of an event does not cover. If the closing notes give the reasons, only name the properties."""
+    unchecked = _explain_unchecked(event)
+    if not has_closing_notes:
+        return [*[f"not checked: {text}" for text in unchecked], *[f"accepted: {text}" for text in _list_accepted(event)]]
+    names = {
+        "not checked": [text.partition(": ")[0] for text in unchecked],
+        "accepted violations": [*dict.fromkeys(each.property for each in event.accepted_violations)],
+    }
+    return [f"{label}: {join_with_and(own)} (see below)" for label, own in names.items() if own]
 
 
 def _format_hazards(details: ManifestsDetails, held: Sequence[str]) -> Iterator[str]:

@@ -8,7 +8,7 @@ import pytest
 from msgspec import structs
 
 from kubeproof.conformance.cli.init import EXAMPLES
-from kubeproof.conformance.commands.manifests.text import format_closing_notes
+from kubeproof.conformance.commands.manifests.text import format_closing_notes, format_manifests_result
 from kubeproof.conformance.commands.manifests.wording import CLAIMS, spell_as_keys
 from kubeproof.conformance.commands.verify.summary import format_total
 from kubeproof.conformance.run.decision import Account, decide
@@ -133,6 +133,16 @@ def test_an_accepted_violation_hides_no_other_reason_for_a_missing_verdict(insta
     other = "it fails for Deployment db, which is only roughly modelled"
     assert f"  - available: {other}" in format_closing_notes([accept_available(installed, "known", other)])
     assert "Not checked:" not in format_closing_notes([accept_available(installed, "known", "its violation is accepted: known")])
+
+
+def test_an_accepted_violation_precedes_what_holds_and_has_its_reason_once(installed):
+    result = accept_available(installed, "known", "its violation is accepted: known")
+    assert [line.strip() for line in format_manifests_result(result, causes=[])[1:]] == [
+        "this can happen, but is accepted: Service api has no ready pod",
+        "apart from that, no pod stays Pending; the cluster can settle",
+        "accepted violations: available (see below)",
+    ]
+    assert format_manifests_result(result)[-1].strip() == "accepted: available: Service api has no ready pod (known)"
 
 
 @pytest.mark.long
