@@ -36,6 +36,13 @@ INHERITED = "inherited"
 REASON = "the deployed version has it, too"
 UNFINISHED = "the search of the deployed version did not finish, and needs a longer --time-limit"
 
+LOSSES = {
+    "available": "an outage that no scheduling could prevent",
+    "budget_kept": "a broken budget that no scheduling could keep",
+    "pods_placed": "a missing pod that no scheduling could replace",
+}
+"""What is only a note, by the property that it would violate (losses.py)."""
+
 
 def build_account(outcome: Outcome, inputs: Inputs, inheritance: Inheritance, *, only_new: bool) -> Account:
     """Return the account of an event. With `only_new`, the risks and omissions of the deployed version are no gaps."""
@@ -181,4 +188,4 @@ def _list_outside(outcome: Outcome) -> Iterator[tuple[str, str]]:
         yield "available", f"the outage of a single pod is not counted for {names}; --single-replicas counts it"
     for name in dict.fromkeys(loss.property for loss in outcome.losses if loss.property in outcome.checked):
         names = abbreviate_names([*dict.fromkeys(str(loss.subject) for loss in outcome.losses if loss.property == name)])
-        yield name, f"a failure that no scheduling could prevent is not counted for {names}; --strict counts it"
+        yield name, f"{LOSSES[name]} is not counted for {names}; --strict counts it"
