@@ -97,7 +97,10 @@ class Verification:
         self._execution.keep_runs()
         for node in project.nodes:
             if not node.scenarios:
-                execution.tell(f"{name_configuration(HERE)}: the node {node.command!r} is not checked, as it has no scenarios")
+                execution.tell(
+                    f"{name_configuration(HERE)}: `nodes`: the Raft implementation {node.command!r} is not checked, "
+                    'as its `scenarios` is empty; add, for example, scenarios = ["raft-elections"]'
+                )
         self._planned = [(entry, self._plan(entry)) for entry in list_entries(project)]
         if not (self._planned or project.manifests):
             raise InvalidInput(

@@ -133,7 +133,10 @@ def test_verify_names_a_node_without_scenarios(tmp_path: Path) -> None:
     )
     done = commands.run(["verify"], tmp_path)
     assert done.returncode == 0
-    assert done.stderr == "pyproject.toml: [tool.kubeproof]: the node 'a' is not checked, as it has no scenarios\n"
+    assert done.stderr == (
+        "pyproject.toml: [tool.kubeproof]: `nodes`: the Raft implementation 'a' is not checked, "
+        'as its `scenarios` is empty; add, for example, scenarios = ["raft-elections"]\n'
+    )
 
 
 def test_files_for_ci_have_the_counts(tmp_path: Path, lacking: str) -> None:
