@@ -104,7 +104,8 @@ def format_passed(presenters: Sequence[AnyPresenter]) -> list[str]:
 
 def _state_news(presenter: AnyPresenter) -> str:
     if presenter.hazards:
-        return " ".join(f"hazard {hazard.id}: {hazard.sentence}" for hazard in presenter.hazards)
+        hazards = " ".join(f"{hazard.id}: {hazard.sentence}" for hazard in presenter.hazards)
+        return f"these hazards can happen, but fail no check: {hazards}"
     if unmet := list_unmet(presenter.result):
         return f"only if you assume {join_with_and(unmet)}, which Kubernetes does not guarantee"
     return presenter.state_outcome()
