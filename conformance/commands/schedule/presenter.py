@@ -97,7 +97,7 @@ def _list_verdicts(details: PlacementDetails) -> Iterator[tuple[str, str]]:
         node: f"{status.by or 'other nodes'}: {', '.join(status.reasons)}" for node, status in (details.refused or {}).items()
     }
     for node, victims in candidates.items():
-        yield node, f"{reasons[node]}; fits without {', '.join(victims)}"
+        yield node, f"{reasons[node]}; the pod would fit after evicting {', '.join(victims)}"
     others = sorted([node for node in reasons if node not in candidates], key=reasons.__getitem__)
     for reason, alike in groupby(others, reasons.__getitem__):
         first, *more = alike

@@ -90,7 +90,9 @@ def test_a_manifest_gets_defaults_and_its_priority(tmp_path):
         "best": ["only"],
         "candidates": [{"node": "only", "victims": ["default/old"], "pdbViolations": 0}],
     }
-    assert format_table(result.details)[-1].endswith("NodeResourcesFit: Insufficient cpu; fits without default/old")
+    assert format_table(result.details)[-1].endswith(
+        "NodeResourcesFit: Insufficient cpu; the pod would fit after evicting default/old"
+    )
 
 
 def test_a_pod_with_only_a_uid_gets_its_priority(tmp_path):
