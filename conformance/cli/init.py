@@ -91,8 +91,8 @@ def init(examples: bool) -> int:
         print_text([f"wrote the configuration to {name}", "next: run `kubeproof verify`"])
         return 0
     _append(folder / FILE, f"{TABLE}\n{RECORDINGS}")
-    print_text(["found no manifests, operator, control plane, plan or trace"])
-    print_text([f"wrote the table {TABLE} to {FILE}; `kubeproof verify` fails until it names a file that exists"])
+    print_text(["found no manifests, operator, description of a control plane, plan or trace"])
+    print_text([f"wrote the table {TABLE} to {FILE}; `kubeproof verify` fails until that table names a file that exists"])
     print_text(["next: add your files to that table, or run `kubeproof init --examples` to get some"])
     return 0
 
@@ -136,7 +136,9 @@ def _find_inputs(root: Path) -> dict[str, list[str]]:
         kind = wrong_files.recognise(path, Limits())
         if kind is wrong_files.PLANE_PART:
             # Nothing tells which of these files belong to one cluster.
-            advice = "to check it, name it under `from` in a description (`kubeproof help control-plane-files.md`)"
+            advice = (
+                "to check it, describe the cluster in YAML and name it under `from` (`kubeproof help control-plane-files.md`)"
+            )
             print_text([make_printable(f"{path} looks like {kind.noun}: {advice}")])
         if kind is None or kind not in keys:
             continue
