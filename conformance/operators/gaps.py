@@ -38,9 +38,10 @@ def _explain_interruption(campaign: Campaign, interruption: LimitReached | Worke
     if not ledger.entries:
         return Gap(kind, f"{interruption} before the fault-free runs had finished")
     done = len(ledger.list_with_status(*DECIDED))
-    return Gap(
-        kind, f"{interruption} after {done:,} of {format_count(len(ledger.entries), 'test')}; add --resume to run the rest"
-    )
+    tests = format_count(len(ledger.entries), "test")
+    if done == len(ledger.entries):
+        return Gap(kind, f"{interruption} after the {tests}, but before the check had finished")
+    return Gap(kind, f"{interruption} after {done:,} of {tests}; add --resume to run the rest")
 
 
 def _list_unaccepted_doubts(campaign: Campaign) -> Iterator[Gap]:
