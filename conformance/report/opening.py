@@ -27,7 +27,7 @@ _LABELS = {
     "walked": "random steps",
     "local_transitions": "compared steps",
 }
-_SINGULAR = {"entries committed": "entry committed"} | {
+_SINGULAR = {"entries committed": "entry committed", "simulated seconds": "simulated second"} | {
     label: label[:-1]
     for label in (
         "states",
