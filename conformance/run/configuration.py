@@ -139,7 +139,9 @@ def _normalize_table(table: Mapping[str, Any], type_: inspect.StructType, keys: 
 
 
 def _format_value(value: Any) -> str:
-    return "nothing" if value is None else repr(value)[:SHOWN]
+    """A long value keeps its last character, which closes its quote or bracket."""
+    text = "nothing" if value is None else repr(value)
+    return text if len(text) <= SHOWN else f"{text[:SHOWN]}...{text[-1]}"
 
 
 def reject_key(keys: Keys, problem: str) -> InvalidKey:

@@ -54,11 +54,20 @@ def parse(name: str, text: bytes) -> Document:
         return Document(loader.construct_document(node), lines)
     except yaml.MarkedYAMLError as error:
         line = None if error.problem_mark is None else error.problem_mark.line + 1
-        raise InvalidInput(name, line, f"expected YAML: {error.problem}") from error
+        raise InvalidInput(name, line, _explain_syntax(error.problem or "")) from error
     except RecursionError as error:
         raise InvalidInput(name, None, "expected YAML, got too deeply nested values") from error
     except (yaml.YAMLError, ValueError, OverflowError) as error:
         raise InvalidInput(name, None, f"expected YAML: {' '.join(str(error).split())[:200]}") from error
+
+
+def _explain_syntax(problem: str) -> str:
+    """Reword the two problems that PyYAML states as half a sentence, or with the names of its tokens."""
+    if problem == "but found another document":
+        return "expected one YAML document, but a second one starts here"
+    if problem.startswith("expected '<document start>'"):
+        return "expected YAML: this line does not continue the value before it"
+    return f"expected YAML: {problem}"
 
 
 class _Loader(yaml.SafeLoader):
