@@ -72,7 +72,7 @@ def find_fix(spec: ClusterSpec, failure: Failure, outages: Sequence[OutageBound]
         target = min(map(bound_outage, prefixes))
         if exceeds(target, WORTHWHILE * original):
             return None
-        remark = f"none keeps the limit, but for at most {ceil(target)} s, "
+        remark = f"no change that was tried meets the limit; to get down to {ceil(target)} s, "
     needed = next(prefix for prefix in prefixes if not exceeds(bound_outage(prefix), target))
     if not exceeds(bound_outage(needed[-1:]), target):
         needed = needed[-1:]

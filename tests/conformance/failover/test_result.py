@@ -259,7 +259,9 @@ def test_a_version_without_pings_gets_no_bound_even_without_a_limit(tmp_path):
 
 def test_a_limit_that_is_out_of_reach_gets_the_nearest_fix(tmp_path):
     [result] = check(tmp_path, endpoint=KEEPING, failures=["silent-machine"], require={"api-writes": "1s"})
-    assert result.details.excesses[0].fix.startswith("none keeps the limit, but for at most 8 s, let the endpoint close")
+    assert result.details.excesses[0].fix.startswith(
+        "no change that was tried meets the limit; to get down to 8 s, let the endpoint close"
+    )
     endpoint = BALANCER | {"check": {"every": 2, "timeout": 1, "failures": 2}}
     assert check(tmp_path, endpoint=endpoint, failures=["silent-machine"], require={"api-writes": "8s"})[0].verdict == "holds"
 
