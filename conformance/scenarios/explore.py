@@ -65,7 +65,7 @@ if TYPE_CHECKING:
 UNCHECKED_GOAL_HINT = "explore another size, or list the goal under leaves_out in the scenario"
 OUTSIDE_FAILOVER = (
     "a standby scheduler has observed all bindings when it takes over; otherwise it can overcommit a node in any release",
-    "a watch lags for less than 2 minutes; before Kubernetes 1.36, a controller whose watch lags for 5 creates its pods again",
+    "a watch lags for less than 2 minutes; before Kubernetes 1.36, a lag of 5 minutes makes a controller create pods again",
 )
 """Known hazards that the model of failover lacks, unless it has informers (docs/reference/failover.md)."""
 KEPT_SYSTEMS = ("failover", "coordinated-election")

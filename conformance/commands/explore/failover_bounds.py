@@ -15,7 +15,7 @@ SIZES = {
 BOUNDS = {
     "faults": ("fault", "faults"),
     "delays": ("late write or stale cache", "late writes or stale caches"),
-    "lag": ("outdated object in a cache", "outdated objects in a cache"),
+    "lag": ("outdated object per stale cache", "outdated objects per stale cache"),
     "deletions": ("pod deletion by a user", "pod deletions by a user"),
     "scalings": ("scaling", "scalings"),
     "outages": ("extra kubelet outage", "extra kubelet outages"),

@@ -152,7 +152,7 @@ def format_sizes(details: ExplorationDetails) -> Iterator[str]:
         kinds = [f"{text} ({name})" for name, text in SCRIPTED_FAULTS.items() if scenario.options.get(name)]
         yield f"kinds of fault: {'; '.join(kinds) or 'none'}"
     elif untried := [*_list_untried(details, scenario)]:
-        yield f"faults not tried: {', '.join(untried)}; add one as with --set {untried[0].partition(' ')[0]}=1"
+        yield f"faults not tried: {', '.join(untried)}; to add one, use for example --set {untried[0].partition(' ')[0]}=1"
 
 
 def _select_sizes(details: ExplorationDetails, scenario: ExploredScenario) -> dict[str, int]:

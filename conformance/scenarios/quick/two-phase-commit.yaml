@@ -1,8 +1,8 @@
-# No resource manager commits while another aborts. The counts are those that Stateright pins for its version of the model.
+# No resource manager commits while another aborts.
 system: two-phase-commit
 size: {managers: 3}
 expected: holds
-distinct:
+distinct:  # The counts are those that Stateright pins for its version of the model.
   - {size: {managers: 3}, states: 288}
   - {size: {managers: 5}, states: 8832}
   - {size: {managers: 7}, states: 296448}

@@ -65,7 +65,7 @@ HAZARDS = {
     ),
     "two_leaders": Hazard(
         "Two leaders of the same kind are active at the same time.",
-        "nothing, as Kubernetes has no fencing; a shorter --leader-elect-renew-deadline shortens this split brain",
+        "nothing, as Kubernetes has no fencing; a shorter --leader-elect-renew-deadline only shortens this split brain",
     ),
     "overcommitted_node": Hazard(
         "A node has more pods than it has capacity for.",
@@ -81,7 +81,7 @@ HAZARDS = {
     ),
     "lost_write": Hazard(
         "Acknowledged writes are lost.",
-        "recovering from the data of a surviving member (etcd --force-new-cluster); more frequent backups lose less",
+        "recovering from an up-to-date member (etcd --force-new-cluster), not a backup; frequent backups only lose less",
     ),
     "duplicate_pod": Hazard(
         "After a restore, a pod or an ordinal of a StatefulSet runs twice.",
@@ -106,11 +106,11 @@ HAZARDS = {
     ),
     "concurrent_jobs": Hazard(
         "Two Jobs of a CronJob are active despite `concurrencyPolicy: Forbid`.",
-        "a lock in the application, or an `activeDeadlineSeconds` that ends each Job before the next scheduled time",
+        "an `activeDeadlineSeconds` that ends each Job before the next is due; a lock in the application only limits the harm",
     ),
     "exceeded_budget": Hazard(
         "An eviction leaves fewer healthy pods than its PodDisruptionBudget requires.",
-        "evicting one pod at a time, after checking that the others are ready; or a `minAvailable` with one pod to spare",
+        "evicting one pod at a time, after checking that the others are ready; a higher `minAvailable` only limits the harm",
     ),
     "deleted_orphan": Hazard(
         "The garbage collector deletes a pod that a user has asked to orphan.",
@@ -118,16 +118,16 @@ HAZARDS = {
     ),
     "remaining_dependent": Hazard(
         "An owner that is deleted in the foreground is removed before one of its pods.",
-        "waiting for the pods as well as for their owner: `kubectl wait --for=delete pod --selector ...`",
+        "nothing; if you rely on the pods being gone, wait for them too: `kubectl wait --for=delete pod --selector LABELS`",
     ),
     "repeated_work": Hazard(
         "A Job has an active pod, although its status has all its completions.",
-        "idempotent pods; without a fault, the feature gate StaleControllerConsistencyJob of "
-        f"Kubernetes {Behaviour.OWN_WRITES_AWAITED.value.since}",
+        f"Kubernetes {Behaviour.OWN_WRITES_AWAITED.value.since} (feature gate StaleControllerConsistencyJob), but only as long "
+        "as no fault occurs; make the Job's work idempotent, so that an extra pod does no harm",
     ),
     "broken_anti_affinity": Hazard(
         "Two pods are in the same node or zone, although a required anti-affinity keeps them apart.",
-        "nothing in the control plane, and no kubelet checks it; for nodes, a `hostPort` makes the kubelet reject the second pod",
+        "nothing in the control plane; to keep pods off the same node, give them one `hostPort`, which the kubelet checks",
     ),
 }
 PREVENTIONS = {name: hazard.prevention for name, hazard in HAZARDS.items()}

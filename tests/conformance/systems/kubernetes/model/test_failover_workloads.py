@@ -321,6 +321,13 @@ def test_more_machines_are_advised_only_if_they_help() -> None:
     assert advice(fault="machine", masters=1, etcd="external").startswith("2 or more ")
 
 
+def test_what_only_limits_the_harm_is_not_called_a_prevention() -> None:
+    preventions = model(fault="none").preventions
+    assert preventions["repeated_work"].endswith("make the Job's work idempotent, so that an extra pod does no harm")
+    assert preventions["concurrent_jobs"].endswith("a lock in the application only limits the harm")
+    assert preventions["remaining_dependent"].startswith("nothing; ")
+
+
 def test_a_violation_names_the_pod_that_runs_twice(tmp_path: Path) -> None:
     path = tmp_path / "own.yaml"
     path.write_text("system: failover\noptions: {fault: node, workload: statefulset}\nbugs: [evicted_pods_forgotten]\n")
