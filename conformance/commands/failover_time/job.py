@@ -70,7 +70,7 @@ def make_jobs(options: TimingOptions, _execution: Execution) -> list[Job]:
         failures = components[names[0]] if options.coordinated else _tabulate(analyze_failures(timing, ratio))
         details = TimingDetails(failures, float(compute_survivable_outage(timing, ratio)), components)
         findings = [*_find_overlaps(components)]
-        message = "; ".join(finding.message for finding in findings)
+        message = _summarize_overlaps(components)
         if not findings:
             message = f"two leaders are possible only {state_condition(name for name in UNAVOIDABLE if name in failures)}"
         if permanent := [name for name, times in failures.items() if times.may_be_permanent]:
@@ -87,10 +87,23 @@ def _tabulate(failures: Iterable[Failure]) -> dict[str, FailoverTimes]:
     }
 
 
+def _list_unsafe(failures: Mapping[str, FailoverTimes]) -> list[str]:
+    return [name for name, times in failures.items() if times.together is not None and name not in UNAVOIDABLE]
+
+
 def _find_overlaps(components: Mapping[str, Mapping[str, FailoverTimes]]) -> Iterator[AnyFinding]:
     for component, failures in components.items():
-        if unsafe := [name for name, times in failures.items() if times.together is not None and name not in UNAVOIDABLE]:
+        if unsafe := _list_unsafe(failures):
             yield Finding(ONE_LEADER, f"{component} can have two leaders {state_condition(unsafe)}", objects=(component,))
+
+
+def _summarize_overlaps(components: Mapping[str, Mapping[str, FailoverTimes]]) -> str:
+    """Return when there can be two leaders. Components with the same failures share a sentence."""
+    by_condition: dict[str, list[str]] = {}
+    for component, failures in components.items():
+        if unsafe := _list_unsafe(failures):
+            by_condition.setdefault(state_condition(unsafe), []).append(component)
+    return "; ".join(f"{' and '.join(names)} can have two leaders {condition}" for condition, names in by_condition.items())
 
 
 def _parse_ratio(text: str) -> Fraction:

@@ -31,7 +31,7 @@ class TimingPresenter(Presenter[TimingDetails]):
         return Heading.HAZARD if self.result.verdict is Verdict.HOLDS and may_stay_leaderless else super().heading
 
     def list_work(self, *, has_statistics: bool) -> Iterator[str]:
-        yield "lease duration/renew deadline/retry period"
+        yield "leader election with this lease duration/renew deadline/retry period"
         yield from super().list_work(has_statistics=has_statistics)
 
     def advise_on_violation(self) -> str:

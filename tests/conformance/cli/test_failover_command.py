@@ -105,6 +105,7 @@ def read_text(*words):
     [
         ("--lease 15s", "kube-scheduler can have two leaders if the leader is cut off or the API server is slow"),
         ("--lease 15s", "no timers prevent two leaders if the leader is paused, so the verdict does not count that"),
+        ("--lease 11s", "one_leader: kube-controller-manager and kube-scheduler can have two leaders if the leader is cut off"),
         ("--lease 27s", "for an instant"),
         ("--lease 28s", "two leaders are possible only if the leader is paused"),
         ("--lease 5s", "--lease 5s --renew 10s --retry 2s: Kubernetes rejects these timers"),
