@@ -131,7 +131,7 @@ def _compare_runs(scenario: Scenario, off: Result, on: Result) -> Account:
     if off.verdict is not Verdict.HOLDS:
         account.findings.append(Finding(FOUND, f"even without the bug, {off.property} is violated: {off.message}"))
     if not scenario.expects(on.verdict, on.property):
-        got = f"{on.property} is violated: {on.message}" if on.property else "nothing is violated"
+        got = f"{on.property} is violated: {on.message}" if on.property else "the search has missed the bug"
         account.findings.append(Finding(FOUND, f"the bug should violate {scenario.property}, but {got}"))
     if scenario.bug is None or account.findings:
         return account

@@ -65,7 +65,7 @@ class BugPresenter(Presenter[BugDetails]):
         details = self.details
         if details.description:
             yield f"the injected bug: {details.description}"
-        else:
+        elif details.fault:
             yield f"the bug occurs with {details.fault}"
         if self.result.verdict is Verdict.HOLDS:
             yield f"kubeproof detects it as a violation of {self.result.property}, and finds no violation without it"

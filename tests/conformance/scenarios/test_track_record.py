@@ -194,7 +194,7 @@ def test_a_control_that_is_violated_is_no_pass() -> None:
 def test_a_bug_that_is_not_found_is_no_pass() -> None:
     result = bugs.check_bug_scenario("planted", planted(size={"servers": 1, "clients": 2}), Limits())
     assert (result.verdict, result.details["off"], result.details["on"]) == (Verdict.VIOLATED, "holds", "holds")
-    assert result.message.startswith("the bug should violate reads_a_write, but nothing is violated")
+    assert result.message.startswith("the bug should violate reads_a_write, but the search has missed the bug")
 
 
 @pytest.mark.long
