@@ -205,4 +205,4 @@ def _take_common_prefix(one: list[str], other: list[str]) -> Iterator[str]:
 
 
 def _quote_line(lines: list[str], index: int) -> str:
-    return ascii(lines[index][:200]) if index < len(lines) else "the end"
+    return ascii(lines[index][:200]) if index < len(lines) else "no more output"

@@ -53,7 +53,7 @@ def test_a_byte_order_mark_is_no_part_of_the_text(run: Run) -> None:
 
 
 @pytest.mark.parametrize(
-    ("expected", "what"), [("", "expected the end, got 'ok'"), ("ok\nmore\n", "expected 'more', got the end")]
+    ("expected", "what"), [("", "expected no more output, got 'ok'"), ("ok\nmore\n", "expected 'more', got no more output")]
 )
 def test_missing_and_surplus_lines_differ(run: Run, expected: str, what: str) -> None:
     result = run(f"log-level none\n----\n{expected}")
