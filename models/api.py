@@ -61,7 +61,7 @@ api = Specification(
         caveats=(
             "A restore of etcd from a backup breaks `durable_log`: it loses writes, and can use resource versions again.",
             ETCD_REORDERS_CHANGES,
-            "`removal_hits_what_was_read` excludes removals that another write overtakes, and the release has these. "
+            "`removal_hits_what_was_read` does not cover a removal that another write overtakes, which Kubernetes allows. "
             "A deletion can then ignore a new finalizer, and a patch that removes the last finalizer can remove "
             "the next object of that name.",
         ),
@@ -363,7 +363,7 @@ for action in ("list_not_older", "list_any"):
 for action in ("delete", "delete_by_name", "remove_unchanged", "remove_overtaken"):
     api.needs_not(f"{action}.deletes", "it describes the write")
 for action in ("delete", "delete_by_name"):
-    api.needs_not(f"{action}.no_finalizer_remains", "the theorem says what a finalizer guarantees")
+    api.needs_not(f"{action}.no_finalizer_remains", "the specification end_to_end says what a finalizer guarantees")
 api.needs_not("remove_overtaken.was_read", "nothing is guaranteed of what it has read")
 api.needs_not("update_unconditionally.was_read", "nothing depends on what the client has read")
 

@@ -140,7 +140,7 @@ def requested_fits(p: Pod, q: Pod, h: Share) -> Formula:
 
 @conditional_binding.invariant(source="NodeResourcesFit; kubernetes#60469")
 def capacity_is_kept(p: Pod, q: Pod, n: Node) -> Formula:
-    """Each pod on a node has its own units of the node, so the requests do not exceed the capacity."""
+    """No two pods get the same share of a node's resources, so their requests do not exceed its capacity."""
     apart = (~deleted(p) & bound(q, n) & ~deleted(q) & (p != q)) >> disjoint(share(p), share(q))
     return bound(p, n) >> ((node(share(p)) == n) & apart)
 

@@ -1,7 +1,8 @@
 """Pretty-prints a specification for `kubeproof spec`, so that it can be reviewed without reading its Python source.
 
-The text lists the sorts (types), the state variables, the axioms, each action with its guards and updates, and the properties
-with their assumptions. The generated pages in docs/specifications use the same helpers.
+The text opens with the properties in words, their limits and their assumptions. Then it lists the sorts (types), the state
+variables, the axioms, each action with its guards and updates, and the formulas of the properties. The generated pages in
+docs/specifications use the same helpers.
 """
 
 from __future__ import annotations
@@ -10,6 +11,7 @@ from collections.abc import Iterable, Iterator
 
 from kubeproof.conformance.proofs.chain import draw_graph, find_link, is_shipped, list_unmet
 from kubeproof.conformance.run.details.proof import warn_of_unmet
+from kubeproof.models.catalogue import THEOREM
 from kubeproof.models.guards import get_guard_sentence
 from kubeproof.models.logic import Hypothesis
 from kubeproof.models.logic.actions import Action
@@ -33,6 +35,12 @@ STRENGTHS = {
 def describe_specification(spec: Specification) -> Iterator[str]:
     """Yield the lines of the text."""
     yield f"{spec.name}: {state_specification(spec)}"
+    yield from _summarize_claims(spec)
+    if spec.release is not None:
+        yield from ("", "As released")
+        for lead, sentences in compare_with_release(spec.release):
+            yield f"  {lead}"
+            yield from (f"    {sentence}" for sentence in sentences)
     if link := find_link(spec):
         yield from ("", f"Proven guards of {link.upper.name}")
         yield from (f"  {name}: {text(lemma.formula)}" for name, lemma in spec.lemmas.items())
@@ -41,16 +49,11 @@ def describe_specification(spec: Specification) -> Iterator[str]:
         if link.unstored:
             yield from ("", "State that is in no object", f"  {', '.join(symbol.name for symbol in link.unstored)}")
     elif graph := draw_graph(spec):
-        yield from ("", "Links and hypotheses")
+        yield from ("", "What the proofs rest on (a hypothesis or an unproven link is assumed, not proven)")
         yield from (f"  {line}" for line in graph)
-    if spec.release is not None:
-        yield from ("", "As released")
-        for lead, sentences in compare_with_release(spec.release):
-            yield f"  {lead}"
-            yield from (f"    {sentence}" for sentence in sentences)
     if restricted := [*_format_restricted_fields(spec)]:
         yield from ("", "Fields of the API that a hypothesis restricts", *restricted)
-    yield from ("", "Sorts")
+    yield from ("", "The rest is the formal model, on which `kubeproof prove` checks the properties.", "", "Sorts")
     for sort in spec.sorts:
         ordered = ", totally ordered" if sort.ordered else ""
         yield f"  {name_of(sort)}{ordered}: {describe_sort(sort)}"
@@ -85,10 +88,10 @@ def describe_specification(spec: Specification) -> Iterator[str]:
         yield from (f"  {update}" for update in _format_updates(action))
     # A property without a source is not published, and only serves the proofs of others.
     for title, promised in (("Properties", True), ("Auxiliary invariants", False)):
-        yield from ("", title)
-        for each in spec.properties.values():
-            if bool(each.source) == promised:
-                yield from _describe_property(spec, each)
+        if properties := [each for each in spec.properties.values() if bool(each.source) == promised]:
+            yield from ("", title)
+        for each in properties:
+            yield from _describe_property(spec, each)
     if spec.theorems:
         yield from ("", "Liveness")
         for theorem in spec.theorems.values():
@@ -97,6 +100,22 @@ def describe_specification(spec: Specification) -> Iterator[str]:
         if lines:
             yield from ("", title)
             yield from (f"  {line}" for line in lines)
+
+
+def _summarize_claims(spec: Specification) -> Iterator[str]:
+    """Yield the sentences of the promised properties and their exceptions. If none is promised, all sentences are told."""
+    claims: list[Property | Theorem] = [*spec.properties.values(), *spec.theorems.values()]
+    if told := [claim for claim in claims if claim.source] or [claim for claim in claims if claim.sentence]:
+        yield from ("", "What it claims")
+    for claim in told:
+        yield f"  {claim.name}{': ' if claim.sentence else ''}{claim.sentence}"
+        if warning := warn_of_claim(spec, claim):
+            yield f"    {warning}"
+    if spec.name == THEOREM and is_shipped(spec):
+        from kubeproof.models.end_to_end import EXCEPTIONS
+
+        yield from ("", "Exceptions, which can happen in Kubernetes")
+        yield from (f"  {name}: {spec.witnesses[name].sentence}" for name in EXCEPTIONS)
 
 
 def _list_appendices(spec: Specification) -> dict[str, list[str]]:
@@ -125,7 +144,7 @@ def describe_change(spec: Specification, mutant: Mutant) -> str:
 def list_guard_remarks(spec: Specification, guard: str) -> Iterator[str]:
     """Yield why ACTION.GUARD is there although no property needs it, and why it may read the store although caches lag."""
     if guard in spec.redundant:
-        yield f"redundant for safety: {spec.redundant[guard]}"
+        yield f"no safety property here needs this guard: {spec.redundant[guard]}"
     if is_shipped(spec) and guard in list_reads(spec) and (reason := explain_read(spec, guard)):
         yield "reads the store: " + (
             f"it stands for the hypothesis {reason.name}" if isinstance(reason, Hypothesis) else reason.value
@@ -151,7 +170,7 @@ def state_specification(spec: Specification) -> str:
     if count == 0:
         return spec.sentence
     share = "each property" if count == len(promised) else f"{count} of its {len(promised)} properties"
-    return f"{spec.sentence} That is not guaranteed in real clusters, which can break an assumption of {share}."
+    return f"{spec.sentence} The proof is no guarantee for real clusters, which can break an assumption of {share}."
 
 
 def _format_restricted_fields(spec: Specification) -> Iterator[str]:

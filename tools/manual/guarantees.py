@@ -62,7 +62,7 @@ def find_checks() -> Iterator[Check]:
         for proven in spec.properties.values():
             if proven.source:
                 warning = warn_of_claim(spec, proven)
-                caveat = f"The proof in `{name}` is {warning}." if warning else ""
+                caveat = f"In `{name}` that is {warning}." if warning else ""
                 yield Check(proven.name, "prove", proven.sentence, proven.source, caveat=caveat)
     for system, model in list_models():
         if system in EXPLORED:

@@ -45,8 +45,8 @@ def count_conditional(results: Sequence[Result]) -> str:
     count = sum(bool(list_unmet(result)) for result in results)
     if count == 0:
         return ""
-    subject = "1 property is" if count == 1 else f"{count} properties are"
-    return f"{subject} not guaranteed in real clusters, which can break an assumption even with their default settings."
+    subject = "The proof of 1 property is" if count == 1 else f"The proofs of {count} properties are"
+    return f"{subject} no guarantee for real clusters, which can break an assumption even with their default settings."
 
 
 def state_theorem(results: Sequence[Result]) -> str:
@@ -103,7 +103,7 @@ def format_proof(result: Result, explain: bool, named: Collection[str] = ()) -> 
     title = f"{format_verdict(choose_heading(result))}  {make_printable(result.subject):{NAME_WIDTH}}"
     row = f"{title}  {_count_obligations(details)}"
     full_row = ", ".join(filter(None, (row, format_property_counts(result), f"{result.seconds:.1f} s")))
-    if result.verdict is Verdict.HOLDS and not explain and details.confirmed is UNSET:
+    if result.verdict is Verdict.INVALID or (result.verdict is Verdict.HOLDS and not explain and details.confirmed is UNSET):
         row = title.rstrip()
     explanation = [*_explain_proof(details)]
     if not explain:
@@ -201,7 +201,8 @@ def state_proofs(results: Sequence[Result], explain: bool = False) -> list[str]:
         graph = ["", *draw_graph(catalogue.load(catalogue.THEOREM)), ""]
         lines += [f"Theorem. {theorem}", *(graph if explain else detail(graph))]
     elif results and all(results):
-        lines.append("This is proven for systems of any size. The proof is about the specification, not about any code.")
+        scope = " that meet the assumptions" if any(map(list_unmet, results)) else ""
+        lines.append(f"This is proven for systems of any size{scope}. The proof is about the specification, not about any code.")
     return [*lines, *filter(None, [count_conditional(results)])]
 
 

@@ -37,7 +37,7 @@ def warn_of_unmet(names: Sequence[str]) -> str:
     if not names:
         return ""
     noun = "assumption" if len(names) == 1 else "assumptions"
-    return f"not guaranteed in real clusters, which can break the {noun} {', '.join(names)} by default"
+    return f"proven only under the {noun} {', '.join(names)}, which real clusters can break by default"
 
 
 class SolverDetails(EvidenceDetails, kw_only=True):

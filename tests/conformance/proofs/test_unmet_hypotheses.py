@@ -9,12 +9,14 @@ import pytest
 
 from kubeproof.conformance.cli.manual import read_page
 from kubeproof.conformance.proofs.chain import list_hypotheses, list_unmet
+from kubeproof.conformance.proofs.describe import describe_specification
 from kubeproof.conformance.proofs.prove import select_targets
 from kubeproof.models import catalogue
 from tests.commands import run
 
-WARNING = "not guaranteed in real clusters"
-PROPOSAL = f"{WARNING}, which can break the assumption versioned_bindings by default"
+WARNING = "proven only under the assumption"
+PROPOSAL = f"{WARNING} versioned_bindings, which real clusters can break by default"
+SUMMARY = "is no guarantee for real clusters"
 
 
 @pytest.mark.parametrize("name", catalogue.NAMES)
@@ -47,7 +49,7 @@ def test_prove_warns_in_the_terminal_and_in_its_files(tmp_path, flags: list[str]
     assert catalogue.load("conditional_binding").properties["capacity_is_kept"].sentence in done.stdout
     assert re.search(r"Kubernetes does not ensure it:\n  versioned_bindings: \w+ \w+ \w+", done.stdout)
     assert ("every_action_can_happen" in done.stdout) == bool(flags)
-    assert f"1 property is {WARNING}" in done.stdout
+    assert f"The proof of 1 property {SUMMARY}" in done.stdout
     assert PROPOSAL in junit.read_text()
     summary = re.search(r"<summary>((?!</summary>).)*<b>capacity_is_kept</b>.*?</summary>", page.read_text(), re.DOTALL)[0]
     assert PROPOSAL in summary
@@ -61,7 +63,7 @@ def test_verify_warns(tmp_path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)
     done = run(["verify", "--jobs", "1"])
     assert done.returncode == 0, done.stderr
-    assert f"1 property is {WARNING}" in done.stdout
+    assert f"The proof of 1 property {SUMMARY}" in done.stdout
     assert done.stdout.startswith("CONDITIONAL  proofs")
     assert "passed: conditional_binding capacity_is_kept: only if you assume " in done.stdout
 
@@ -84,7 +86,14 @@ def test_verify_warns(tmp_path, monkeypatch: pytest.MonkeyPatch) -> None:
 def test_other_commands_warn(command: str, is_marked: bool) -> None:
     done = run(command.split())
     assert done.returncode == 0
-    assert (WARNING in " ".join(done.stdout.split())) == is_marked
+    text = " ".join(done.stdout.split())
+    assert (WARNING in text or SUMMARY in text) == is_marked
+
+
+def test_a_specification_opens_with_its_claims_and_their_warnings() -> None:
+    spec = catalogue.load("conditional_binding")
+    claim = f"  capacity_is_kept: {spec.properties['capacity_is_kept'].sentence}"
+    assert [*describe_specification(spec)][2:7] == ["What it claims", claim, f"    {PROPOSAL}", "", "As released"]
 
 
 @pytest.mark.long
