@@ -12,6 +12,7 @@ from kubeproof.conformance.systems.coordinated.properties import HAZARDS, LEADER
 from kubeproof.conformance.systems.coordinated.steps import ALL_FAULTS, BUDGET, FAULTS, Election
 from kubeproof.impl.election.coordinator import Coordinator
 from kubeproof.impl.election.options import Options
+from kubeproof.impl.release import Release
 
 SYSTEM = "coordinated-election"
 FIXES = ("regrant", "requeue_after_error")
@@ -23,7 +24,7 @@ def model(
     candidates: int = 3,
     faults: int = 2,
     fault: str = "",
-    versions: str = "1.34",
+    versions: str = Release.V1_34.value,
     component: str = "kube-scheduler",
     fixes: str = "",
 ) -> Model:
