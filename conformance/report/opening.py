@@ -40,6 +40,7 @@ _SINGULAR = {"entries committed": "entry committed", "simulated seconds": "simul
         "obligations",
         "directives",
         "recordings",
+        "control-plane nodes",
     )
 }
 
