@@ -11,7 +11,7 @@ from kubeproof.conformance.commands.verify import shipped as verify
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.properties import list_checked
 from kubeproof.conformance.run.verdict import Result, Verdict
-from kubeproof.conformance.scenarios.explore import NOT_AS_PINNED, NOT_WITNESSED
+from kubeproof.conformance.scenarios.findings import NOT_AS_PINNED, NOT_WITNESSED
 from kubeproof.conformance.scenarios.scenario import list_shipped, load
 from kubeproof.conformance.systems.raft.interaction import run_file
 from kubeproof.conformance.systems.raft.simulation import simulate_varied

@@ -131,7 +131,9 @@ class Singles:
         return numbers, new
 
     def _locate(self, column: Column) -> Column:
-        return take(self._page_starts.array, column >> _PAGE_BITS) + (column & (_PAGE - 1))
+        positions: Column = column & (_PAGE - 1)
+        positions += take(self._page_starts.array, column >> _PAGE_BITS)
+        return positions
 
     def _add(self, column: Column) -> None:
         """Give the next numbers to some integers that are new and distinct."""
