@@ -15,7 +15,7 @@ from kubeproof.conformance.run.details.exploration import ExploredHazard
 
 def tabulate_hazards(effects: Iterable[tuple[str, str]]) -> list[str]:
     """Return a table of hazards from their ids and what they do."""
-    return tabulate([("hazard", "what can happen (a hazard fails the check only if you --forbid it)"), *effects])
+    return tabulate([("hazard", "what can happen (it fails the check only with --forbid)"), *effects])
 
 
 def explain_hazard(hazard: ExploredHazard) -> list[str]:
