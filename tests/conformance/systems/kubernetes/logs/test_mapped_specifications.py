@@ -329,7 +329,7 @@ def test_a_simulated_kubelet_may_report_the_start_of_a_pod_that_is_deleted():
 @pytest.mark.long
 def test_a_watch_shows_no_forced_deletion():
     message = check_recorded("kubernetes/node_dead/watch-a1.ndjson.gz", "kubelets").message
-    assert "only an audit log tells whether its kubelet has removed a pod: 7 writes" in message
+    assert "7 writes could not be checked, since only an audit log tells whether its kubelet has removed a pod" in message
 
 
 @needs_recordings

@@ -95,7 +95,7 @@ def test_a_change_that_breaks_another_event_is_completed(tmp_path: Path) -> None
     """A second replica survives the drain, but then an upgrade can take both."""
     objects = [workload(replicas=1), service()]
     [result] = explored(tmp_path, objects, "--event", "upgrade", "--single-replicas")
-    assert result["suggestions"][0]["what"].startswith("run 2 replicas of Deployment web; add a PodDisruptionBudget")
+    assert result["suggestions"][0]["what"].startswith("run 2 replicas of Deployment web; and add a PodDisruptionBudget")
 
 
 @pytest.mark.long
