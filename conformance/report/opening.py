@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 from msgspec import structs
 
-from kubeproof.conformance.run.verdict import Result
+from kubeproof.conformance.run.verdict import Result, Verdict
 
 AFTER_RANDOM_WALKS = "next: random steps can only find violations; for `holds`, search a small size exhaustively"
 
@@ -50,6 +50,8 @@ def list_amounts(result: Result, *, has_statistics: bool) -> Iterator[str]:
     for field, count in structs.asdict(result.details).items():
         if type(count) is not int or field in _NO_FIGURES or (field == "assumptions" and not count):
             continue
+        if field == "events" and not count and result.verdict is Verdict.VIOLATED:
+            continue  # It counts the events before the violation, and would read as an empty input.
         if has_statistics or field not in _STATISTICS:
             label = get_field_label(field)
             yield f"{count:,} {_SINGULAR.get(label, label) if count == 1 else label}"

@@ -11,6 +11,7 @@ from typing import Any
 import pytest
 
 from kubeproof.conformance.check import check_file
+from kubeproof.conformance.report.opening import list_amounts
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Result, Verdict
 from tests.recorded import TESTDATA, needs_recordings
@@ -109,6 +110,12 @@ def test_first_difference(
     assert str(result.details["seen"]).startswith(seen)
     assert result.message.startswith(f"request {number} (")
     assert result.details["evidence"]
+
+
+def test_a_wrong_first_response_does_not_read_as_an_empty_recording(tmp_path: Path) -> None:
+    result = check(tmp_path / "x.ndjson", [head(len(LINES)), *changed(0, lambda it: it.update(resp={}))])
+    assert result.verdict is Verdict.VIOLATED
+    assert "0 events" not in list_amounts(result, has_statistics=True)
 
 
 ABSENT_LEASE = {"code": 5, "name": "NotFound", "msg": "etcdserver: requested lease not found"}
