@@ -29,7 +29,7 @@ def summarize_incident(incident: Incident, violation: str) -> list[str]:
     """Return the three sentences. `violation` is the result's, if any: the timeline lacks it if its line has no time."""
     episode = find_main_events(incident)
     if violation and not any(mark.severity == Severity.VIOLATION for mark in episode):
-        return [f"A property is violated: {violation}.", "The evidence below names what this affects.", "Its cause is not known."]
+        return [f"A property is violated: {violation}.", "The cited lines show what this affects.", "Its cause is not known."]
     if not incident.lanes:
         return [
             f"The timeline is empty: it uses no line of {_join(incident.files or ['the input'])}.",

@@ -208,6 +208,7 @@ def test_a_violation_opens_the_report_even_if_its_log_is_gone(tmp_path):
     result = check_audit_log(tmp_path, MOVED)
     (tmp_path / "audit.log").unlink()
     assert summarize(result)[0].startswith("A property is violated: line 4: pod shop/web-5d-a is on n1")
+    assert summarize(result)[1] == "The cited lines show what this affects."
 
 
 def test_failed_requests_of_an_audit_log_are_quoted(tmp_path):
