@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import io
 import json
+import pickle
 import re
 import sys
 from collections.abc import Iterator
@@ -339,3 +340,10 @@ def test_a_job_observes_the_pod_of_a_lost_response_unless_its_cache_is_stale() -
     settings = {"workload": "job", "fault": "etcd-leader"}
     assert "more_pods" not in explored(**settings, delays=0).witnessed
     assert "more_pods" in explored(**settings).witnessed
+
+
+def test_a_pickled_state_is_recognized_again() -> None:
+    """Checkpoints pickle states. Their parts are hashed by address, so they must be interned again."""
+    states = {state for _, state, _, _ in explored(fault="pause").taken_steps()}
+    assert any(state.delays for state in states)
+    assert pickle.loads(pickle.dumps(states)) == states
