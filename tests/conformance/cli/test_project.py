@@ -105,11 +105,12 @@ def test_a_missed_violation_is_a_failure(tmp_path: Path) -> None:
 
 
 @pytest.mark.long
-def test_the_time_limit_is_for_everything(tmp_path: Path) -> None:
+@pytest.mark.parametrize("seconds", ["0", "1e-06"])
+def test_the_time_limit_is_for_everything(tmp_path: Path, seconds: str) -> None:
     (tmp_path / "pyproject.toml").write_text('[tool.kubeproof]\nexplore = ["two-phase-commit", "raft-crash"]\n')
-    done = kubeproof(tmp_path, "verify", "--json", "--time-limit", "1e-06")
+    done = kubeproof(tmp_path, "verify", "--json", "--time-limit", seconds)
     assert (done.returncode, [json.loads(line)["verdict"] for line in done.stdout.splitlines()]) == (2, ["unknown"] * 2)
-    assert all("time limit of 1e-06 s reached" in line for line in done.stdout.splitlines())
+    assert all(f"time limit of {seconds} s reached" in line for line in done.stdout.splitlines())
 
 
 def test_entries(tmp_path, monkeypatch):
