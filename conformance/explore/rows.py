@@ -108,7 +108,7 @@ class Rows:
 class Singles:
     """Does the same as `Rows` for a single column, whose integers are small enough to be the indexes of an array.
 
-    A column has few of all integers, but runs of them. So the array is divided into pages, and only those in use exist.
+    The integers of one column are sparse, but come in runs. So the array is divided into pages, and only those in use exist.
     """
 
     def __init__(self) -> None:
