@@ -115,21 +115,34 @@ def test_a_broken_link_fails_the_build(build, tmp_path, link, message):
         build(tmp_path, tmp_path / "site")
 
 
+def search(tab, url, query):
+    """Return the link of the best result.
+
+    The page is loaded anew, since the site shows the last search's results under the new words until it has new ones.
+    """
+    tab.goto(url)
+    tab.get_by_role("button", name="Search").first.click()
+    tab.get_by_placeholder("Search").fill(query)
+    return tab.locator(f'a[href*="?h={query.split()[0]}"]').first
+
+
+def read_path(link, url):
+    return urlsplit(link.get_attribute("href").removeprefix(url)).path
+
+
 @pytest.mark.long
 def test_a_reader_finds_the_jobs_and_searches_for_ids_options_and_words(tab, url, pages):
     tabs = tab.get_by_role("navigation", name="Tabs")
     assert {"Verify invariants in CI", "Check traces", "Explore failover"} <= set(tabs.get_by_role("link").all_inner_texts())
     tabs.get_by_role("link", name="Check traces").click()
     tab.wait_for_url("**/docs/checking-kubernetes.html")
-    tab.get_by_role("button", name="Search").first.click()
     for query in ("durable_state", "--cache-lag", "keepalived"):
-        tab.get_by_placeholder("Search").fill(query)
-        best = tab.locator(f'a[href*="?h={query}"]').first
-        path = urlsplit(best.get_attribute("href").removeprefix(url)).path
+        best = search(tab, url, query)
+        path = read_path(best, url)
         assert query in pages[f"/{path}"]
     best.click()
     tab.wait_for_url(re.compile(re.escape(path)))
-    assert query in tab.locator("article").inner_text()
+    tab.locator("article", has_text=query).wait_for()
 
 
 @pytest.mark.long
@@ -141,10 +154,4 @@ def test_a_newcomers_words_lead_to_the_guide_first(tab, url):
         "PVC": "docs/manifests.html",
         "stuck rollout": "docs/manifests.html",
     }
-    tab.get_by_role("button", name="Search").first.click()
-    found = {}
-    for query in guides:
-        tab.get_by_placeholder("Search").fill(query)
-        best = tab.locator(f'a[href*="?h={query.split()[0]}"]').first
-        found[query] = urlsplit(best.get_attribute("href").removeprefix(url)).path
-    assert found == guides
+    assert {query: read_path(search(tab, url, query), url) for query in guides} == guides
