@@ -19,6 +19,7 @@ from kubeproof.conformance.report.lines import make_printable
 from kubeproof.conformance.run.verdict import InvalidInput
 
 HAS_REJECTED = "kubeproof.has_rejected"
+EXPLAINED_FILES = "kubeproof.explained_files"
 WHOLE_HELP = object()
 """As the `obj` of click's context, it asks for the help that `help --all` prints."""
 
@@ -167,10 +168,25 @@ def note_rejection() -> None:
         context.meta[HAS_REJECTED] = True
 
 
-def _list_hints(context: click.Context, surplus: Sequence[str] = ()) -> list[str]:
-    from kubeproof.conformance.cli.wrong_files import list_hints
+def explain_foreign_file(path: str) -> list[str]:
+    """Return which command reads a rejected file, if the running one does not. No hint about that file follows then."""
+    from kubeproof.conformance.cli.wrong_files import find_misfits
 
-    return [make_printable(hint) for hint in list_hints(context, surplus)]
+    context = click.get_current_context(silent=True)
+    if context is None:
+        return []
+    misfit = next(find_misfits(context, lambda given: given == path), None)
+    if misfit is None or not misfit.is_foreign:
+        return []
+    context.meta.setdefault(EXPLAINED_FILES, set()).add(path)
+    return misfit.explain()
+
+
+def _list_hints(context: click.Context, surplus: Sequence[str] = ()) -> list[str]:
+    from kubeproof.conformance.cli.wrong_files import find_misfits
+
+    explained = context.meta.get(EXPLAINED_FILES, ())
+    return [make_printable(misfit.format_hint()) for misfit in find_misfits(context, lambda path: path not in explained, surplus)]
 
 
 def is_common(option: click.Parameter) -> bool:

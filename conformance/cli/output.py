@@ -17,13 +17,14 @@ from typing import TYPE_CHECKING, BinaryIO, TypeVar
 
 import click
 
-from kubeproof.conformance.cli.command import note_rejection
+from kubeproof.conformance.cli.command import explain_foreign_file, note_rejection
 from kubeproof.conformance.cli.table import print_text
 from kubeproof.conformance.commands.execution import Execution
 from kubeproof.conformance.commands.job import Job
 from kubeproof.conformance.commands.requirements import Requirements
 from kubeproof.conformance.commands.table import present
-from kubeproof.conformance.report.lines import format_omitted, make_printable, select_brief
+from kubeproof.conformance.report.headings import format_verdict
+from kubeproof.conformance.report.lines import detail, format_omitted, indent, make_printable, select_brief
 from kubeproof.conformance.report.presenter import AnyPresenter, Present
 from kubeproof.conformance.run.gaps import GapKind
 from kubeproof.conformance.run.limits import Limits
@@ -56,6 +57,18 @@ def _may_be_wrong_file(result: Result) -> bool:
     if result.verdict is Verdict.UNKNOWN and not list_checked(result):
         return all(gap.kind in (GapKind.UNREAD, GapKind.UNCHECKED, GapKind.UNSETTLED) for gap in result.gaps)
     return result.verdict is Verdict.INVALID
+
+
+def _format_foreign_file(result: Result) -> list[str]:
+    """Return the text for a file that is meant for another command. Where this one has stumbled in it matters little."""
+    is_about_other_file = result.input_error and result.input_error.where not in (result.subject, "--model")
+    if not _may_be_wrong_file(result) or is_about_other_file:
+        return []
+    lines = explain_foreign_file(result.subject)
+    if not lines:
+        return []
+    error = detail([f"reading it failed with: {result.message}"], "reading error")
+    return [f"{format_verdict(result.verdict)}  {make_printable(result.subject)}", *indent([*lines, *error])]
 
 
 ResultFile = tuple[Callable[[BinaryIO, Sequence[AnyPresenter]], None], BinaryIO]
@@ -106,7 +119,7 @@ class Report:
         if self.as_json:
             print(json.dumps(presenter.result.as_json()), flush=True)
         else:
-            self.print_lines(self._format_text(presenter))
+            self.print_lines(_format_foreign_file(presenter.result) or self._format_text(presenter))
         if not presenter.shares_causes:
             self.annotate(presenter)
 

@@ -1,8 +1,8 @@
 """Names the command that reads a file which another command has rejected.
 
 Manifests, scenarios, plans and descriptions of clusters are all YAML, and each reader can only say which of its keys is missing.
-This module recognises the kinds by the start of their text, and neither validates nor runs anything. That is only a hint, after
-the result: it never changes a verdict.
+This module recognises the kinds by the start of their text, and neither validates nor runs anything. That is only a hint for
+people: it never changes a verdict, or the JSON.
 """
 
 from __future__ import annotations
@@ -11,7 +11,7 @@ import json
 import os
 import re
 import shlex
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 from pathlib import Path
 from typing import NamedTuple
@@ -47,7 +47,7 @@ OF_RUNS = (*OF_TRACES, "replay", "show", "export")
 OF_PLANS = ("conform controller-manager", "conform scheduler")
 SAMPLE_FACT = '{"node":"a","fact":"vote","term":1,"vote":"b"}'
 
-MANIFESTS = Kind("manifests", "try `kubeproof manifests FILE`", OF_OBJECTS, ("failover",))
+MANIFESTS = Kind("Kubernetes manifests", "try `kubeproof manifests FILE`", OF_OBJECTS, ("failover",))
 APPLICATION = Kind("a part of a chart or a kustomization", "try `kubeproof manifests FOLDER`")
 DUMP = Kind(
     "the dump of a cluster", "try `kubeproof manifests FILE` or `kubeproof failover FILE`", (*OF_OBJECTS, "failover"), OF_TRACES
@@ -76,15 +76,19 @@ SCHEDULER = Kind(
     ("schedule --scheduler-config", "serve --scheduler-config"),
     ("failover",),
 )
-SCENARIO = Kind("a scenario", "try `kubeproof explore FILE`", ("explore", "compare"))
-PLAN = Kind("the plan of an operator's test", "try `kubeproof operator FILE -- COMMAND`", ("operator", *OF_PLANS))
-CONTROLLER_PLAN = Kind("a plan for controllers", "try `kubeproof conform controller-manager FILE`", OF_PLANS[:1])
-SCHEDULER_PLAN = Kind("a plan for a scheduler", "try `kubeproof conform scheduler FILE`", OF_PLANS[1:])
+SCENARIO = Kind("a scenario to explore", "try `kubeproof explore FILE`", ("explore", "compare"))
+PLAN = Kind(
+    "a test plan for an operator",
+    "try `kubeproof operator FILE -- COMMAND`, where COMMAND starts your operator",
+    ("operator", *OF_PLANS),
+)
+CONTROLLER_PLAN = Kind("a test plan for controllers", "try `kubeproof conform controller-manager FILE`", OF_PLANS[:1])
+SCHEDULER_PLAN = Kind("a test plan for a scheduler", "try `kubeproof conform scheduler FILE`", OF_PLANS[1:])
 PROJECT = Kind("the configuration of a repository", "run `kubeproof verify` in its folder")
-SPECIFICATION = Kind("a specification", "try `kubeproof prove FILE`", ("prove", "spec"))
-MODEL = Kind("a model", "try `kubeproof explore --model FILE`", ("explore --model", "replay --model"))
-DATADRIVEN = Kind("a test of etcd-io/raft", "try `kubeproof interaction FILE`", ("interaction",))
-TRACE = Kind("a trace or a log", "try `kubeproof check FILE`", OF_TRACES)
+SPECIFICATION = Kind("a formal specification", "try `kubeproof prove FILE`", ("prove", "spec"))
+MODEL = Kind("a model in Python", "try `kubeproof explore --model FILE`", ("explore --model", "replay --model"))
+DATADRIVEN = Kind("a test file of etcd-io/raft", "try `kubeproof interaction FILE`", ("interaction",))
+TRACE = Kind("a log or a trace of a running system", "try `kubeproof check FILE`", OF_TRACES)
 RUN = Kind("a trace that kubeproof has saved", "try `kubeproof check FILE`", OF_RUNS)
 STEPS = Kind("a trace of a specification", "try `kubeproof check FILE --spec SPECIFICATION.py`")
 STEPS_START = re.compile(r'\s*\{\s*"(#meta|vars|sorts|initial|hidden|action"\s*:\s*"\w+"\s*,\s*"args)"')
@@ -97,15 +101,37 @@ OTHER_FILES = {"command", "folder", "more", "words", "library", "system", "names
 FILE_OPTIONS = {"--from", "--pod", "--cluster", "--apply", "--scheduler-config", "--model"}
 
 
-def list_hints(context: click.Context, surplus: Sequence[str] = ()) -> Iterator[str]:
-    """Yield a sentence for each file on the command line that is of a kind which the command does not read there.
+class Misfit(NamedTuple):
+    """A file of a kind which its `reader` on the command line does not take."""
+
+    path: str
+    kind: Kind
+    reader: str
+
+    @property
+    def is_foreign(self) -> bool:
+        """Whether only other commands read it, so that neither a correction nor a further file would help."""
+        return bool(self.kind.readers) and self.reader not in self.kind.readers_with_others
+
+    def format_hint(self) -> str:
+        """Return the sentence that follows the reader's own error."""
+        return f"{self.path} looks like {self.kind.noun}: {_fill_in(self.kind.advice, self.path)}"
+
+    def explain(self) -> list[str]:
+        """Return the lines that replace the reader's own error, for a foreign file."""
+        what = f"this looks like {self.kind.noun}, which `kubeproof {self.reader}` does not read"
+        return [what, f"next: {_fill_in(self.kind.advice, self.path)}"]
+
+
+def find_misfits(context: click.Context, is_wanted: Callable[[str], bool], surplus: Sequence[str] = ()) -> Iterator[Misfit]:
+    """Yield each wanted path on the command line that is of a kind which the command does not read there.
 
     `surplus` are the arguments for which it has no place at all.
     """
     inputs = [("", path) for path in surplus] or _list_inputs(context)
     limits = Limits(TIME_LIMIT_S)
     for reader, path in inputs:
-        kind = recognise(path, limits)
+        kind = recognise(path, limits) if is_wanted(path) else None
         if kind is None or reader in kind.readers:
             continue
         if context.params.get("spec") and kind in (STEPS, CUSTOM_LOG):
@@ -116,7 +142,7 @@ def list_hints(context: click.Context, surplus: Sequence[str] = ()) -> Iterator[
             kind is APPLICATION or "failover" in (*kind.readers, *kind.readers_with_others)
         ):
             continue
-        yield f"{path} looks like {kind.noun}: {_fill_in(kind.advice, path)}"
+        yield Misfit(path, kind, reader)
 
 
 def _searches_failover(context: click.Context, inputs: Sequence[tuple[str, str]]) -> bool:

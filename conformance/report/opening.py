@@ -6,7 +6,8 @@ from collections.abc import Iterator
 
 from msgspec import structs
 
-from kubeproof.conformance.run.verdict import Result, Verdict
+from kubeproof.conformance.run.verdict import Result, Verdict, format_step_count
+from kubeproof.impl.release import MIXED
 
 AFTER_RANDOM_WALKS = "next: random steps can only find violations; for `holds`, search a small size exhaustively"
 
@@ -18,8 +19,12 @@ _STATISTICS = frozenset(
 """These describe the engine's work, and not the system."""
 _LABELS = {
     "distinct": "states",
-    "outside": "beyond the bounds",
-    "ends": "terminal",
+    "generated": "transitions",
+    "outside": "transitions cut off by bounds",
+    "ends": "final states",
+    "local_steps": "distinct steps of components",
+    "delivered": "messages delivered",
+    "revision": "etcd revisions",
     "commit": "entries committed",
     "cache_lag_s": "seconds of cache lag",
     "masters": "control-plane nodes",
@@ -27,7 +32,12 @@ _LABELS = {
     "walked": "random steps",
     "local_transitions": "compared steps",
 }
-_SINGULAR = {"entries committed": "entry committed", "simulated seconds": "simulated second"} | {
+_SINGULAR = {
+    "entries committed": "entry committed",
+    "transitions cut off by bounds": "transition cut off by bounds",
+    "distinct steps of components": "distinct step of a component",
+    "messages delivered": "message delivered",
+} | {
     label: label[:-1]
     for label in (
         "states",
@@ -41,6 +51,13 @@ _SINGULAR = {"entries committed": "entry committed", "simulated seconds": "simul
         "directives",
         "recordings",
         "control-plane nodes",
+        "simulated seconds",
+        "transitions",
+        "final states",
+        "random steps",
+        "compared steps",
+        "requests",
+        "etcd revisions",
     )
 }
 
@@ -52,7 +69,9 @@ def list_amounts(result: Result, *, has_statistics: bool) -> Iterator[str]:
             continue
         if field == "events" and not count and result.verdict is Verdict.VIOLATED:
             continue  # It counts the events before the violation, and would read as an empty input.
-        if has_statistics or field not in _STATISTICS:
+        if field == "depth" and has_statistics:
+            yield f"searched {format_step_count(count)} deep"
+        elif has_statistics or field not in _STATISTICS:
             label = get_field_label(field)
             yield f"{count:,} {_SINGULAR.get(label, label) if count == 1 else label}"
 
@@ -65,7 +84,9 @@ def get_field_label(field: str) -> str:
 def format_release(result: Result) -> str:
     """Return the release for which the reference has stood in, or nothing if the result has none."""
     label = getattr(result.details, "release", None)
-    return f"Kubernetes {label.partition(':')[0]}" if label else ""
+    if label == MIXED.label:
+        return "components from Kubernetes 1.34 to 1.36"
+    return f"Kubernetes {label}" if label else ""
 
 
 def point_to_help(result: Result) -> str:

@@ -47,7 +47,7 @@ def format_heading(presenter: AnyPresenter, remark: str = "") -> list[str]:
 def format_time(result: Result) -> str:
     """Return how long the work took, or when it was done if the cache has supplied its result."""
     if kept := get_kept_time(result):
-        return f"kept from {datetime.fromisoformat(kept):%Y-%m-%d %H:%M} UTC"
+        return f"cached result of {datetime.fromisoformat(kept):%Y-%m-%d %H:%M} UTC"
     return f"{result.seconds:.2f} s"
 
 

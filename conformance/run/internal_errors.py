@@ -15,7 +15,7 @@ from pathlib import Path
 from kubeproof.conformance.run.limits import LimitReached
 from kubeproof.conformance.run.verdict import InvalidInput
 
-PREFIX = "internal error, please report it: "
+PREFIX = "internal error, a bug in kubeproof itself; please send this line to kubeproof's maintainers: "
 DEBUG = "KUBEPROOF_DEBUG"
 TEXT_MAX = 300
 ROOT = Path(__file__).parents[2]

@@ -13,7 +13,7 @@ from msgspec import UNSET
 from kubeproof.conformance.run.decision import Account, decide
 from kubeproof.conformance.run.findings import AnyFinding, Finding
 from kubeproof.conformance.run.gaps import Gap, GapKind
-from kubeproof.conformance.run.names import explain_unknown_value, suggest_similar
+from kubeproof.conformance.run.names import suggest_similar
 from kubeproof.conformance.run.verdict import Result, Verdict
 
 AS_EXPECTED = "as_expected"
@@ -66,25 +66,26 @@ def require_properties(result: Result, names: Iterable[str]) -> Result:
     """Return the result, but `unknown` if it says `holds` although one of these properties was not checked, or does not exist."""
     done = list_checked(result)
     lacking = list_unchecked(result)
-    missing = {
-        name: lacking[name]
-        if name in lacking
-        else f"no such property here: {explain_unknown_value(name, list_property_ids(result))}"
-        for name in names
-        if name not in done
-    }
+    missing = {name: lacking.get(name, "no property has this name") for name in names if name not in done}
     # A violation or invalid input says more than a missing property, so only `holds` is replaced.
     if result.verdict is not Verdict.HOLDS or not missing:
         return result
     account = restore_account(result)
     account.outside |= missing
     for name, why in missing.items():
-        account.gaps.append(Gap(GapKind.UNCHECKED, f"{name} is required, but was not checked: {why}", ()))
+        message = f"{name} is required, but was not checked: {why}" if name in lacking else _explain_unknown_name(name, result)
+        account.gaps.append(Gap(GapKind.UNCHECKED, message, ()))
     decision = decide(account)
     parts = [decision.explain()]
     if result.message and result.message not in missing.values():
         parts.append(result.message)
     return decision.make_result(result.subject, result.kind, result.details, message="; ".join(parts), seconds=result.seconds)
+
+
+def _explain_unknown_name(name: str, result: Result) -> str:
+    known = list_property_ids(result)
+    hint = suggest_similar(name, known) or f"; require one of {', '.join(known)}"
+    return f"the required property {name!r} does not exist in this check{hint if known else ''}"
 
 
 def list_property_ids(result: Result) -> list[str]:

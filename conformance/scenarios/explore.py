@@ -284,7 +284,9 @@ def _list_goals(scenario: Scenario, requested: Iterable[str], model: Model) -> l
 def _describe_limit(limit: Exception, account: SearchAccount, search: Search) -> str:
     if account.details.complete:
         return f"{limit} before all steps and goals were checked: raise it, or explore a smaller size"
-    return f"{limit} at depth {search.statistics.depth}"
+    if not search.statistics.depth:
+        return f"{limit} at the start of the search"
+    return f"{limit} when the search was {format_step_count(search.statistics.depth)} deep"
 
 
 def _is_exhausted(violation: Counterexample | None) -> bool:

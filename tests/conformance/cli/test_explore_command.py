@@ -37,7 +37,7 @@ def test_people_read_what_happened_and_what_never_did(tmp_path: Path) -> None:
     assert never == "never under these bounds: conflict, fell back from the fast path"
     assert missed == "probability that a state was missed: at most 6.2e-15"
     short, *others = (line.strip() for line in kubeproof(tmp_path, "explore", "election-failover").stdout.splitlines())
-    assert ("generated" in first, "generated" in short) == (True, False)
+    assert ("transitions" in first, "transitions" in short) == (True, False)
     assert others == [scope, story, *claims[:3], bounds, untried, "-v also prints: 1 refinement check, 7 more checked properties"]
 
 

@@ -56,6 +56,17 @@ def test_each_command_names_the_reader_of_each_other_file(command):
             assert f"`kubeproof {reader} {file}" in run(COMMANDS[command].replace("FILE", file))
 
 
+def test_a_file_for_another_command_is_explained_once_and_without_the_parser():
+    chart = shlex.quote(str(EXAMPLES / "chart.yaml"))
+    assert [line.strip() for line in run(f"explore {chart}").splitlines()[1:]] == [
+        "this looks like Kubernetes manifests, which `kubeproof explore` does not read",
+        f"next: try `kubeproof manifests {chart}`",
+        "-v also prints: 1 reading error",
+    ]
+    assert "expected one YAML document" in run(f"explore {chart} -v")
+    assert "expected one YAML document" in run(f"explore {chart} --json")
+
+
 @pytest.mark.parametrize(
     ("text", "kind"),
     [

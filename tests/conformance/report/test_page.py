@@ -318,7 +318,7 @@ def test_a_failover_opens_with_its_sentences_and_has_a_state_for_each_step(brows
     assert (lead, statement in printed) == ("This hazard can happen", True)
     assert page.locator(".opening + .drawn .sequence").count() == 1
     assert page.inner_text(".finding .advice span") in printed.replace("`", "")
-    assert not re.search("resumed|terminal|generated", page.inner_text("body"))
+    assert not re.search("resumed|final states|transitions", page.inner_text("body"))
     assert "data-web-1 being deleted" in " ".join(page.inner_text(".state [data-change=changed]").split())
     assert "deleted_claim" in page.inner_text(".reached >> nth=0")
     page.click(".evidence button >> nth=1")

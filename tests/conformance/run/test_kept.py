@@ -87,7 +87,7 @@ def test_a_second_run_with_a_new_tag_searches_nothing(name):
     second = read_results(COMMANDS[name])
     assert (any(are_kept(first)), all(are_kept(second))) == (False, True)
     assert normalize(second) == normalize(first)
-    assert name == "table" or re.search(r"kept from [\d-]+ [\d:]+ UTC", run(COMMANDS[name]).stdout)
+    assert name == "table" or re.search(r"cached result of [\d-]+ [\d:]+ UTC", run(COMMANDS[name]).stdout)
 
 
 @pytest.mark.parametrize("seed", [pytest.param(seed, marks=pytest.mark.slow if seed else pytest.mark.long) for seed in range(16)])
