@@ -26,7 +26,7 @@ from kubeproof.conformance.commands.table import present
 from kubeproof.conformance.report.headings import format_verdict
 from kubeproof.conformance.report.lines import detail, format_omitted, indent, make_printable, select_brief
 from kubeproof.conformance.report.presenter import AnyPresenter, Present
-from kubeproof.conformance.run.gaps import GapKind
+from kubeproof.conformance.run.gaps import GapKind, Limit, name_reached_limits
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.progress import show_position
 from kubeproof.conformance.run.properties import list_checked
@@ -119,7 +119,9 @@ class Report:
         if self.as_json:
             print(json.dumps(presenter.result.as_json()), flush=True)
         else:
-            self.print_lines(_format_foreign_file(presenter.result) or self._format_text(presenter))
+            self.print_lines(_format_foreign_file(presenter.result) or presenter.format_text())
+            if presenter.advise_on_size():
+                self.advised.append(presenter.result)
         if not presenter.shares_causes:
             self.annotate(presenter)
 
@@ -155,22 +157,9 @@ class Report:
         has_internal_error = any(gap.kind is GapKind.INTERNAL_ERROR for result in results for gap in result.gaps)
         return INTERNAL_ERROR if has_internal_error else exit_code(presenter.ci_verdict for presenter in presenters)
 
-    def _format_text(self, presenter: AnyPresenter) -> list[str]:
-        """Return the text of a result. Its advice to check less also names the limits, which only the command line knows."""
-        lines = presenter.format_text()
-        advice = presenter.advise_on_size()
-        limits = self._name_limits()
-        if not advice or not limits:
-            return lines
-        self.advised.append(presenter.result)
-        both = f"next: run it again with a higher {limits}, or {advice.removeprefix('next: ')}"
-        return [line.replace(advice, both) if line.endswith(advice) else line for line in lines]
-
-    def _name_limits(self) -> str:
-        limits = {"--time-limit": self.time_limit, "--memory-limit": self.memory_limit}
-        return " or ".join(option for option, limit in limits.items() if limit is not None)
-
     def _advise_on_limits(self, results: Sequence[Result]) -> Iterator[str]:
-        limits = self._name_limits()
-        if limits and any(gap.kind is GapKind.LIMIT for result in results if result not in self.advised for gap in result.gaps):
+        values = {Limit.TIME: self.time_limit, Limit.MEMORY: self.memory_limit}
+        given = [limit for limit, value in values.items() if value is not None]
+        gaps = [gap for result in results if result not in self.advised for gap in result.gaps]
+        if given and (limits := name_reached_limits(gaps, given)):
             yield f"next: the check is incomplete; run it again with a higher {limits}"

@@ -120,7 +120,7 @@ def check_failover(
             results.append(checker.check(subject, failure, with_layout=not results))
     except LimitReached as limit:
         progress = f"after checking {format_count(len(results), 'failure')}" if results else "before any failure was checked"
-        gap = Gap(GapKind.LIMIT, f"{limit} {progress}")
+        gap = limit.make_gap(progress=progress)
         if results and spec.workloads:
             results = [_amend(result, hazards_incomplete=str(limit)) for result in results]
         return [*results, report_gap(subject, KIND, gap)]

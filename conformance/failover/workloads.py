@@ -14,7 +14,7 @@ from math import inf
 from typing import NamedTuple
 
 from kubeproof.conformance.failover.spare_nodes import count_blocked_nodes, has_plain_anti_affinity
-from kubeproof.conformance.run.gaps import Gap, GapKind
+from kubeproof.conformance.run.gaps import Gap, GapKind, Limit
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput, Verdict
 from kubeproof.conformance.systems.kubernetes.inputs.decoding import find_pod_template
@@ -183,7 +183,7 @@ class Workloads:
         from kubeproof.conformance.systems.kubernetes.manifests.explorer import Explorer  # Most losses need no search.
 
         if loss.event.count("+") >= PARTS_MAX:
-            return Outcome(loss.event, gaps=(Gap(GapKind.LIMIT, "too many nodes fail one by one"),))
+            return Outcome(loss.event, gaps=(Gap(GapKind.LIMIT, "too many nodes fail one by one", limit=Limit.SIZE),))
         effort = None if self._limits.has_time_limit else EFFORT
         problem = replace(problem, failing=loss.nodes)
         return Explorer().explore(problem, [loss.event], self._limits, only=only, effort=effort).outcomes[0]

@@ -23,7 +23,6 @@ from kubeproof.conformance.nodes.outcome import Cause, Outcome, Reached, encode_
 from kubeproof.conformance.run.decision import Account, decide
 from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.findings import Finding
-from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.verdict import Result, Verdict
 from kubeproof.conformance.systems.raft.model.client import READ, Ask
@@ -86,7 +85,7 @@ def replay_steps(path: Path, limits: Limits) -> Result:
     except StepDiffers as difference:
         account.findings.append(Finding(SAME_STEPS, str(difference)))
     except LimitReached as limit:
-        account.gaps.append(Gap(GapKind.LIMIT, str(limit)))
+        account.gaps.append(limit.make_gap())
     decision = decide(account)
     message = decision.explain() or f"the reference takes {len(lines):,} steps as {header.library} does"
     details = CheckDetails(events=len(lines))

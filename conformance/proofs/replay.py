@@ -56,7 +56,7 @@ def replay_specification(path: str, reader: RunReader[Event], file: str | None, 
             replay = _Replay(imported.spec, options, limits)
             message, lines = replay.explain_violation(replay.take_steps(events))
     except TimeoutError:
-        raise LimitReached("the solver has timed out") from None
+        raise LimitReached("the solver has timed out", limit=None) from None
     evidence = [Evidence(None, None, line) for line in lines]
     violation = PropertyViolation(options.property, message, [])
     return ReplayDetails(events=len(events), steps=len(events) - 1, evidence=evidence, reproduced=violation)

@@ -165,7 +165,7 @@ class Presenter(Generic[DetailsT_co]):
         return ""
 
     def advise_on_size(self) -> str:
-        """Return the advice if it is to check less, since a limit has stopped the check."""
+        """Return the advice if it is to check less or to raise the limit that has stopped the check."""
         return ""
 
     def advise_on_violation(self) -> str:

@@ -6,6 +6,7 @@ log of this level cannot show, is no gap.
 
 from __future__ import annotations
 
+from collections.abc import Iterable, Sequence
 from enum import StrEnum
 from typing import NamedTuple
 
@@ -29,6 +30,15 @@ class GapKind(StrEnum):
     """kubeproof has a bug."""
 
 
+class Limit(StrEnum):
+    """Which limit was reached. Users set those of time and memory, with the options that are their values."""
+
+    TIME = "--time-limit"
+    MEMORY = "--memory-limit"
+    SIZE = "size"
+    """A number of states, steps or the like, which more time or memory does not change."""
+
+
 class Gap(NamedTuple):
     """Something within the claim that was not checked. A result with a gap never holds."""
 
@@ -39,3 +49,11 @@ class Gap(NamedTuple):
     """The properties that it could change. None stands for all that were checked."""
     place: tuple[str, int | None] | None = None
     """The file and line of its cause, at which CI shows it."""
+    limit: Limit | None = None
+    """The limit that was reached. None stands for any, if the kind is `LIMIT`."""
+
+
+def name_reached_limits(gaps: Iterable[Gap], given: Sequence[Limit] = ()) -> str:
+    """Return the options that raise the limits of some gaps. A gap that does not know its limit may have any of those `given`."""
+    reached = {limit for gap in gaps if gap.kind is GapKind.LIMIT for limit in ([gap.limit] if gap.limit else given)}
+    return " or ".join(limit for limit in (Limit.TIME, Limit.MEMORY) if limit in reached)

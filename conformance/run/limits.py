@@ -15,6 +15,8 @@ from collections.abc import Callable, Iterator
 from math import ceil, inf
 from pathlib import Path
 
+from kubeproof.conformance.run.gaps import Gap, GapKind, Limit
+
 _State = tuple[float | None, float | None, float | None, float | None, bool]
 
 
@@ -58,6 +60,14 @@ def _read_quota(folder: Path, *, is_v2: bool) -> Iterator[float]:
 
 class LimitReached(Exception):
     """The work was stopped by a limit, which the message names."""
+
+    def __init__(self, message: str = "", limit: Limit | None = Limit.SIZE) -> None:
+        super().__init__(message)
+        self.limit = limit
+
+    def make_gap(self, properties: tuple[str, ...] | None = None, *, progress: str = "") -> Gap:
+        """Return what the stopped work lacks. `progress` says how far it had come, as in "after 10 steps"."""
+        return Gap(GapKind.LIMIT, f"{self} {progress}".rstrip(), properties, limit=self.limit)
 
 
 class Limits:
@@ -123,14 +133,14 @@ class Limits:
         remaining_s = inf if self._deadline is None else self._deadline - self._clock()
         if remaining_s < 0:
             share = "" if self._whole_s == self._time_limit_s else f" (its share of {self._whole_s:g} s)"
-            raise LimitReached(f"time limit of {self._time_limit_s:g} s{share} reached")
+            raise LimitReached(f"time limit of {self._time_limit_s:g} s{share} reached", Limit.TIME)
         return remaining_s
 
     def check(self) -> None:
         """Raise LimitReached if a limit is exceeded. It costs some microseconds, so call it every few hundred events."""
         self.check_time()
         if self._memory_limit_mb is not None and resident_mb() > self._memory_limit_mb:
-            raise LimitReached(f"memory limit of {self._memory_limit_mb:g} MB reached")
+            raise LimitReached(f"memory limit of {self._memory_limit_mb:g} MB reached", Limit.MEMORY)
 
 
 def resident_mb() -> float:

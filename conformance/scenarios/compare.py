@@ -30,7 +30,7 @@ from kubeproof.conformance.nodes.random_walks import RandomWalks, remove_bounds,
 from kubeproof.conformance.run.decision import Account, decide
 from kubeproof.conformance.run.details.raft import ComparisonDetails, DifferenceGroup, DifferingStep
 from kubeproof.conformance.run.findings import Finding
-from kubeproof.conformance.run.gaps import Gap, GapKind
+from kubeproof.conformance.run.gaps import Gap, GapKind, Limit
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.verdict import InvalidInput, Result
 from kubeproof.conformance.scenarios.scenario import load
@@ -68,7 +68,7 @@ def compare(
             raise InvalidInput(name, None, NOTHING_HAPPENS)
         account.checked.append(AGREEMENT)
     except LimitReached as limit:
-        account.gaps.append(Gap(GapKind.LIMIT, f"{limit} after {agreement.asked:,} steps", (AGREEMENT,)))
+        account.gaps.append(limit.make_gap((AGREEMENT,), progress=f"after {agreement.asked:,} steps"))
     differences = agreement.differences
     if differences:
         message = f"{_summarize_differences(differences, agreement.asked)}; {agreement.behind:,} later steps were not compared"
@@ -103,8 +103,7 @@ def compare_observable(
                 exploration.run()
                 account.checked.append(AGREEMENT)
             except LimitReached as limit:
-                reason = f"{limit} after {len(pairs.compared):,} steps"
-                account.gaps.append(Gap(GapKind.LIMIT, reason, (AGREEMENT,)))
+                account.gaps.append(limit.make_gap((AGREEMENT,), progress=f"after {len(pairs.compared):,} steps"))
             differences = pairs.list_differences()
             states = exploration.statistics.distinct
     compared = len(pairs.compared)
@@ -144,12 +143,13 @@ def compare_at_random(name: str, settings: Iterable[str], node: str, steps: int,
         setup, make_compared_node(node, setup, {**collect_all_options(setup), "keeps_states": False}, node_options)
     )
     reason = f"the library and the reference agree on {steps:,} random steps, which proves nothing"
+    gap = Gap(GapKind.LIMIT, reason, (AGREEMENT,), limit=Limit.SIZE)
     difference = None
     try:
         difference = walks.run(steps, seed, limits)
     except LimitReached as limit:
-        reason = f"{limit} after {walks.taken:,} random steps"
-    account = Account(gaps=[Gap(GapKind.LIMIT, reason, (AGREEMENT,))])
+        gap = limit.make_gap((AGREEMENT,), progress=f"after {walks.taken:,} random steps")
+    account = Account(gaps=[gap])
     if difference is not None:
         difference = difference._replace(history=difference.history[:-1])  # A walk's history ends with the step that differs.
         message = f"the library and the reference differ in one of {walks.taken:,} random steps"

@@ -41,7 +41,7 @@ from kubeproof.conformance.run.details.evidence import Evidence
 from kubeproof.conformance.run.details.exploration import ExplorationDetails, ExploredHazard, LastStep, RefinementCounts
 from kubeproof.conformance.run.files import write_atomically
 from kubeproof.conformance.run.findings import AnyFinding, Finding
-from kubeproof.conformance.run.gaps import Gap, GapKind
+from kubeproof.conformance.run.gaps import Gap, GapKind, Limit
 from kubeproof.conformance.run.kept import Entry
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.names import explain_unknown_value
@@ -224,7 +224,7 @@ def _search_scenario(name: str, scenario: Scenario, limits: Limits, how: How) ->
     except NoCounterexample as violated:
         account.findings.append(Finding(violated.broken.property.id, str(violated), step=violated.broken.depth))
         account.details.steps = violated.broken.depth
-        account.gaps.append(Gap(GapKind.LIMIT, str(violated.limit), account.list_open(specs)))
+        account.gaps.append(violated.limit.make_gap(account.list_open(specs)))
         is_finished = False  # the checkpoint stays, for a search with more time
     except (LimitReached, WorkerLost) as stop:
         if account.is_clean:
@@ -393,7 +393,7 @@ def _conclude(account: SearchAccount, scenario: Scenario, exploration: Search, l
     if exploration.model.validate is not None:
         exploration.model.validate(exploration.taken_steps())
     if lacking:
-        account.gaps.append(Gap(GapKind.LIMIT, lacking))
+        account.gaps.append(Gap(GapKind.LIMIT, lacking, limit=Limit.SIZE))
         return
     account.outside = coverage.find_unchecked(scenario, exploration)
     account.checked = [id_ for id_ in coverage.list_property_ids(exploration.model) if id_ not in account.outside]

@@ -85,7 +85,7 @@ def replay(path: str, limits: Limits, node: str | None = None, model: str | None
         invalid = error.make_result(path, REPLAY, details, seconds=time.perf_counter() - started)
         return replace(invalid, message=shortened(invalid.message))
     except LimitReached as limit:
-        account.gaps.append(Gap(GapKind.LIMIT, str(limit), (REPLAY,)))
+        account.gaps.append(limit.make_gap((REPLAY,)))
     return decide(account).make_result(path, REPLAY, details, seconds=time.perf_counter() - started)
 
 
@@ -215,7 +215,7 @@ def _simulate(simulated: Callable[[Limits, Comparison], object], limits: Limits,
         try:
             comparison.end()
         except ReplayMismatch:
-            raise LimitReached(outcome.message) from None
+            raise LimitReached(outcome.message, limit=None) from None
     if isinstance(outcome, Outcome | Result) and outcome.verdict is Verdict.VIOLATED and outcome.property:
         return Finding(outcome.property, outcome.message)
     return None

@@ -12,7 +12,7 @@ import msgspec
 
 from kubeproof.conformance.explore.walks import LENGTH, Walker
 from kubeproof.conformance.run.details.exploration import ExplorationDetails
-from kubeproof.conformance.run.gaps import Gap, GapKind
+from kubeproof.conformance.run.gaps import Gap, GapKind, Limit
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.verdict import Result
 from kubeproof.conformance.scenarios import coverage
@@ -29,6 +29,7 @@ def walk(name: str, scenario: Scenario, walks: int, seed: int, limits: Limits, f
     walker = Walker(model, seed, limits)
     account = SearchAccount(outside=coverage.find_inapplicable(scenario, model))
     reason = f"nothing found in {walks} {'walk' if walks == 1 else 'walks'} of {LENGTH} steps, which proves nothing"
+    reached: Limit | None = Limit.SIZE
     try:
         found = walker.walk(walks)
         if found is not None:
@@ -42,8 +43,9 @@ def walk(name: str, scenario: Scenario, walks: int, seed: int, limits: Limits, f
             reason = "no walk takes a step: expected an event that is enabled within the bounds"
     except LimitReached as limit:
         reason = str(limit)
+        reached = limit.limit
     if not account.findings:
-        account.gaps.append(Gap(GapKind.LIMIT, reason))
+        account.gaps.append(Gap(GapKind.LIMIT, reason, limit=reached))
     account.details.bounds = coverage.describe_bounds(scenario, model, walker.dropped)
     account.details |= ExplorationDetails(walked=walker.taken, local_steps=walker.local_steps, seed=seed)
     if scenario.system != "failover":

@@ -114,7 +114,7 @@ def place(
                 workloads = change.workloads
         limits.check()
     except LimitReached as limit:
-        return report_gap(wanted, KIND, Gap(GapKind.LIMIT, str(limit)), seconds=time.perf_counter() - started)
+        return report_gap(wanted, KIND, limit.make_gap(), seconds=time.perf_counter() - started)
     _require_admitted(installed, workloads)
     account = _build_account(installed)
     example = _choose_example(installed)

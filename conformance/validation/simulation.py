@@ -15,7 +15,6 @@ from typing import NamedTuple
 from kubeproof.conformance.run.decision import Account
 from kubeproof.conformance.run.details.simulation import SimulationDetails
 from kubeproof.conformance.run.findings import Finding
-from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.run import LineSink
 from kubeproof.conformance.run.simulation import Outcome, conclude, require_between, run_simulation
@@ -62,7 +61,7 @@ class _Plan(NamedTuple):
         try:
             interpreter = Interpreter(self.spec, self.header, random.choice)
         except LimitReached as limit:
-            return conclude(Account(gaps=[Gap(GapKind.LIMIT, str(limit))]), SimulationDetails(events=0), "")
+            return conclude(Account(gaps=[limit.make_gap()]), SimulationDetails(events=0), "")
         writer = _ItfWriter(self.spec, interpreter, file) if self.as_itf else _LineWriter(interpreter, file)
         account = Account()
         taken = Counter[str]()
@@ -77,7 +76,7 @@ class _Plan(NamedTuple):
                 writer.add(step, interpreter.apply(step))
                 taken[step.action] += 1
         except LimitReached as limit:
-            account.gaps.append(Gap(GapKind.LIMIT, str(limit)))
+            account.gaps.append(limit.make_gap())
         writer.finish()
         account.extend(_account_for_properties(self.spec, interpreter.violations, taken))
         if never_taken := [action for action in self.spec.actions if action not in taken]:

@@ -15,4 +15,4 @@ def make_gap(interruption: Exception, events: int | None = None, properties: tup
     reason = "no memory left" if isinstance(interruption, MemoryError) else str(interruption)
     if events is not None:
         reason += f"; {events} events were accepted"
-    return Gap(kind, reason, properties)
+    return Gap(kind, reason, properties, limit=interruption.limit if isinstance(interruption, LimitReached) else None)

@@ -83,15 +83,16 @@ def format_untried(details: ExplorationDetails) -> Iterator[str]:
         yield f"faults not tried: {', '.join(untried)}; `kubeproof failover --search` tries all, unless you --set fault"
 
 
-def advise_on_limit(details: ExplorationDetails) -> str:
-    """Return how to finish searches that a limit has stopped, if they have several kinds of fault."""
+def advise_on_limit(details: ExplorationDetails, options: str) -> str:
+    """Return how to finish searches that a limit has stopped, if they have several kinds of fault. `options` raise that limit."""
     texts = _list_settings(details)
     first = next(filter(None, texts), "")
     faults = read_settings(first).get("fault", "").split(",")
     if details.complete or len(faults) == 1:
         return ""
     example = "pause" if "pause" in faults else faults[0]
-    advice = f"next: search fewer kinds of fault at a time, as with --set fault={example}"
+    raising = f"run it again with a higher {options}, or " if options else ""
+    advice = f"next: {raising}search fewer kinds of fault at a time, as with --set fault={example}"
     if len(texts) > 1:
         return f"{advice}; the searches share a --time-limit, and --set workload=NAME selects those of one workload"
     return advice

@@ -47,7 +47,7 @@ from kubeproof.conformance.run.details.exploration import (
     SearchBound,
 )
 from kubeproof.conformance.run.details.manifests import Place
-from kubeproof.conformance.run.gaps import GapKind
+from kubeproof.conformance.run.gaps import GapKind, name_reached_limits
 from kubeproof.conformance.run.properties import list_checked, list_violated
 from kubeproof.conformance.run.verdict import Result, Verdict, format_step_count
 from kubeproof.conformance.scenarios.findings import NOT_REFINED, NOT_WITNESSED
@@ -116,7 +116,7 @@ class ExplorationPresenter(Presenter[ExplorationDetails]):
 
     def advise_on_size(self) -> str:
         is_stopped = self.result.verdict is Verdict.UNKNOWN and any(gap.kind is GapKind.LIMIT for gap in self.result.gaps)
-        return advise_on_limit(self.details) if is_stopped else ""
+        return advise_on_limit(self.details, name_reached_limits(self.result.gaps)) if is_stopped else ""
 
     def advise_on_gaps(self) -> str:
         if advice := self.advise_on_size():

@@ -36,7 +36,6 @@ from kubeproof.conformance.commands.job import split_job
 from kubeproof.conformance.commands.options import list_assignments
 from kubeproof.conformance.run.decision import report_gap
 from kubeproof.conformance.run.details.failover import FailoverDetails
-from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import LimitReached
 from kubeproof.conformance.run.progress import is_progress_shown
 from kubeproof.conformance.run.releases import read_release
@@ -174,5 +173,5 @@ def _describe(options: FailoverOptions, report: Report) -> int:
     try:
         click.echo("\n".join(describe_cluster(options, report.make_limits())))
     except LimitReached as limit:
-        return report.end([report.print(report_gap(" ".join(options.files), "failover", Gap(GapKind.LIMIT, str(limit))))])
+        return report.end([report.print(report_gap(" ".join(options.files), "failover", limit.make_gap()))])
     return 0

@@ -22,7 +22,6 @@ from kubeproof.conformance.run.decision import Account, decide, report_gap
 from kubeproof.conformance.run.details.timing import UNAVOIDABLE, FailoverTimes, TimingDetails
 from kubeproof.conformance.run.durations import parse_duration
 from kubeproof.conformance.run.findings import AnyFinding, Finding
-from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.names import require_known
 from kubeproof.conformance.run.verdict import InvalidInput, Result
@@ -62,7 +61,7 @@ def make_jobs(options: TimingOptions, _execution: Execution) -> list[Job]:
         try:
             limits.check()
         except LimitReached as limit:
-            return report_gap(subject, "timing", Gap(GapKind.LIMIT, str(limit)))
+            return report_gap(subject, "timing", limit.make_gap())
         analyze = analyze_coordinated if options.coordinated else analyze_component
         components = {
             name: _tabulate(analyze(replace(timing, release_on_cancel=releases or RELEASES_LEASE[name]), ratio)) for name in names

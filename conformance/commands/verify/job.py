@@ -5,7 +5,7 @@ All jobs share one time limit. After an interruption, unchanged traces and scena
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Iterable, Iterator
 from functools import partial
 from itertools import chain, groupby, starmap
 from pathlib import Path
@@ -69,14 +69,8 @@ def check_shipped(options: VerifyOptions, execution: Execution) -> Iterator[tupl
         )
     if line := describe_skipped(is_quick=options.quick):
         execution.tell(line)
-    limits = share_limits(options.time_limit, options.memory_limit)
-    return run_groups(limits, execution.cluster, jobs=execution.jobs, is_quick=options.quick)
-
-
-def share_limits(time_limit_s: float | None, memory_limit_mb: float | None) -> Callable[[], Limits]:
-    """Return a function that gives each job the time that is left."""
-    limits = Limits(time_limit_s, memory_limit_mb, is_for_all=True)
-    return lambda: limits
+    limits = Limits(options.time_limit, options.memory_limit, is_for_all=True)
+    return run_groups(limits.restart, execution.cluster, jobs=execution.jobs, is_quick=options.quick)
 
 
 class Verification:
@@ -85,7 +79,7 @@ class Verification:
     def __init__(self, project: Project, options: VerifyOptions, execution: Execution) -> None:
         self.time_limit = project.time_limit if options.time_limit is None else options.time_limit
         self.memory_limit = options.memory_limit or project.memory_limit
-        self.limits = share_limits(self.time_limit, self.memory_limit)
+        self.limits = Limits(self.time_limit, self.memory_limit, is_for_all=True).restart
         self._project = project
         self._options = options
         self._execution = execution._replace(

@@ -88,7 +88,9 @@ class Campaign:
             await self._supervise()
             await self._consider_pings()
         except LimitReached as limit:
-            self.gaps.append(Gap(GapKind.LIMIT, f"{limit}, with {len(self._queue) + len(self._running)} tests to go"))
+            self.gaps.append(
+                Gap(GapKind.LIMIT, f"{limit}, with {len(self._queue) + len(self._running)} tests to go", limit=limit.limit)
+            )
             self._withhold_blame()
         finally:
             tasks: list[asyncio.Future[Any]] = [*self._running]

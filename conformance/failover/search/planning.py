@@ -16,7 +16,7 @@ from kubeproof.conformance.failover.search.control_plane import PlaneModel, tran
 from kubeproof.conformance.failover.search.reading import ClusterFiles
 from kubeproof.conformance.failover.skew import account_for_skew
 from kubeproof.conformance.run.decision import Account
-from kubeproof.conformance.run.gaps import Gap, GapKind
+from kubeproof.conformance.run.gaps import Gap, GapKind, Limit
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.names import explain_unknown_value
 from kubeproof.conformance.run.verdict import InvalidInput
@@ -187,7 +187,7 @@ class _Planner:
         if invariants and owner.replicas > FULL_REPLICAS_MAX and "replicas" not in self._stated:
             names = tuple(invariant.name for invariant in invariants)
             reason = f"{owner.ref} has too many replicas for {join_with_and(names)}: choose fewer, as with --set replicas=3"
-            self._plan.account.gaps.append(Gap(GapKind.LIMIT, reason, names))
+            self._plan.account.gaps.append(Gap(GapKind.LIMIT, reason, names, limit=Limit.SIZE))
             invariants = []
         least = owner.count_least_replicas(activity)
         if "replicas" in self._stated:

@@ -134,7 +134,7 @@ def explore_files(
     try:
         cluster, plan = read_plan(name, scenario, stated, expected, limits)
     except LimitReached as limit:
-        return report_gap(subject, "exploration", Gap(GapKind.LIMIT, f"{limit} while the files were read"))
+        return report_gap(subject, "exploration", limit.make_gap(progress="while the files were read"))
     most = None if "replicas" in stated or limits.has_time_limit else STATES_MAX
     # Under a limit of memory, each search frees its own memos.
     with nullcontext() if limits.has_memory_limit else _share_memos():

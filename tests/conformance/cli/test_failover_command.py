@@ -183,9 +183,20 @@ def test_a_failure_without_a_fix_says_what_to_do(tmp_path):
 
 def test_a_stopped_search_has_one_next_step(monkeypatch, tmp_path):
     monkeypatch.setattr("kubeproof.conformance.failover.search.result.STATES_MAX", 10)
-    # The limit of states stands in for that of time, so that the machine's speed does not matter.
-    monkeypatch.setattr("kubeproof.conformance.run.limits.Limits.has_time_limit", False)
     (tmp_path / "db.yaml").write_text(STATEFUL_SET)
-    text = read_text(str(tmp_path / "db.yaml"), "--search", "--time-limit", "1h", "--jobs", "1")
+    text = read_text(str(tmp_path / "db.yaml"), "--search", "--memory-limit", "100000", "--jobs", "1")
     assert text.count("next:") == 1
-    assert "next: run it again with a higher --time-limit, or search fewer kinds of fault at a time" in text
+    assert "the limit of 10 states" in text
+    assert "search fewer kinds of fault at a time" in text
+    assert "--memory-limit" not in text
+
+
+@pytest.mark.parametrize("words", ["--search", "--lease 15s"])
+@pytest.mark.parametrize(
+    ("reached", "other"), [("--time-limit 0", "--memory-limit 100000"), ("--memory-limit 1", "--time-limit 1h")]
+)
+def test_only_the_limit_that_was_reached_is_to_be_raised(words, reached, other):
+    text = read_text(*f"{words} {reached} {other} --jobs 1".split())
+    assert text.count("next:") == 1
+    assert f"run it again with a higher {reached.split()[0]}" in text
+    assert other.split()[0] not in text

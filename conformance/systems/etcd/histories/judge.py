@@ -98,7 +98,7 @@ def check_guarantees(
         try:
             limits.check()
         except LimitReached as limit:
-            account.gaps.append(Gap(GapKind.LIMIT, str(limit), (name,)))
+            account.gaps.append(limit.make_gap((name,)))
             continue
         checked = GUARANTEES[name](recording, known) if name in GUARANTEES and name not in skipped else ()
         for item, reason in islice(chain(recording.compared.get(name, ()), checked), MOST_VIOLATIONS):

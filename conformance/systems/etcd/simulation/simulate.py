@@ -15,7 +15,6 @@ from kubeproof.conformance.run.collector import pause_collector
 from kubeproof.conformance.run.decision import Account
 from kubeproof.conformance.run.details.simulation import SimulationDetails
 from kubeproof.conformance.run.findings import Finding
-from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.run import LineSink
 from kubeproof.conformance.run.simulation import Outcome, conclude, run_simulation
@@ -133,7 +132,7 @@ class _Simulation:
             self._advance(ELECTED_S)
             account = self._check(self._run_workload())
         except LimitReached as limit:
-            account = Account(gaps=[Gap(GapKind.LIMIT, str(limit))])
+            account = Account(gaps=[limit.make_gap()])
         details = self._collect_details()
         if account.findings:
             details.violated = [*dict.fromkeys(finding.property for finding in account.findings)]

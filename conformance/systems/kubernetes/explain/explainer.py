@@ -16,7 +16,7 @@ from contextlib import suppress
 from itertools import islice, pairwise
 from typing import NamedTuple
 
-from kubeproof.conformance.run.gaps import Gap, GapKind
+from kubeproof.conformance.run.gaps import Gap, GapKind, Limit
 from kubeproof.conformance.systems.kubernetes.explain.accounts import Deviation, Status
 from kubeproof.conformance.systems.kubernetes.explain.budget import FREE_SYNCS, Budget
 from kubeproof.conformance.systems.kubernetes.explain.caches import Cache
@@ -345,7 +345,7 @@ class Explainer:
         if not call.is_accepted:
             return Gap(GapKind.UNSETTLED, f"the write was rejected with status {call.code}")
         if not all(search.has_ended for search in searches):
-            return Gap(GapKind.LIMIT, "the search for a cache was cut off")
+            return Gap(GapKind.LIMIT, "the search for a cache was cut off", limit=Limit.SIZE)
         if nearest.differences and not any(map(matters, nearest.differences)):
             return Gap(GapKind.UNSETTLED, "the difference may have no consequences")
         # A former leader has its own expectations, so it may repeat or undo what the new one has done.

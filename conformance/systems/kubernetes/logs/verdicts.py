@@ -17,7 +17,7 @@ from kubeproof.conformance.run.details.check import CheckDetails, LeaseHolder
 from kubeproof.conformance.run.details.evidence import Evidence, FailedGuard, PropertyViolation
 from kubeproof.conformance.run.findings import Finding
 from kubeproof.conformance.run.format import CheckedTrace, TraceFinding, cite_finding
-from kubeproof.conformance.run.gaps import Gap, GapKind
+from kubeproof.conformance.run.gaps import Gap, GapKind, Limit
 from kubeproof.conformance.run.verdict import shortened
 from kubeproof.conformance.systems.kubernetes.logs.advice import get_advice
 from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import CLOCKS_DIFFER_S, format_timestamp
@@ -59,7 +59,9 @@ def build_log_result(checker: LogChecker, files: Sources, components: ComponentL
     for id_, (place, problem) in checker.controllers.invalid.items():
         account.gaps.append(cite_invalid(id_, place, problem, files))
     overflowed = [id_ for id_ in checker.findings.overflowed if not checker.findings.is_violated(id_)]
-    account.gaps += [Gap(GapKind.LIMIT, f"too many lines seem to violate {id_} to examine all", (id_,)) for id_ in overflowed]
+    account.gaps += [
+        Gap(GapKind.LIMIT, f"too many lines seem to violate {id_} to examine all", (id_,), limit=Limit.SIZE) for id_ in overflowed
+    ]
     result = CheckedTrace(files.events, account, remarks=[*files.remarks, *_describe_limits(checker, files)])
     if components.paths:
         from kubeproof.conformance.systems.kubernetes.logs.ordinary import add_ordinary_logs  # Other logs need not wait for it.

@@ -369,7 +369,7 @@ def _advise_values(application: Application, error: InvalidInput) -> InvalidInpu
 
 
 def _report_limit(subject: str, limit: LimitReached, started: float) -> Result:
-    return report_gap(subject, KIND, Gap(GapKind.LIMIT, str(limit)), seconds=time.perf_counter() - started)
+    return report_gap(subject, KIND, limit.make_gap(), seconds=time.perf_counter() - started)
 
 
 def read_application(

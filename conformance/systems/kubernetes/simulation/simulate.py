@@ -20,7 +20,6 @@ from kubeproof.conformance.run.details.evidence import Evidence, RejectionDetail
 from kubeproof.conformance.run.details.simulation import SimulationDetails
 from kubeproof.conformance.run.findings import Finding, apply_excuses
 from kubeproof.conformance.run.format import cite_finding
-from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.releases import GivenRelease
 from kubeproof.conformance.run.run import LineSink
@@ -156,7 +155,7 @@ class _Simulation:
         except PropertyViolated as broken:
             return self._report_violation(broken, Account(findings=[broken.finding]))
         except LimitReached as limit:
-            return conclude(Account(gaps=[Gap(GapKind.LIMIT, str(limit))]), self._collect_details())
+            return conclude(Account(gaps=[limit.make_gap()]), self._collect_details())
         account = trace.account
         account.checked = [name for name in account.checked if name not in account.outside]
         account.checked += sorted(self._safety.checked.union(*[people.checked for people in self._people.values()]))

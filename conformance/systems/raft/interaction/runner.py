@@ -18,7 +18,6 @@ from kubeproof.conformance.run.decision import Account, decide
 from kubeproof.conformance.run.details.raft import InteractionDetails
 from kubeproof.conformance.run.files import read_small, write_atomically
 from kubeproof.conformance.run.findings import Finding
-from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.verdict import Details, InvalidInput, Result
 from kubeproof.conformance.systems.raft.interaction import confchange_suite, quorum_suite
@@ -76,7 +75,7 @@ def run_file(path: str, limits: Limits, rewrite: bool = False) -> Result:
         details |= Details(properties={}, not_judged=dict.fromkeys(PROPERTIES, str(error)))
         return error.make_result(path, KIND, details, seconds=time.perf_counter() - started)
     except LimitReached as limit:
-        account.gaps.append(Gap(GapKind.LIMIT, str(limit), PROPERTIES))
+        account.gaps.append(limit.make_gap(PROPERTIES))
     if details.directives:
         account.checked += [name for name in PROPERTIES if name not in account.outside]
     return decide(account).make_result(path, KIND, details, seconds=time.perf_counter() - started)

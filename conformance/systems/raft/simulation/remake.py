@@ -45,5 +45,5 @@ def _demonstrate(bug: Bug, limits: Limits, sink: LineSink) -> Result:
 def _simulate(plan: Plan, limits: Limits, sink: LineSink) -> Outcome:
     outcome = run_into(plan, limits, sink)
     if outcome.verdict is Verdict.UNKNOWN:
-        raise LimitReached(outcome.message)
+        raise LimitReached(outcome.message, limit=None)
     return outcome

@@ -14,7 +14,6 @@ from typing import Any
 from kubeproof.conformance.run.decision import Account
 from kubeproof.conformance.run.details.simulation import SimulationDetails
 from kubeproof.conformance.run.findings import Finding
-from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.run import LineSink
 from kubeproof.conformance.run.simulation import Outcome, conclude, run_simulation
@@ -96,7 +95,7 @@ def run_into(plan: Plan, limits: Limits, file: LineSink | None) -> Outcome:
             environment.heal()
             failure = find_recovery_failure(cluster, client, pass_timeout)
     except LimitReached as reached:
-        account.gaps.append(Gap(GapKind.LIMIT, str(reached)))
+        account.gaps.append(reached.make_gap())
     violation = recording.violation
     details = recording.summarize() | SimulationDetails(delivered=network.delivered, environment=environment.happened)
     account.outside = recording.not_judged()
