@@ -11,21 +11,35 @@ pytestmark = pytest.mark.long
 
 BUGS = track_record.load_bugs()
 LARGE = """
-    backup-bump-too-small backup-events-skipped backup-not-marked backup-of-empty-store controller-ignored-pods
-    controller-only-pod-deleted controller-past-readiness controller-released-pod election-no-fencing election-stale-release
-    election-stale-release-two-leaders etcd-served-before-ready etcd-two-snapshots node-unknown-containers
+    api-last-finalizer backup-bump-too-small backup-events-skipped backup-not-marked backup-of-empty-store backup-restored-twice
+    backup-revisions-repeat backup-without-bump controller-blocked-rollback controller-early-recreation
+    controller-endpoints-stay-wrong controller-ignored-pods controller-late-events controller-only-pod-deleted
+    controller-past-readiness controller-released-pod controller-restored-store controller-two-daemons
+    election-expiry-by-renew-time election-no-fencing election-slow-drain election-stale-release
+    election-stale-release-two-leaders etcd-read-index-id-reused etcd-served-before-ready etcd-two-snapshots
+    lease-checkpoint-not-cleared lease-checkpointed-while-renewed lease-lock-no-fencing lease-renewed-after-revoke
+    lease-revocation-forwarded lease-stale-leader-renews lease-stale-leader-revokes node-eviction-rate node-forced-deletion
+    node-outage-eviction node-pods-stay-ready node-shared-range node-successor-deleted node-unknown-containers
+    node-unseen-renewal pysyncobj-committed-entry-overwritten pysyncobj-match-index-falls pysyncobj-older-term-committed
     raft-append-response-without-term raft-auto-leave-only-by-proposer raft-auto-leave-repeated
-    raft-campaign-with-pending-snapshot raft-commit-beyond-matched-prefix raft-commit-older-term-by-counting
-    raft-compacted-prev-term-zero raft-conf-change-applied-when-proposed raft-election-without-joint-quorum
-    raft-entries-applied-over-snapshot raft-joint-conf-state-lost raft-last-entries-lost-at-restart raft-learner-refuses-votes
-    raft-lower-term-pre-vote-ignored raft-pre-vote-answered-with-own-term raft-read-index-before-own-commit
+    raft-campaign-with-pending-snapshot raft-campaign-with-unapplied-conf-change raft-commit-beyond-matched-prefix
+    raft-commit-older-term-by-counting raft-compacted-prev-term-zero raft-conf-change-applied-when-proposed
+    raft-election-without-joint-quorum raft-entries-applied-over-snapshot raft-joint-conf-state-lost
+    raft-last-entries-lost-at-restart raft-learner-refuses-votes raft-lease-outlives-election raft-lower-term-pre-vote-ignored
+    raft-pre-vote-answered-with-own-term raft-read-index-before-own-commit raft-read-index-context-reused
     raft-second-change-admitted raft-snapshot-labelled-with-last-index raft-stale-leader-unanswered
     raft-truncate-without-conflict raft-vote-erased-on-reset raft-vote-for-shorter-log raft-vote-request-before-write
-    scheduler-assumed-twice scheduler-nomination-kept scheduler-place-given-away store-checkpoint-lost store-lease-revoked-apart
-    store-lone-tombstone store-ranges-dropped store-second-change-compacted
+    scheduler-assumed-twice scheduler-nomination-kept scheduler-place-given-away store-checkpoint-lost
+    store-compaction-forgotten store-lease-revoked-apart store-lone-tombstone store-ranges-dropped store-second-change-compacted
+    watch-starved
 """
 """The controls of these are in the slow tier. A control visits all states, and a search with the bug ends at the violation."""
-DEEP = "raft-append-response-without-term raft-commit-older-term-by-counting raft-joint-conf-state-lost store-lease-revoked-apart"
+DEEP = """
+    backup-events-skipped etcd-served-before-ready pysyncobj-committed-entry-overwritten pysyncobj-match-index-falls
+    pysyncobj-older-term-committed raft-append-response-without-term raft-auto-leave-repeated raft-commit-older-term-by-counting
+    raft-compacted-prev-term-zero raft-election-without-joint-quorum raft-joint-conf-state-lost raft-vote-request-before-write
+    store-lease-revoked-apart
+"""
 """Even the search with the bug is long for these, so only the slow tier runs it."""
 
 

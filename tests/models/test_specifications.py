@@ -21,6 +21,8 @@ from kubeproof.models.logic.vacuity import list_impossible
 
 SPECS = {name: catalogue.load(name) for name in catalogue.NAMES}
 every = pytest.mark.parametrize("spec", SPECS.values(), ids=SPECS)
+DEEP = {("control_plane", "two_bindings_for_one_unit"), ("raft", "etcd_2089"), ("raft", "etcd_8243")}
+"""Z3 takes long to find the runs of these mutants, so only the slow tier asks for them."""
 
 
 @pytest.mark.slow  # `kubeproof verify` runs all controls
@@ -100,7 +102,14 @@ def test_a_fast_part_of_the_proofs(spec: Specification) -> None:
     assert [each for each in done if each.status is not Status.PROVED] == []
 
 
-@pytest.mark.parametrize(("spec", "name"), [(name, each) for name, spec in SPECS.items() for each in spec.mutants])
+@pytest.mark.parametrize(
+    ("spec", "name"),
+    [
+        pytest.param(name, each, marks=pytest.mark.slow if (name, each) in DEEP else ())
+        for name, spec in SPECS.items()
+        for each in spec.mutants
+    ],
+)
 @pytest.mark.long
 def test_mutant(spec: str, name: str) -> None:
     mutant = SPECS[spec].mutants[name]

@@ -108,6 +108,7 @@ def test_a_push_fails_and_uploads_old_and_new_findings(origin, run_action):
     assert "the same happens to: Deployment old" in job.sarif  # Workloads with one cause share an alert.
 
 
+@pytest.mark.slow
 def test_a_new_branch_has_no_base_and_counterexamples_can_be_omitted(run_action):
     inputs = {"upload-counterexamples": False, "arguments": "--time-limit 300\n--require drain_ends"}
     job = run_action("push", {"before": "0" * 40, "created": True}, inputs)

@@ -46,7 +46,7 @@ def check_fork(bug, name, plan, test):
     return check_component(plan, ComponentUnderTest(component, command), Options(replay=test, jobs=1), Limits())
 
 
-@pytest.mark.parametrize("bug", sample(BUGS, ["ExceededSurge", "IgnoredBudget", "ResetVictim"]))
+@pytest.mark.parametrize("bug", sample(BUGS, ["ExceededSurge", "ResetVictim"]))
 def test_a_fork_with_a_bug_is_violated(bug):
     test, properties = BUGS[bug]
     result = check_fork(bug, *test)

@@ -37,8 +37,8 @@ def plan(tmp_path: Path) -> Path:
     [
         ("first-only", "^kill-after 1.*1$", "after step 1, ConfigMap a-2 is missing"),
         pytest.param("none", "^kill-after 1.*1$", None, marks=pytest.mark.long),
-        pytest.param("invents", "^lag 1", "after step 1, there are 3 of ConfigMap *, not 2", marks=pytest.mark.long),
-        pytest.param("edges", "^down 2", "after step 2, ConfigMap a-1 exists, but should not", marks=pytest.mark.long),
+        pytest.param("invents", "^lag 1", "after step 1, there are 3 of ConfigMap *, not 2", marks=pytest.mark.slow),
+        pytest.param("edges", "^down 2", "after step 2, ConfigMap a-1 exists, but should not", marks=pytest.mark.slow),
         pytest.param("panics", "^reject 1", "exit", marks=pytest.mark.long),
         pytest.param("elect", None, None, marks=pytest.mark.slow),
     ],

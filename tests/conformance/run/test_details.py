@@ -122,7 +122,7 @@ def test_the_result_of_a_component_obeys_the_schema():
     assert validate(result.as_json()).table
 
 
-@pytest.mark.long
+@pytest.mark.slow
 def test_the_result_of_an_operator_obeys_the_schema():
     pytest.importorskip("kopf")
     folder = "conformance/cli/examples/accounts"

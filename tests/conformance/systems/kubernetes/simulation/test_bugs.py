@@ -18,7 +18,7 @@ from kubeproof.impl.etcd.bugs import KNOWN_BUGS as ETCD_BUGS
 from kubeproof.impl.store import KNOWN_BUGS as STORE_BUGS
 from tests.conformance.systems.kubernetes.simulation.seeds import run
 
-QUICK = "renewals_not_observed", "failed_creations_stay_counted"
+QUICK = ("renewals_not_observed",)
 EXPLORED = {
     "ended_pods_published": "controller-ended-endpoint",
     "evicted_pods_healthy": "controller-allowance-restored",
