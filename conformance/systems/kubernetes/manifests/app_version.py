@@ -46,6 +46,8 @@ class AppVersion:
     """The objects that were not decoded."""
     given: Sequence[tuple[Ref, Manifest]]
     """All objects, as they are written."""
+    is_release_guessed: bool = False
+    """Whether kubeproof has rendered it from a chart without knowing the name of the Helm release."""
 
     @cached_property
     def by_ref(self) -> dict[Ref, Found]:

@@ -33,7 +33,7 @@ from kubeproof.conformance.systems.kubernetes.inputs.documents import Location, 
 from kubeproof.conformance.systems.kubernetes.inputs.files import BY_RESOURCE
 from kubeproof.conformance.systems.kubernetes.inputs.gitops.builds import refer_to
 from kubeproof.conformance.systems.kubernetes.inputs.nodes import Nodes
-from kubeproof.conformance.systems.kubernetes.inputs.rendering import run_command
+from kubeproof.conformance.systems.kubernetes.inputs.rendering import GUESSED_RELEASE, run_command
 from kubeproof.conformance.systems.kubernetes.inputs.updates import NotReplaced
 from kubeproof.conformance.systems.kubernetes.inputs.values import add_values, find_chart
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
@@ -49,7 +49,9 @@ from kubeproof.conformance.systems.kubernetes.manifests.cluster.workloads import
 from kubeproof.conformance.systems.kubernetes.manifests.discovery import find_versions, name_some
 from kubeproof.conformance.systems.kubernetes.manifests.events import parse_event, resolve_aliases
 from kubeproof.conformance.systems.kubernetes.manifests.explorer import Explorer
+from kubeproof.conformance.systems.kubernetes.manifests.fields.release_names import shows_guessed_release
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.changed_lines import point_at_changes
+from kubeproof.conformance.systems.kubernetes.manifests.incidents.placeholders import Guesses
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.results import (
     KIND,
     check_manifests,
@@ -349,11 +351,17 @@ def _create_finder(
             changed = msgspec.structs.replace(settings, command=longer)
             return read_application(changed, limits, invariants, (), application, old).objects
 
+    is_unnamed = _is_release_guessed(application) or shows_guessed_release(inputs.objects)
+    guesses = Guesses(is_unnamed, is_unnamed and not (application.namespace or settings.namespace))
     if application.chart:
-        return ValuesFinder(Path(application.chart.folder), inputs.objects, render_folder)
+        return ValuesFinder(Path(application.chart.folder), inputs.objects, render_folder, guesses)
     if settings.command and (chart := find_chart(settings.command)):
-        return ValuesFinder(chart, inputs.objects, partial(render_command, settings.command))
+        return ValuesFinder(chart, inputs.objects, partial(render_command, settings.command), guesses)
     return None
+
+
+def _is_release_guessed(application: Application) -> bool:
+    return application.chart is not None and application.chart.release == GUESSED_RELEASE
 
 
 def _advise_values(application: Application, error: InvalidInput) -> InvalidInput:
@@ -400,6 +408,7 @@ def read_application(
         needs_workload=needs_workload,
         formerly_unscaled=old.unscaled if old else (),
         release=read_named_release(settings.release),
+        is_release_guessed=_is_release_guessed(application),
     )
     skipped = [f"files that are no manifests: {name_some(application.skipped)}"] if application.skipped else []
     if application.undeployed:

@@ -172,6 +172,7 @@ def read_inputs(
     unscaled: Collection[Ref] = (),
     formerly_unscaled: Collection[Ref] = (),
     needs_workload: bool = True,
+    is_release_guessed: bool = False,
 ) -> Inputs:
     """Read manifests or a dump, and the `deployed` version if there is one. Raises InvalidInput and LimitReached.
 
@@ -219,7 +220,10 @@ def read_inputs(
     validate_needs(new, kept)
     added = environment.assume_missing([*old, *new])
     shared = [found for found, _ in added]
-    versions = AppVersion(old, old_decoder.unread, old_decoder.given), AppVersion(new, decoder.unread, decoder.given)
+    versions = (
+        AppVersion(old, old_decoder.unread, old_decoder.given, is_release_guessed),
+        AppVersion(new, decoder.unread, decoder.given, is_release_guessed),
+    )
     admission.validate([*shared, *old], release)
     accepted += [acceptance for found in (*kept, *new) for acceptance in parse_annotated(found)]
     replaced = [

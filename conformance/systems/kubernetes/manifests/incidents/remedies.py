@@ -12,6 +12,7 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from itertools import count
 from typing import NamedTuple
 
+from kubeproof.conformance.systems.kubernetes.inputs.rendering import GUESSED_RELEASE
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.inventory import find_autoscaler_limits
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.narratives import INSTALL, abbreviate_names, format_ref
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.selectors import find_selected, narrow_selector
@@ -292,6 +293,7 @@ class _Case:
             "labelSelector": self._get_spec(ref)["selector"],
             **_list_exact_spread_fields(ref),
         }
+        constraint = _inherit_release_labels(constraint)
         others = [other for other in self._get_pod_spec(ref).get("topologySpreadConstraints", ()) if other["topologyKey"] != key]
         what = f"spread the pods of {format_ref(ref)} over {'zones' if key == ZONE else 'nodes'}"
         yield self._patch_pod_spec(ref, what, {"topologySpreadConstraints": [*others, constraint]})
@@ -317,7 +319,7 @@ class _Case:
 
     def _patch_constraints(self, ref: Ref, what: str, change: Json) -> Iterator[Remedy]:
         if constraints := self._get_pod_spec(ref).get("topologySpreadConstraints"):
-            changed = [merged(each, change) if each["whenUnsatisfiable"] == "DoNotSchedule" else each for each in constraints]
+            changed = [_amend(each, change) if each["whenUnsatisfiable"] == "DoNotSchedule" else each for each in constraints]
             yield self._patch_pod_spec(ref, what, {"topologySpreadConstraints": changed})
 
     def _soften_anti_affinity(self, ref: Ref) -> Iterator[Remedy]:
@@ -383,3 +385,20 @@ def _list_exact_spread_fields(ref: Ref) -> Json:
     """Return the fields without which a spread constraint also counts old pods, and nodes that are cordoned or unreachable."""
     revision = {"matchLabelKeys": ["pod-template-hash"]} if ref.kind == "Deployment" else {}
     return {**revision, "nodeTaintsPolicy": "Honor"}
+
+
+def _amend(constraint: Json, change: Json) -> Json:
+    """Return a spread constraint with a change, which adds to its `matchLabelKeys` rather than replacing them."""
+    keys = dict.fromkeys([*constraint.get("matchLabelKeys", ()), *change.get("matchLabelKeys", ())])
+    amended: Json = merged(constraint, change | {"matchLabelKeys": [*keys] or None})
+    return amended
+
+
+def _inherit_release_labels(constraint: Json) -> Json:
+    """Return a spread constraint that takes the labels with a guessed release from its own pod, and so fits any release."""
+    labels = constraint["labelSelector"].get("matchLabels", {})
+    keys = [key for key, value in labels.items() if GUESSED_RELEASE in value]
+    if not keys:
+        return constraint
+    removed = dict.fromkeys(keys) if len(keys) < len(labels) else None
+    return _amend(constraint, {"labelSelector": {"matchLabels": removed}, "matchLabelKeys": keys})

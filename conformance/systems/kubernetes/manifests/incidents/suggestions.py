@@ -40,6 +40,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.incidents.patches import
     find_overridden,
     restore_containers,
 )
+from kubeproof.conformance.systems.kubernetes.manifests.incidents.placeholders import Guesses, explain_placeholders
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.remedies import BUDGET, Remedy, propose_remedies
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.traffic_remedies import propose_traffic_remedies
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.values import ValuesFinder
@@ -88,6 +89,7 @@ class Adviser:
         finder: ValuesFinder | None = None,
         stand_ins: Collection[Ref] = (),
     ) -> None:
+        self._guesses = finder.guesses if finder else Guesses()
         self._finder = finder
         self._stand_ins = stand_ins
         self._problem = problem
@@ -250,7 +252,7 @@ class Adviser:
             verdict = self._verify(counterexample, rendered, is_likely=True)
             is_elsewhere = isinstance(verdict, Counterexample) and verdict.event not in self._asked
             if verdict is True or (is_elsewhere and not is_harmless):
-                return yaml.safe_dump(json.loads(json.dumps(values)), sort_keys=False)
+                return self._format_document(values)
         return None
 
     def _leave_replicas_to_autoscalers(self, changes: Changes) -> Changes:
@@ -284,9 +286,13 @@ class Adviser:
                 patch = derive_patch(old, new)
                 bodies = [(_direct_patch(patch, where, origin), patch)]
             for comments, body in bodies:
-                heading = "".join(f"# {' '.join(comment.split())}\n" for comment in comments)
-                # Through JSON, shared values become copies, for which YAML needs no anchors.
-                yield heading + yaml.safe_dump(json.loads(json.dumps(head | body)), sort_keys=False)
+                yield self._format_document(head | body, comments)
+
+    def _format_document(self, document: Json, comments: Sequence[str] = ()) -> str:
+        # Through JSON, shared values become copies, for which YAML needs no anchors.
+        masked = self._guesses.mask(json.loads(json.dumps(document)))
+        heading = "".join(f"# {' '.join(comment.split())}\n" for comment in (*comments, *explain_placeholders(masked)))
+        return heading + yaml.safe_dump(masked, sort_keys=False)
 
 
 def _direct_patch(patch: Json, where: str, origin: Origin | None, manner: str = "") -> list[str]:

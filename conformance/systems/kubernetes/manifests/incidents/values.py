@@ -20,6 +20,7 @@ import yaml
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.values import Key, read_keys
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.patches import Changes, contains, derive_patch, overlay
+from kubeproof.conformance.systems.kubernetes.manifests.incidents.placeholders import Guesses
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.remedies import BUDGET
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.selectors import find_selected
 from kubeproof.conformance.systems.kubernetes.objects.confidential import conceal
@@ -48,7 +49,8 @@ class _Edit(NamedTuple):
 class ValuesFinder:
     """Finds values for one chart. `render` returns its objects with further values, or raises InvalidInput."""
 
-    def __init__(self, chart: Path, objects: Sequence[Json], render: Callable[[Json], Sequence[Json]]) -> None:
+    def __init__(self, chart: Path, objects: Sequence[Json], render: Callable[[Json], Sequence[Json]], guesses: Guesses) -> None:
+        self.guesses = guesses
         self._chart = chart
         self._objects = {make_ref(value): value for value in objects}
         self._render = render

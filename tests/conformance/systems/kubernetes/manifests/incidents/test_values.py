@@ -10,6 +10,7 @@ import yaml
 
 import kubeproof
 from kubeproof.conformance.systems.kubernetes.inputs.values import read_keys
+from kubeproof.conformance.systems.kubernetes.manifests.incidents.placeholders import Guesses
 from tests.conformance.systems.kubernetes.manifests.incidents import shops
 
 needs_helm = pytest.mark.skipif(not shutil.which("helm"), reason="helm is not on the PATH")
@@ -52,6 +53,53 @@ def test_a_command_gets_values_only_if_they_take_effect(option, has_values, tmp_
     [result] = kubeproof.manifests(command=command, **OPTIONS)
     first = result.suggestions[0]
     assert (bool(first["patch"]), bool(first["values"])) == (True, has_values)
+
+
+def name_by_release(*objects):
+    return yaml.safe_dump_all(objects).replace("app: web", "app: '{{ .Release.Name }}'")
+
+
+@pytest.mark.long
+@needs_helm
+def test_suggested_values_hold_under_the_real_name_of_the_release(tmp_path):
+    template = name_by_release(shops.service(), shops.workload(topologySpreadConstraints="SPREAD"))
+    chart = write_chart(tmp_path / "shop", template.replace("SPREAD", "{{ toJson .Values.topologySpreadConstraints }}"))
+    options = {"events": ["node_loss"], "nodes": 3, "scores": "any"}
+    [result] = kubeproof.manifests(chart, **options)
+    assert "release-name" not in result.suggestions[0]["values"]
+    (tmp_path / "fix.yaml").write_text(result.suggestions[0]["values"])
+    [result] = kubeproof.manifests(command=f"helm template edge {chart} --values {tmp_path / 'fix.yaml'}", **options)
+    assert result.holds
+
+
+@pytest.mark.long
+@needs_helm
+@pytest.mark.parametrize(("name", "label"), [(None, "<release>"), ("edge", "edge")])
+def test_a_patch_has_a_placeholder_for_a_guessed_release(name, label, tmp_path):
+    chart = write_chart(tmp_path / "shop", name_by_release(*shops.UNPROTECTED))
+    source = {"command": f"helm template {name} {chart}"} if name else {}
+    [result] = kubeproof.manifests(*([] if name else [chart]), **source, events=["upgrade"], nodes=3)
+    patch = result.suggestions[0]["patch"]
+    budget = next(value for value in yaml.safe_load_all(patch) if value["kind"] == "PodDisruptionBudget")
+    assert budget["spec"]["selector"] == shops.selector(label)
+    assert ("# replace <release> by the name of your release" in patch) == (name is None)
+
+
+def test_only_a_guessed_namespace_becomes_a_placeholder():
+    def make_webhook(namespace):
+        expressions = [{"key": "kubernetes.io/metadata.name", "values": [namespace]}, {"key": "tier", "values": ["default"]}]
+        return {"service": {"name": "default", "namespace": namespace}, "namespaceSelector": {"matchExpressions": expressions}}
+
+    assert Guesses(namespace=True).mask(make_webhook("default")) == make_webhook("<namespace>")
+    assert Guesses(name=True).mask(make_webhook("default")) == make_webhook("default")
+
+
+def test_a_rendered_file_with_a_real_name_is_not_called_a_guess(tmp_path):
+    objects = [shops.workload(affinity=shops.alone_on_node("release-name"))]
+    (tmp_path / "edge.yaml").write_text("# Source: shop/templates/web.yaml\n" + yaml.safe_dump_all(objects))
+    code, text = shops.kubeproof("manifests", tmp_path / "edge.yaml", "--event", "install", "--jobs", 1)
+    assert (code, "is a guess" in text) == (0, False)
+    assert "matches no pod, since it has Helm's placeholder" in text
 
 
 def test_the_keys_of_a_packed_subchart_are_under_its_alias(tmp_path):

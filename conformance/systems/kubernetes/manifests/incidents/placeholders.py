@@ -1,0 +1,44 @@
+"""Keeps the guessed name and namespace of a Helm release out of suggested patches.
+
+A chart that nothing deploys is rendered as `release-name` in `default`. A selector with such a value would pass each check here,
+and match nothing in the user's cluster. So a patch gets a placeholder, which the API server rejects if it is left in.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterator
+from typing import Any, NamedTuple
+
+from kubeproof.conformance.systems.kubernetes.inputs.rendering import GUESSED_RELEASE
+
+NAME = "<release>"
+NAMESPACE = "<namespace>"
+NAMESPACE_LABEL = "kubernetes.io/metadata.name"
+
+
+class Guesses(NamedTuple):
+    """Whether the name of a release is a guess, and whether its namespace is."""
+
+    name: bool = False
+    namespace: bool = False
+
+    def mask(self, value: Any, field: str = "") -> Any:
+        """Return a patch, or a field of one, with a placeholder for each guess."""
+        if isinstance(value, dict):
+            # The values of a selector's expression are those of the label in its `key`.
+            return {name: self.mask(child, value.get("key", "") if name == "values" else name) for name, child in value.items()}
+        if isinstance(value, list):
+            return [self.mask(child, field) for child in value]
+        if self.namespace and value == "default" and field in ("namespace", "namespaces", NAMESPACE_LABEL):
+            return NAMESPACE
+        return value.replace(GUESSED_RELEASE, NAME) if self.name and isinstance(value, str) else value
+
+
+def explain_placeholders(patch: Any) -> Iterator[str]:
+    """Yield a comment for each kind of placeholder in a patch."""
+    text = json.dumps(patch)
+    if NAME in text:
+        yield f"replace {NAME} by the name of your release, as `helm template NAME` renders these fields"
+    if NAMESPACE in text:
+        yield f"replace {NAMESPACE} by the namespace of your release"
