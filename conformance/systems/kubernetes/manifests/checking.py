@@ -116,7 +116,8 @@ def check_applications(
     for event in settings.events:
         parse_event(event)
     if settings.only_new and not (settings.deployed or base):
-        raise InvalidInput("--only-new", None, "expected the deployed version to compare with: give it with --from")
+        problem = "expected the deployed version to compare with: give it with --from, or as `from` in kubeproof.toml"
+        raise InvalidInput("--only-new", None, problem)
     for hazard in settings.forbid:
         if hazard not in (*HAZARDS, *PSEUDO_PROPERTIES):
             raise InvalidInput("--forbid", None, explain_unknown_value(hazard, [*HAZARDS, *PSEUDO_PROPERTIES]))

@@ -70,6 +70,7 @@ from kubeproof.impl.apiserver.label_selectors import selector_of
 from kubeproof.impl.release import DEFAULT_RELEASE, Release
 
 NAMED_MAX = 5
+DUMP_AS_DEPLOYED = ": to change a cluster, give its dump with --from, or as `from` in kubeproof.toml"
 PLACEMENT_KINDS = ("Pod", "ReplicaSet", "ControllerRevision", "PersistentVolume", "CSINode", "VolumeAttachment")
 """The kinds whose objects in a dump record where pods run."""
 POLICY_KINDS = ("PodDisruptionBudget", "HorizontalPodAutoscaler", "ResourceQuota", "LimitRange")
@@ -361,7 +362,7 @@ def _assemble_version(objects: Iterable[Found], before: Iterable[Found] = ()) ->
     for entry in objects:
         earlier = by_ref.setdefault(entry.ref, entry)
         if earlier.value != entry.value and not (earlier.is_saved and entry.is_saved):
-            hint = ": to change a cluster, give its dump with --from" if earlier.is_saved or entry.is_saved else ""
+            hint = DUMP_AS_DEPLOYED if earlier.is_saved or entry.is_saved else ""
             raise admission.make_object_error(
                 entry, f"expected this object once, but {earlier.origin} has another version of it{hint}"
             )
@@ -380,7 +381,7 @@ def _require_predecessors(old: Sequence[Found], new: Sequence[Found]) -> None:
     for found in new:
         if found.ref in owners and found.ref not in deployed:
             raise admission.make_object_error(
-                found, f"the dump of --from has its pods, but not its deployed version: add {found.kind.plural}"
+                found, f"the dump of the deployed version has its pods, but not the object itself: add {found.kind.plural}"
             )
 
 

@@ -296,7 +296,7 @@ def test_a_change_of_a_cluster_keeps_what_it_does_not_replace(read):
 
 def test_a_change_of_a_cluster_needs_the_deployed_workload(read):
     old = [each for each in json.loads(dump(("abc", 1, "Running"))) if each["kind"] != "Deployment"]
-    with pytest.raises(InvalidInput, match=r"a\.yaml:1: Deployment web: the dump of --from has its pods, but not"):
+    with pytest.raises(InvalidInput, match=r"a\.yaml:1: Deployment web: the dump of the deployed version has its pods, but not"):
         read(WEB, old=json.dumps(old))
 
 

@@ -85,4 +85,4 @@ def test_by_default_the_events_after_the_rollout_fail_on_what_is_new(change, bef
 
 def test_the_option_needs_a_deployed_version(tmp_path):
     [result] = explored(tmp_path, stuck("a"), "--only-new")
-    assert (result["verdict"], "--from" in result["message"]) == ("invalid", True)
+    assert (result["verdict"], "--from, or as `from` in kubeproof.toml" in result["message"]) == ("invalid", True)
