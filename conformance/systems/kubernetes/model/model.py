@@ -45,6 +45,7 @@ KNOWN_BUGS = {
     **SCHEDULER_BUGS,
     **PLUGIN_BUGS,
 }
+BROKEN_BY_RELEASE = "real Kubernetes can violate it through its bug {}, so this search cannot confirm it"
 CHAIN_MAX = 400
 """The bound on synchronous messages per step. A step may send dozens of requests, and each notifies all watchers."""
 
@@ -105,7 +106,7 @@ def model(
         bounds={LAG: min([lag for each in definition.programs.values() for lag in _find_lag_bounds(each)], default=0)},
         set_by={"lost answers": "lost_answers"},
         faults=("crashes", "breaks", "lost answers", "pauses", LATE, RESTORES, REPEATED),
-        not_guaranteed={definition.promise.id: f"kept here, but the release has the bug {without}"} if without else {},
+        not_guaranteed={definition.promise.id: BROKEN_BY_RELEASE.format(without)} if without else {},
         **_convert_property(server, system.names, definition, tuple(name for name in budgets if name != "time")),
     )
 
