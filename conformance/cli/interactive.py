@@ -35,7 +35,7 @@ def reject_other_options(*accepted: str) -> None:
     """Raise a UsageError for any option on the command line that has no meaning on the page."""
     for flag in list_given_options():
         if flag not in ("--interactive", *accepted):
-            raise click.UsageError(f"expected no {flag} with --interactive")
+            raise click.UsageError(f"{flag} cannot be combined with --interactive; remove one of them")
 
 
 def serve_run(runs: Sequence[str], node: str | None, model: str | None) -> int:
@@ -44,7 +44,7 @@ def serve_run(runs: Sequence[str], node: str | None, model: str | None) -> int:
     from kubeproof.conformance.scenarios.own_model import import_model
 
     if len(runs) != 1:
-        raise click.UsageError("expected one RUN with --interactive")
+        raise click.UsageError("--interactive opens one saved run; give exactly one file")
     output = sys.stdout  # While a custom model is imported, that name stands for standard error.
     with import_model(model) if model else nullcontext() as own:
         position = open_run(runs[0], own=own, node=node)

@@ -65,11 +65,13 @@ class Table:
     def __init__(self, name: str, settings: Sequence[str], how: How, *, has_pairs: bool = False) -> None:
         scenario = load(name, settings)
         if scenario.system != "failover":
-            raise InvalidInput("--all", None, f"expected a scenario of the system failover, got one of {scenario.system}")
+            raise InvalidInput("--all", None, f"expected a failover, as in `kubeproof explore failover --all`, got {name}")
         if scenario.forbid:
-            raise InvalidInput("--all", None, f"expected --forbid instead of `forbid` in {name}, as cells have different hazards")
+            problem = f"expected no `forbid` in {name}, as each workload has other hazards; use --forbid instead"
+            raise InvalidInput("--all", None, problem)
         if has_pairs and scenario.size["faults"] != 1:
-            raise InvalidInput("--pairs", None, f"expected faults=1, which a pair doubles, got faults={scenario.size['faults']}")
+            problem = f"expected faults=1, got faults={scenario.size['faults']}: remove that setting, as --pairs itself tries two"
+            raise InvalidInput("--pairs", None, problem)
         forbids = tuple([translate_id(id_, HAZARDS) for id_ in how.forbids])
         for hazard in forbids:
             if hazard not in HAZARDS:

@@ -154,7 +154,7 @@ def take_settings(options: ExploreOptions, faults: Sequence[str] = ()) -> Explor
 def _serve(options: ExploreOptions) -> int:
     settings = list_assignments(options.settings)
     if len(options.scenarios) + len(options.models) != 1:
-        raise click.UsageError("expected one SCENARIO or --model with --interactive")
+        raise click.UsageError("--interactive steps through one system; give exactly one SCENARIO or --model")
     if options.models:
         return serve_model(options.models[0], settings)
     if options.scenarios == [FAILOVER]:

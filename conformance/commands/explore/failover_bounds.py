@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 
 from kubeproof.conformance.run.details.exploration import ExplorationDetails
-from kubeproof.conformance.systems.kubernetes.objects.sentences import join_with_and
+from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count, join_with_and
 
 SIZES = {
     "masters": ("control-plane node", "control-plane nodes"),
@@ -15,31 +15,23 @@ SIZES = {
 BOUNDS = {
     "faults": ("fault", "faults"),
     "delays": ("late write or stale cache", "late writes or stale caches"),
-    "lag": ("outdated object per stale cache", "outdated objects per stale cache"),
+    "lag": ("outdated object in a stale cache", "outdated objects in a stale cache"),
     "deletions": ("pod deletion by a user", "pod deletions by a user"),
-    "scalings": ("scaling", "scalings"),
-    "outages": ("extra kubelet outage", "extra kubelet outages"),
+    "scalings": ("change of replicas", "changes of replicas"),
+    "outages": ("worker outage", "worker outages"),
 }
 """What each setting counts, in the singular and the plural."""
-GUARANTEES = {
-    "bound_once": "no pod is bound twice",
-    "no_lost_write": "no update is lost",
-    "one_pod_per_ordinal": "no ordinal runs twice",
-    "no_lost_pod": "the workload can converge",
+FAULT_NOUNS = {
+    "crash": "leader crash",
+    "pause": "leader pause",
+    "partition": "leader partition",
+    "apiserver": "apiserver loss",
+    "etcd-leader": "etcd-leader change",
+    "machine": "control-plane machine loss",
+    "restore": "etcd restore",
+    "node": "worker node outage",
 }
-
-
-def state_guarantees(held: Sequence[str], *, has_hazards: bool) -> str:
-    """Return what holds within the bounds. The properties of users and of elections have only their names."""
-    clauses = [clause for name, clause in GUARANTEES.items() if name in held]
-    for name in held:
-        if name not in GUARANTEES:
-            from kubeproof.conformance.failover.search.result import ALL_HAZARDS
-
-            clauses.append(f"the hazard {name} cannot happen" if name in ALL_HAZARDS else f"the property {name} holds")
-    if has_hazards:
-        return f"within the bounds, and apart from the hazards below, {join_with_and(clauses)}"
-    return f"within the bounds, {join_with_and(clauses)}; no hazard is reachable"
+"""Each noun contains the value of `--set fault`, so that it explains that value."""
 
 
 def is_failover(details: ExplorationDetails) -> bool:
@@ -54,12 +46,13 @@ def read_settings(text: str) -> dict[str, str]:
 
 def name_faults(settings: Mapping[str, str]) -> str:
     """Return how many faults a run may have, and of which kinds."""
-    if not _has_faults(settings):
+    kinds = _list_kinds(settings)
+    if not kinds:
         return "no fault"
-    is_single = settings.get("faults", "1") == "1"
-    if not _list_untried([settings]):
-        return "all kinds of fault" if is_single else f"{settings['faults']} faults of all kinds"
-    return f"fault {settings['fault']}" if is_single else f"{settings['faults']} faults of {settings['fault']}"
+    count = int(settings.get("faults", "1"))
+    if len(kinds) == len(FAULT_NOUNS):
+        return "all kinds of fault" if count == 1 else f"{count} faults of all kinds"
+    return f"fault {' or '.join(kinds)}" if count == 1 else f"{count} faults of the kind {' or '.join(kinds)}"
 
 
 def format_bounds(details: ExplorationDetails) -> Iterator[str]:
@@ -70,9 +63,9 @@ def format_bounds(details: ExplorationDetails) -> Iterator[str]:
 
 def tabulate_bounds(details: ExplorationDetails) -> Iterator[tuple[str, str, str]]:
     """Yield the same sizes and bounds for the page: what each counts, its values, and the option that changes it."""
-    searches = [_omit_unused_bound(read_settings(text)) for text in _list_settings(details) if text]
+    searches = [_omit_unused_bounds(read_settings(text)) for text in _list_settings(details) if text]
     for name, (_, plural) in (BOUNDS if details.searches else SIZES | BOUNDS).items():
-        if values := sorted({int(settings[name]) for settings in searches if name in settings}):
+        if values := _list_values(name, searches):
             yield plural, str(values[0]) if len(values) == 1 else f"{values[0]} to {values[-1]}", f"--set {name}=N"
 
 
@@ -80,7 +73,7 @@ def format_untried(details: ExplorationDetails) -> Iterator[str]:
     """Yield the kinds of fault that no search has tried, if there are any."""
     searches = [read_settings(text) for text in _list_settings(details) if text]
     if searches and (untried := _list_untried(searches)):
-        yield f"faults not tried: {', '.join(untried)}; `kubeproof failover --search` tries all, unless you --set fault"
+        yield f"faults not tried: {', '.join(untried)}; `kubeproof failover --search` tries all by default"
 
 
 def advise_on_limit(details: ExplorationDetails, options: str) -> str:
@@ -99,11 +92,22 @@ def advise_on_limit(details: ExplorationDetails, options: str) -> str:
 
 
 def format_amounts(texts: Sequence[str], *, has_sizes: bool = True) -> Iterator[str]:
-    """Yield the sizes and bounds in the settings of some searches. An election has none: its simplifications name them."""
-    if searches := [read_settings(text) for text in texts if text]:
-        if has_sizes:
-            yield f"cluster: {_count(SIZES, searches)}"
-        yield f"bounds (--set changes them): {_count(BOUNDS, [*map(_omit_unused_bound, searches)])}"
+    """Yield the sizes, faults and bounds in the settings of some searches. An election has none: its simplifications do."""
+    searches = [_omit_unused_bounds(read_settings(text)) for text in texts if text]
+    if not searches:
+        return
+    if has_sizes:
+        yield f"cluster: {join_with_and(_count(name, SIZES, searches) for name in SIZES if _list_values(name, searches))}"
+    tried = _list_tried(searches)
+    nouns = dict(BOUNDS)
+    if len(tried) == 1:
+        noun = FAULT_NOUNS[tried[0]]
+        nouns["faults"] = noun, format_count(2, noun).removeprefix("2 ")
+    elif tried:
+        yield f"faults tried: {', '.join(FAULT_NOUNS[kind] for kind in tried)}"
+    if "node" in tried:
+        nouns["outages"] = "further worker outage", "further worker outages"
+    yield f"bounds (--set changes them): {_state_bounds(nouns, searches)}"
 
 
 def _list_settings(details: ExplorationDetails) -> list[str]:
@@ -111,33 +115,54 @@ def _list_settings(details: ExplorationDetails) -> list[str]:
     return [search.settings for search in details.searches or ()] or [details.settings or ""]
 
 
-def _has_faults(settings: Mapping[str, str]) -> bool:
-    return settings["fault"] != "none"
+def _list_kinds(settings: Mapping[str, str]) -> list[str]:
+    """Return the kinds of fault that can happen in a search."""
+    if settings.get("faults") == "0":
+        return []
+    return [kind for kind in FAULT_NOUNS if kind in settings["fault"].split(",")]
 
 
-def _omit_unused_bound(settings: Mapping[str, str]) -> Mapping[str, str]:
-    """With fault=none, no run has a fault, however many the bound allows."""
-    return settings if _has_faults(settings) else {name: value for name, value in settings.items() if name != "faults"}
+def _omit_unused_bounds(settings: Mapping[str, str]) -> Mapping[str, str]:
+    """With fault=none no run has a fault, and with delays=0 no cache is stale, whatever their bounds allow."""
+    is_unused = {"faults": settings["fault"] == "none", "lag": settings.get("delays") == "0"}
+    return {name: value for name, value in settings.items() if not is_unused.get(name)}
 
 
-def _count(nouns: Mapping[str, tuple[str, str]], searches: Sequence[Mapping[str, str]]) -> str:
-    amounts = []
-    for name, (singular, plural) in nouns.items():
-        if values := sorted({int(settings[name]) for settings in searches if name in settings}):
-            noun = singular if values == [1] else plural
-            if len(values) == 1:
-                amounts.append(f"{values[0]} {noun} ({name}={values[0]})")
-            else:
-                amounts.append(f"{values[0]} to {values[-1]} {noun} ({name}, depending on the search)")
-    return join_with_and(amounts)
+def _list_values(name: str, searches: Sequence[Mapping[str, str]]) -> list[int]:
+    return sorted({int(settings[name]) for settings in searches if name in settings})
+
+
+def _state_bounds(nouns: Mapping[str, tuple[str, str]], searches: Sequence[Mapping[str, str]]) -> str:
+    """Return what a run may have, and then what it lacks."""
+    most = {name: values[-1] for name in nouns if (values := _list_values(name, searches))}
+    allowed = [_count(name, nouns, searches) for name, value in most.items() if value and name != "lag"]
+    lacking = [f"no {nouns[name][0]} ({name}=0)" for name, value in most.items() if not value]
+    clauses = [f"at most {join_with_and(allowed)}"] if allowed else []
+    if most.get("lag"):
+        clauses.append(f"a cache lags by up to {_count('lag', {'lag': ('object', 'objects')}, searches)}")
+    if lacking:
+        clauses.append(", ".join(lacking))
+    return "; ".join(clauses)
+
+
+def _count(name: str, nouns: Mapping[str, tuple[str, str]], searches: Sequence[Mapping[str, str]]) -> str:
+    """Return the greatest value of a setting with its noun, and how to set it."""
+    values = _list_values(name, searches)
+    singular, plural = nouns[name]
+    least = f"; only {values[0]} in some searches" if len(values) > 1 else ""
+    return f"{values[-1]} {singular if values[-1] == 1 else plural} ({name}={values[-1]}{least})"
+
+
+def _list_tried(searches: Sequence[Mapping[str, str]]) -> list[str]:
+    return [kind for kind in FAULT_NOUNS if any(kind in _list_kinds(settings) for settings in searches)]
 
 
 def _list_untried(searches: Sequence[Mapping[str, str]]) -> list[str]:
-    """Return the kinds of fault that none of the searches has."""
-    from kubeproof.conformance.systems.kubernetes.model.failover.faults import KINDS
-
-    tried = {kind for settings in searches for kind in settings["fault"].split(",")}
-    return [kind for kind in KINDS if kind not in tried]
+    """Return the nouns of the faults that none of the searches has."""
+    tried = _list_tried(searches)
+    if any(_list_values("outages", searches)):
+        tried.append("node")
+    return [noun for kind, noun in FAULT_NOUNS.items() if kind not in tried]
 
 
 def may_stop_by_lost_nodes(details: ExplorationDetails) -> bool:

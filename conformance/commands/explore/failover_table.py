@@ -23,7 +23,7 @@ def make_rows(cells: Cells) -> list[Sequence[str]]:
     causes = defaultdict[tuple[str, str], list[str]](list)
     for (workload, fault), result in cells.items():
         for hazard in _list_ids(result):
-            causes[hazard, workload].append(fault)
+            causes[hazard, workload].append(_name_mix(fault))
     return _merge_workloads({key: ["no fault is needed"] if NONE in faults else faults for key, faults in causes.items()})
 
 
@@ -43,7 +43,7 @@ def make_pair_rows(cells: Cells) -> list[Sequence[str]]:
         parts = {*kinds, *[f"{kind},{kind}" for kind in kinds]} - {fault}
         for hazard in _list_ids(result):
             if len(kinds) == 2 and not any(may_have(workload, part, hazard) for part in parts):
-                needed[hazard, workload].append(" and ".join(kinds))
+                needed[hazard, workload].append(f"{kinds[0]} twice" if kinds[0] == kinds[1] else " and ".join(kinds))
     return _merge_workloads(needed)
 
 
@@ -51,6 +51,10 @@ def describe_hazards(results: Iterable[Result]) -> list[tuple[str, str]]:
     """Return the id and the sentence of each hazard that is reachable."""
     sentences = {hazard.id: hazard.sentence for result in results for hazard in list_reachable_hazards(result)}
     return [(id_, sentences[id_]) for id_ in HAZARDS if id_ in sentences]
+
+
+def _name_mix(fault: str) -> str:
+    return f"{fault.replace(',', ' or ')} (searched together)" if "," in fault else fault
 
 
 def _merge_workloads(causes: Mapping[tuple[str, str], Sequence[str]]) -> list[Sequence[str]]:

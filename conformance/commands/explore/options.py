@@ -55,9 +55,17 @@ class ExploreOptions(Options):
         if self.pairs and not self.all:
             raise reject_option("--pairs", "expected --all with --pairs; a single pair is --set fault=FIRST,SECOND faults=2")
         if self.all and len(self.scenarios) != 1:
-            raise reject_option("--all", "expected one SCENARIO with --all: kubeproof explore failover --all")
-        if self.all and (self.models or self.node or self.walks or self.checkpoint or self.refines):
-            raise reject_option("--all", "expected no --model, --node, --walks, --checkpoint or --refines with --all")
+            raise reject_option("--all", "expected one SCENARIO with --all, as in `kubeproof explore failover --all`")
+        given = {
+            "--model": self.models,
+            "--node": self.node,
+            "--walks": self.walks,
+            "--checkpoint": self.checkpoint,
+            "--refines": self.refines,
+        }
+        for flag, value in given.items():
+            if self.all and value:
+                raise reject_option("--all", f"{flag} cannot be combined with --all; remove one of them")
 
 
 DEFAULTS = ExploreOptions()

@@ -7,9 +7,11 @@ distinct failure once.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections import defaultdict
+from collections.abc import Iterator, Mapping, Sequence
 
 from kubeproof.conformance.commands.explore.failover_bounds import format_amounts
+from kubeproof.conformance.commands.explore.failover_claims import state_guarantees
 from kubeproof.conformance.commands.explore.failover_table import describe_hazards, make_pair_rows, make_rows
 from kubeproof.conformance.commands.explore.hazards import list_forbidden_hazards, list_reachable_hazards
 from kubeproof.conformance.commands.explore.inputs import FAILOVER
@@ -17,12 +19,14 @@ from kubeproof.conformance.commands.table import present
 from kubeproof.conformance.failover.caveats import name_some
 from kubeproof.conformance.report.hazards import tabulate_hazards
 from kubeproof.conformance.report.headings import Heading
-from kubeproof.conformance.report.lines import abridge
+from kubeproof.conformance.report.lines import abridge, indent
 from kubeproof.conformance.report.results import format_verdict, make_printable
 from kubeproof.conformance.report.tables import tabulate
 from kubeproof.conformance.run.details.exploration import ExplorationDetails
+from kubeproof.conformance.run.properties import list_checked
 from kubeproof.conformance.run.verdict import SEVERITY, Result, Verdict
 from kubeproof.conformance.scenarios.failover_table import Cell, Table
+from kubeproof.conformance.systems.kubernetes.model.failover.faults import NONE
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count, join_with_and
 
 
@@ -32,23 +36,28 @@ def format_overview(table: Table, results: Sequence[Result]) -> list[str]:
     singles = {(cell.workload, cell.fault): result for cell, result in cells.items() if not cell.pair}
     hazards = describe_hazards(results)
     figures = f"{format_count(len(results), 'search')}, Kubernetes {table.release.label.partition(':')[0]}"
-    forbidden = dict.fromkeys(hazard for result in results for hazard in list_forbidden_hazards(result))
-    summary = f"{format_count(len({*dict(hazards), *forbidden}), 'hazard')} reached"
-    if forbidden:
-        summary += f", of which you forbid {join_with_and([*forbidden])}"
-    shared = [setting for setting in table.settings if not setting.startswith(("workload=", "fault="))]
-    search = "kubeproof failover --search" if table.name == FAILOVER else f"kubeproof explore {table.name}"
-    command = " ".join((search, "-v --set", *shared, *Cell("WORKLOAD", "FAULT").settings))
     rows = make_rows(singles)
     return [
-        f"{format_verdict(_choose_heading(results))}  {make_printable(table.name)}  ({figures})  {summary}",
+        f"{format_verdict(_choose_heading(results))}  {make_printable(table.name)}  ({figures})  {_summarize(results)}",
         *(tabulate([("hazard", "workloads", "after any of these faults"), *rows], heads=1) if rows else ()),
         *_format_pairs(cells),
         *(("", *tabulate_hazards(hazards), "") if hazards else ()),
+        *abridge([line for result in results for line in present(result).format_text()], _format_violations(cells)),
+        *_format_claim(results),
         *_format_coverage(cells),
-        f"next: `{make_printable(command)}` prints the bounds of one search, the steps to its hazards, and what prevents them",
-        *abridge([line for result in results for line in present(result).format_text()], _format_failures(results)),
+        *_advise(table, cells),
     ]
+
+
+def _summarize(results: Sequence[Result]) -> str:
+    forbidden = dict.fromkeys(hazard for result in results for hazard in list_forbidden_hazards(result))
+    count = len({*dict(describe_hazards(results)), *forbidden})
+    summary = f"{format_count(count, 'hazard')} reached"
+    if forbidden:
+        return f"{summary}, of which you forbid {join_with_and([*forbidden])}"
+    if any(result.verdict is not Verdict.HOLDS for result in results):
+        return f"{summary}, but not every search has finished"
+    return summary
 
 
 def _choose_heading(results: Sequence[Result]) -> Heading:
@@ -70,29 +79,54 @@ def _format_pairs(cells: Mapping[Cell, Result]) -> Iterator[str]:
     if not rows:
         yield "No pair of faults has reached a hazard that its faults do not cause alone."
         return
-    yield from tabulate([("hazard", "workloads", "only after two faults"), *rows], heads=1)
-    yield "A pair is `--set fault=FIRST,SECOND faults=2`; with a node, `--set fault=FIRST outages=1 deletions=0`."
+    yield from tabulate([("hazard", "workloads", "only after two faults together"), *rows], heads=1)
+
+
+def _format_claim(results: Sequence[Result]) -> Iterator[str]:
+    """Yield what holds in all searches, if there is no other news."""
+    if _choose_heading(results) is Heading.HOLDS:
+        held = [name for name in list_checked(results[0]) if all(name in list_checked(result) for result in results)]
+        hazards = [hazard for result in results for hazard in result.get_details(ExplorationDetails).observable or ()]
+        yield state_guarantees(held, hazards)
 
 
 def _format_coverage(cells: Mapping[Cell, Result]) -> Iterator[str]:
     """Yield what was searched. Only a complete search has all its hazards, so the others are named."""
     yield f"workloads searched: {', '.join(dict.fromkeys(cell.workload for cell in cells))}"
-    yield f"faults tried: {', '.join(dict.fromkeys(cell.fault for cell in cells if not cell.pair))}"
     yield from format_amounts([result.get_details(ExplorationDetails).settings or "" for result in cells.values()])
-    if stopped := [f"{cell.workload} with {cell.fault}" for cell, result in cells.items() if result.verdict is not Verdict.HOLDS]:
-        yield f"these searches ended early, and may have more hazards: {name_some(stopped)}"
-
-
-def _format_failures(results: Iterable[Result]) -> Iterator[str]:
-    """Yield each cause for which cells do not hold once, with the first of these cells."""
-    groups: dict[tuple[Verdict, str], list[Result]] = {}
-    for result in results:
+    stopped = defaultdict[str, list[str]](list)
+    for cell, result in cells.items():
         if result.verdict is not Verdict.HOLDS:
-            groups.setdefault((result.verdict, result.property or result.message), []).append(result)
-    for (verdict, cause), (first, *others) in groups.items():
-        if verdict is Verdict.VIOLATED:
-            yield from present(first).format_text()
-        else:
-            yield (f"{format_verdict(verdict)}  {make_printable(first.subject)}: {make_printable(cause)}")
-        if others:
-            yield (f"          likewise in {format_count(len(others), 'other search')}")
+            cause = "a search ends at the first finding that fails the check" if result.property else result.message
+            stopped[cause].append(_name_cell(cell))
+    for cause, names in stopped.items():
+        yield make_printable(f"not finished, and may have more hazards: {name_some(names)} ({cause})")
+
+
+def _format_violations(cells: Mapping[Cell, Result]) -> Iterator[str]:
+    """Yield each violated property once, with the steps of the first cell that has it."""
+    groups = defaultdict[str, list[Cell]](list)
+    for cell, result in cells.items():
+        if result.verdict is Verdict.VIOLATED:
+            groups[result.property or result.message].append(cell)
+    for first, *others in groups.values():
+        likewise = f", and likewise in {format_count(len(others), 'other search')}" if others else ""
+        yield f"in the search of {_name_cell(first)}{likewise}:"
+        yield from indent(present(cells[first]).format_findings(), "  ")
+
+
+def _advise(table: Table, cells: Mapping[Cell, Result]) -> Iterator[str]:
+    """Yield the command of the search that has reached the most hazards."""
+    reaching = [cell for cell, result in cells.items() if list_reachable_hazards(result)]
+    if not reaching:
+        return
+    example = max(reaching, key=lambda cell: (len(list_reachable_hazards(cells[cell])), not cell.pair))
+    chosen = {setting.partition("=")[0] for setting in example.settings}
+    shared = [setting for setting in table.settings if setting.partition("=")[0] not in chosen]
+    search = "kubeproof failover --search" if table.name == FAILOVER else f"kubeproof explore {table.name}"
+    command = make_printable(" ".join((search, "-v --set", *shared, *example.settings)))
+    yield f"next: for the steps to a hazard and what prevents it, search its workload and fault, as in `{command}`"
+
+
+def _name_cell(cell: Cell) -> str:
+    return f"{cell.workload} {'without a fault' if cell.fault == NONE else f'with fault={cell.fault}'}"

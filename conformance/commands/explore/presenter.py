@@ -20,9 +20,9 @@ from kubeproof.conformance.commands.explore.failover_bounds import (
     is_failover,
     name_faults,
     read_settings,
-    state_guarantees,
     tabulate_bounds,
 )
+from kubeproof.conformance.commands.explore.failover_claims import GUARANTEES, state_guarantees
 from kubeproof.conformance.commands.explore.hazards import (
     list_forbidden_hazards,
     list_reachable_hazards,
@@ -39,6 +39,7 @@ from kubeproof.conformance.report.opening import AFTER_RANDOM_WALKS, point_to_he
 from kubeproof.conformance.report.presenter import Presenter
 from kubeproof.conformance.report.results import explain_guard, format_heading, format_unchecked, make_printable
 from kubeproof.conformance.report.sentences import split_first_sentence
+from kubeproof.conformance.report.steps import merge_repeated_steps
 from kubeproof.conformance.run.details.evidence import Evidence, FailedGuard
 from kubeproof.conformance.run.details.exploration import (
     ExplorationDetails,
@@ -110,7 +111,7 @@ class ExplorationPresenter(Presenter[ExplorationDetails]):
 
     def state_claim(self) -> str:
         if is_failover(self.details):
-            return state_guarantees([*list_checked(self.result)], has_hazards=bool(self.hazards))
+            return state_guarantees([*list_checked(self.result)], self.details.observable or ())
         scope = " within the bounds below" if any(format_sizes(self.details)) else " in any state of this model"
         return f"no checked property is violated{scope}"
 
@@ -137,12 +138,14 @@ class ExplorationPresenter(Presenter[ExplorationDetails]):
             return f"next: nothing to fix, as this scenario demonstrates the violation; {point_to_help(self.result)}"
         if self.details.searches and not any(search.property for search in self.details.searches):
             return "next: correct that in your files, and explore them again"
+        if self.details.searches and self.result.property not in GUARANTEES:
+            return "next: change your manifests so that these steps cannot happen; if they are acceptable, relax your invariant"
         if self.details.searches:
             return "next: change your manifests or your cluster so that these steps cannot happen, and search again"
         return "next: change the system or its settings so that these steps cannot happen, and explore it again"
 
     def format_evidence(self) -> Iterator[str]:
-        yield from super().format_evidence()
+        yield from merge_repeated_steps(super().format_evidence())
         details = self.details
         if not details.scenario:
             return

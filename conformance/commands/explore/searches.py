@@ -10,7 +10,7 @@ from kubeproof.conformance.run.details.exploration import ExplorationDetails, Wo
 from kubeproof.conformance.run.verdict import Verdict
 
 NOTES_MAX = 3
-FEWER_REPLICAS = "to stay small, the search uses fewer replicas than you do; --set replicas=N changes that"
+FEWER_REPLICAS = "the search has fewer replicas than your manifests, and misses what needs more; --set replicas=N changes that"
 
 
 def format_searches(details: ExplorationDetails) -> list[str]:
@@ -44,7 +44,7 @@ def format_notes(details: ExplorationDetails) -> list[str]:
 
 def _format_row(search: WorkloadSearch) -> tuple[str, ...]:
     sizes = _format_size(search.replicas, search.real_replicas), _format_size(search.nodes, search.real_nodes)
-    return search.workload, search.activity or "(built-in example)", *sizes, "; ".join(_list_outcomes(search))
+    return search.workload, search.activity or "a built-in example", *sizes, "; ".join(_list_outcomes(search))
 
 
 def _format_size(size: int, real: int | None) -> str:
@@ -61,6 +61,6 @@ def _list_outcomes(search: WorkloadSearch) -> Iterator[str]:
     elif search.verdict is not Verdict.HOLDS:
         yield search.verdict.value
     elif not search.hazards:
-        yield "no violation and no hazard"
+        yield "nothing found in this search"
     if search.hazards:
         yield f"hazards: {', '.join(search.hazards)}"

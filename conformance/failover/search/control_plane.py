@@ -51,9 +51,10 @@ def translate_plane(cluster: ClusterFiles) -> PlaneModel:
         modelled.gaps.append(f"a control plane that elects no {plane.coordinated[0]}, as no API server has the gate {GATE}")
     if any(name == GATES_FLAG for name, _ in cluster.gaps):
         _read_gates(cluster, modelled)
-    if others := [f"1.{minor}" for minor in list_minors(plane) if minor != plane.version.minor]:
-        modelled.summary += f", with processes of {join_with_and(others)}"
-        modelled.reductions.append(f"the controllers of all versions are searched as those of {plane.version.label}")
+    minors = sorted({plane.version.minor, *list_minors(plane)})
+    if len(minors) > 1:
+        modelled.summary += f", a mix of Kubernetes {join_with_and(f'1.{minor}' for minor in minors)}"
+        modelled.reductions.append(f"in the search, every controller behaves as in Kubernetes {plane.version.label}")
     if plane.version.label != plane.release.label:
         modelled.reductions.append(f"Kubernetes {plane.version.label} is searched as {plane.release}, the oldest modelled")
     return modelled

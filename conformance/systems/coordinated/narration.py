@@ -15,7 +15,7 @@ _OF_CANDIDATES = {
     "crash": "{} crashes",
     "stop": "{} exits after SIGTERM",
     "deadline": "{} misses its renew deadline, and exits",
-    "lose_write": "{} reads the Lease, and its update is lost",
+    "lose_write": "{} tries to renew the Lease, but its request is lost",
     "lose_response": "{} renews the Lease, and the response is lost",
     "timeout": "the request of {} times out",
     "renew_candidacy": "{} renews its LeaseCandidate, as it does every five minutes",
@@ -46,7 +46,8 @@ def narrate(path: Sequence[tuple[tuple[Local, ...], Action]]) -> list[Narrated]:
         for candidate in after.candidates:
             if candidate.name == actor:
                 args |= {"candidate": actor, "version": _format_version(candidate)}
-        narrated.append(Narrated(actor, sentence, " and ".join(leaders) if len(leaders) > 1 else "", args))
+        conflict = f"{' and '.join(leaders)} act as leader" if len(leaders) > 1 else ""
+        narrated.append(Narrated(actor, sentence, conflict, args))
     return narrated
 
 
@@ -93,7 +94,7 @@ def _format_version(candidate: Candidate) -> str:
 def _word_step(before: State, event: Event, after: State) -> tuple[str, str]:
     if event.name == "tick":
         expires = after.lease.holder_identity and has_expired(after.lease, 0) and not has_expired(before.lease, 0)
-        return "clock", f"{TICK_S:g} s pass{', and the Lease expires' if expires else ''}"
+        return "clock", f"{TICK_S:g} seconds pass{', and the Lease expires' if expires else ''}"
     if event.argument is None:
         return CONTROLLER, _word_controller(before, event.name, after)
     if event.name in ("start", "rollback"):
@@ -105,7 +106,8 @@ def _word_step(before: State, event: Event, after: State) -> tuple[str, str]:
         return candidate.name, f"{candidate.name} {_word_attempt(before, candidate, after.candidates[number])}"
     template = _RECOVERIES[candidate.condition] if event.name == "recover" else _OF_CANDIDATES[event.name]
     is_released = before.lease.holder_identity and not after.lease.holder_identity
-    return candidate.name, template.format(candidate.name) + ("; it releases the Lease" if is_released else "")
+    subject = f"the leader {candidate.name}" if candidate.elector.guarded else candidate.name
+    return candidate.name, template.format(subject) + ("; it releases the Lease" if is_released else "")
 
 
 def _word_controller(before: State, event: str, after: State) -> str:
@@ -114,13 +116,21 @@ def _word_controller(before: State, event: str, after: State) -> str:
     if event == "controller_start":
         return f"an API server takes over the {CONTROLLER}"
     if event == "lose_grant":
-        return f"the {CONTROLLER} fails to update the Lease{', and sets no timer' if after.controller == IDLE else ''}"
+        return f"the {CONTROLLER} fails to update the Lease{', and does not retry' if after.controller == IDLE else ''}"
     if after.lease == before.lease:
-        pinged = [new.candidacy for old, new in zip(before.candidates, after.candidates, strict=True) if old != new]
-        return f"the {CONTROLLER} pings " + ", ".join(each.name + (" (no response)" if each.is_pinged else "") for each in pinged)
+        pinged = [new for old, new in zip(before.candidates, after.candidates, strict=True) if old != new]
+        return f"the {CONTROLLER} pings {', '.join(map(_word_ping, pinged))} to see which can lead"
     if after.lease.preferred_holder:
         return f"the {CONTROLLER} names {after.lease.preferred_holder} as preferredHolder"
     return f"the {CONTROLLER} grants the Lease to {after.lease.holder_identity} for {TICK_S * after.lease.lease_duration:g} s"
+
+
+def _word_ping(candidate: Candidate) -> str:
+    if not candidate.candidacy.is_pinged:
+        return candidate.name
+    if candidate.is_running and candidate.condition is Condition.BEHIND:
+        return f"{candidate.name} (whose response looks outdated)"
+    return f"{candidate.name} (which does not respond)"
 
 
 def _word_attempt(state: State, before: Candidate, after: Candidate) -> str:

@@ -12,10 +12,10 @@ from kubeproof.impl.election.coordinator import has_expired
 
 LEADER_RETURNS = "leader_returns"
 _GATE_OFF = "turning the feature gate CoordinatedLeaderElection off"
-_REGRANT = f"{_GATE_OFF}, or a patched API server (--set fixes=regrant); restarting the holder ends it"
+_REGRANT = f"{_GATE_OFF}, or a patched API server (--set fixes=regrant models that); restarting the holder ends the outage"
 HAZARDS = {
     "leaderless_after_lost_write": (
-        "There is permanently no leader: the holder's first update was lost, and it does not renew an expired Lease.",
+        "There is permanently no leader: the new holder's first renewal is lost, and nobody renews or grants the expired Lease.",
         _REGRANT,
     ),
     "leaderless_with_preferred_holder": (
@@ -23,11 +23,12 @@ HAZARDS = {
         _REGRANT,
     ),
     "election_stalled": (
-        "There is no leader for up to five minutes: the election controller does not retry a failed write.",
-        f"{_GATE_OFF}, or a patched API server (--set fixes=requeue_after_error); restarting a candidate ends it",
+        "There is no leader for up to five minutes: the API server's election controller does not retry a failed write.",
+        f"{_GATE_OFF}, or a patched API server (--set fixes=requeue_after_error models that); "
+        "restarting a candidate ends the outage",
     ),
     "two_leaders_by_clock": (
-        "Two processes act as leader, since the API server compares its clock with one that is behind.",
+        "Two processes act as leader, since the clock of a candidate is behind that of the API server.",
         f"keeping the clocks of control-plane nodes within 3 s of each other, or {_GATE_OFF}",
     ),
     "deposed_leader": (

@@ -67,22 +67,32 @@ def test_a_forbidden_hazard_is_called_a_hazard(tmp_path):
     done = explore_all(tmp_path, *SMALL, "fault=pause", "--forbid", "two_leaders")
     assert (done.returncode, done.stdout.split()[0]) == (1, "HAZARD")
     assert "1 hazard reached, of which you forbid two_leaders" in done.stdout
+    assert "in the search of replicaset with fault=pause:\n  two_leaders: " in done.stdout
+    assert "controller-manager-0 can resume at any time, and still acts as leader" in done.stdout
     assert "VIOLATED" not in done.stdout
+
+
+@pytest.mark.long
+def test_a_table_without_hazards_says_what_holds(tmp_path):
+    done = explore_all(tmp_path, *SMALL, "fault=none")
+    assert done.stdout.split()[0] == "HOLDS"
+    assert "the workload can always recover; these hazards cannot happen: surplus pods, " in done.stdout
 
 
 def test_a_cell_that_reaches_a_limit_is_unknown(tmp_path):
     done = explore_all(tmp_path, *SMALL, "fault=pause", "--time-limit", "0")
     assert done.returncode == 2
-    assert "may have more hazards: replicaset with pause" in done.stdout
-    assert "UNKNOWN   failover workload=replicaset fault=pause: " in done.stdout
+    assert "may have more hazards: replicaset with fault=pause (time limit of 0 s reached" in done.stdout
+    assert "0 hazards reached, but not every search has finished" in done.stdout
+    assert (done.stdout.count("UNKNOWN"), done.stdout.count("next: ")) == (1, 1)
 
 
 @pytest.mark.parametrize(
     ("arguments", "problem"),
     [
-        (["register"], "expected a scenario of the system failover"),
+        (["register"], "expected a failover, as in `kubeproof explore failover --all`, got register"),
         (["failover", "failover-job"], "expected one SCENARIO"),
-        (["failover", "--walks", "1"], "with --all"),
+        (["failover", "--walks", "1"], "--walks cannot be combined with --all"),
         (["failover", "--forbid", "more_pod"], "more_pods"),
         (["failover", "--set", "workload=pod"], "replicaset"),
         (["failover", "--pairs", "--set", "faults=2"], "expected faults=1"),
@@ -97,7 +107,10 @@ def test_what_has_no_table_is_refused(arguments, problem):
 @pytest.mark.long
 def test_a_mix_is_one_column(tmp_path):
     done = explore_all(tmp_path, *SMALL, "fault=pause,restore", "faults=2", "nodes=1")
-    rows = [[hazard, "replicaset", "pause,restore"] for hazard in ("more_pods", "two_leaders", "outage", "lost_write")]
+    rows = [
+        [hazard, "replicaset", "pause or restore (searched together)"]
+        for hazard in ("more_pods", "two_leaders", "outage", "lost_write")
+    ]
     assert (done.returncode, printed_rows(done.stdout)) == (0, rows)
 
 
@@ -105,5 +118,6 @@ def test_a_mix_is_one_column(tmp_path):
 def test_pairs_add_the_hazards_that_neither_fault_causes_alone(tmp_path):
     done = explore_all(tmp_path, "--pairs", *SMALL, "fault=machine,pause", "nodes=1")
     assert printed_rows(done.stdout) == [["more_pods", "replicaset", "pause, machine"], ["two_leaders", "replicaset", "pause"]]
-    pairs = printed_rows(done.stdout, 1)[:-1]
-    assert pairs == [[hazard, "replicaset", "machine and machine"] for hazard in ("outage", "lost_write")]
+    pairs = printed_rows(done.stdout, 1)
+    assert pairs == [[hazard, "replicaset", "machine twice"] for hazard in ("outage", "lost_write")]
+    assert "as in `kubeproof failover --search -v --set deletions=0 nodes=1 workload=replicaset fault=" in done.stdout

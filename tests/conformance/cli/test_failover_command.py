@@ -61,7 +61,7 @@ def test_the_page_allows_all_faults(monkeypatch, words):
         ("a.yaml --lease 20s", "expected no FILE with --lease"),
         ("a.yaml --forbid more_pods", "expected --search with --forbid"),
         ("--search --renew 5s", "expected no --renew with --search"),
-        ("--interactive --json", "expected no --json with --interactive"),
+        ("--interactive --json", "--json cannot be combined with --interactive"),
     ],
 )
 def test_an_option_of_another_job_is_rejected(words, problem):
@@ -70,7 +70,8 @@ def test_an_option_of_another_job_is_rejected(words, problem):
 
 
 @pytest.mark.parametrize(
-    ("faults", "word", "untried"), [("crash", "HOLDS", "pause, partition, "), ("pause", "HAZARD", "crash, partition, ")]
+    ("faults", "word", "untried"),
+    [("crash", "HOLDS", "leader pause, leader partition, "), ("pause", "HAZARD", "leader crash, leader partition, ")],
 )
 def test_a_search_names_its_news_its_bounds_and_the_faults_that_it_has_not_tried(faults, word, untried):
     done = CliRunner().invoke(cli, ["failover", "--search", "--jobs", "1", "--set", f"fault={faults}", "deletions=0"])
@@ -136,7 +137,7 @@ def test_the_table_says_what_is_undecided_and_why(tmp_path, keys, sentence):
 @pytest.mark.long
 def test_a_search_that_holds_says_what_holds():
     text = read_text("--search", "--set", "fault=none", "deletions=0", "--forbid", "more_pods", "--always", "any=true")
-    assert "within the bounds, no pod is bound twice, no update is lost, the workload can converge, " in text
+    assert "bounds below, no pod is bound twice, no write overwrites a newer one, the workload can always recover, " in text
     assert "the property any holds and the hazard more_pods cannot happen" in text
 
 

@@ -56,7 +56,7 @@ def test_a_result_with_hazards_fits_a_screen(columns):
 def test_a_search_without_faults_counts_none(faults):
     text = run(f"explore failover --set fault=none faults={faults} --jobs 1").stdout
     assert "(workload replicaset, no fault, " in text
-    assert "bounds (--set changes them): 1 late write" in text
+    assert "bounds (--set changes them): at most 1 late write" in text
 
 
 @pytest.mark.parametrize("columns", [80, 120])

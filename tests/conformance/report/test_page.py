@@ -464,7 +464,7 @@ def test_the_bounds_of_a_search_are_a_table(browser: object, tmp_path: Path) -> 
     assert [row.all_inner_texts() for row in (each.locator("td") for each in page.locator("tr:has(td)").all())] == [
         ["control-plane nodes", "3", "--set masters=N"],
         ["faults", "1", "--set faults=N"],
-        ["outdated objects per stale cache", "4", "--set lag=N"],
+        ["outdated objects in a stale cache", "4", "--set lag=N"],
     ]
     assert not re.search(r"\w=\d", page.inner_text("body"))
     assert errors == []

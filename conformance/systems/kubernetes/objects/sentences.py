@@ -173,6 +173,8 @@ def _find_idioms(kind: str, target: str, before: Object, after: Object) -> Itera
         for owners in get_both("metadata", "ownerReferences")
     )
     adopted = Clause("adopt", target, "for {}")
+    if kind == "PersistentVolumeClaim":  # Its StatefulSet does this so that the claim is deleted with its owner.
+        adopted = Clause("make", "{}", f"the owner of {target}")
     released = Clause("release", target, "from {}")
     yield from _find_list_idioms(old, new, adopted, released, "metadata.ownerReferences")
     old, new = get_both("spec", "holderIdentity")

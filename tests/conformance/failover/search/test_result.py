@@ -52,7 +52,7 @@ def test_the_first_line_names_the_workload_the_faults_and_the_release():
     ]
     done = commands.run(arguments, stdin=text)
     assert done.returncode == 0
-    assert "(workload StatefulSet prod/db, 2 faults of pause,etcd-leader, " in done.stdout.splitlines()[0]
+    assert "(workload StatefulSet prod/db, 2 faults of the kind pause or etcd-leader, " in done.stdout.splitlines()[0]
     assert "Kubernetes 1.35" in done.stdout.splitlines()[0]
     assert "1 of 5" in done.stdout
 

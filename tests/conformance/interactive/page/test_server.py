@@ -187,12 +187,12 @@ def test_a_saved_path_opens_again_and_only_a_terminal_gets_a_browser(tmp_path):
 @pytest.mark.parametrize(
     ("arguments", "message"),
     [
-        ("explore failover raft-crash", "expected one SCENARIO or --model with --interactive"),
-        ("explore failover --all", "expected no --all with --interactive"),
-        ("explore failover --json", "expected no --json with --interactive"),
+        ("explore failover raft-crash", "give exactly one SCENARIO or --model"),
+        ("explore failover --all", "--all cannot be combined with --interactive"),
+        ("explore failover --json", "--json cannot be combined with --interactive"),
         ("explore failover --set workload=none", "expected "),
-        ("replay a b", "expected one RUN with --interactive"),
-        ("replay a --real", "expected no --real with --interactive"),
+        ("replay a b", "--interactive opens one saved run; give exactly one file"),
+        ("replay a --real", "--real cannot be combined with --interactive"),
         ("replay missing.ndjson", "missing.ndjson: "),
     ],
 )

@@ -131,7 +131,7 @@ def _define_hazards(server: Api, replicas: int) -> Iterator[Property]:
         return not (_is_active(one) and _is_active(other) and type(one) is type(other))
 
     yield Property("more_pods", "There are more pods than were ever requested.", has_no_surplus)
-    yield Property("two_leaders", "Two leaders of the same kind are active at the same time.", has_one_leader, 2)
+    yield Property("two_leaders", "Two schedulers or controller managers both act as leader.", has_one_leader, 2)
     yield Property("overcommitted_node", "A node has more pods than it has capacity for.", has_no_overcommit)
 
 

@@ -26,7 +26,7 @@ from kubeproof.conformance.systems.kubernetes.model.failover.narration import (
 from kubeproof.conformance.systems.kubernetes.model.failover.server import rebuild_request
 from kubeproof.conformance.systems.kubernetes.model.failover.state import BACKUP, FORMER, NETWORK, REPLICA, Delay, State
 from kubeproof.conformance.systems.kubernetes.model.failover.steps import Move
-from kubeproof.conformance.systems.kubernetes.model.failover.syncs import NO_RESPONSE, SCHEDULER, USER, Task
+from kubeproof.conformance.systems.kubernetes.model.failover.syncs import NO_RESPONSE, SCHEDULER, Task
 from kubeproof.conformance.systems.kubernetes.objects import fields
 from kubeproof.conformance.systems.kubernetes.objects.sentences import Clause, compose_sentence, describe_write_request
 from kubeproof.impl.controllers.job import is_finished
@@ -94,17 +94,9 @@ def _word_step(names: Names, move: Move) -> Label | None:
     if move.name == steps.CATCH_UP and move.holder not in (BACKUP, REPLICA):
         assert move.ended is not None
         return Label(process, f"{subject} catches up on {COLLECTIONS[move.ended.collection]}")
-    if move.task.kind == USER and (policy := _find_propagation_policy(move.effect)):
-        deletion = writes.partition(" (")[0]
-        return Label(process, f"{subject} {deletion} with --cascade={policy.lower()}")
     if move.name == steps.SYNC or (move.effect.exchanges and move.name != FORCE_DELETE):
         return Label(process, f"{subject} {writes}")
     return None
-
-
-def _find_propagation_policy(effect: Effect) -> str | None:
-    bodies = [exchange.request.value["body"] or {} for exchange in effect.exchanges]
-    return next((body["propagationPolicy"] for body in bodies if "propagationPolicy" in body), None)
 
 
 def _word_fault(names: Names, move: Move) -> Label:

@@ -1,6 +1,6 @@
 """Describes the steps of a failover counterexample in English.
 
-A step reads like "scheduler-0 is paused; its Lease expires, and scheduler-1 becomes leader". It depends on the steps before it
+A step reads like "scheduler-0 crashes; its Lease expires, and scheduler-1 becomes leader". It depends on the steps before it
 only through the `names`. Each step also gets a machine-readable form (`transcript`). `labels` has shorter words for the steps
 that could come next.
 """
@@ -50,6 +50,8 @@ _KINDS = {
     "cronjobs": "CronJob",
     BUDGETS: "PodDisruptionBudget",
 }
+_CASCADES = {"orphan": "orphan", "foregroundDeletion": "foreground"}
+"""The values of kubectl's --cascade, by the finalizers that they add."""
 _CONTROLLERS = _KINDS | {NODE_MONITOR: NODE_MONITOR, EVICTION: EVICTION, RELEASE: "Job", CLAIM_PROTECTION: "PVC protection"}
 COLLECTIONS = {name: f"{kind}s" for name, kind in _KINDS.items()} | {
     "pods": "pods",
@@ -175,7 +177,8 @@ def _describe_takeover(names: Names, move: Move) -> str:
         faults.PARTITION: f"{old} is cut off from the API servers and exits",
         faults.MACHINE: f"the control-plane node of {old} is lost",
     }[move.name]
-    return f"{cause}; its Lease expires, and {'it restarts as' if new == old else f'{new} becomes'} leader"
+    text = f"{cause}; its Lease expires, and {'it restarts as' if new == old else f'{new} becomes'} leader"
+    return f"{text}; {old} can resume at any time, and still acts as leader" if move.name == faults.PAUSE else text
 
 
 def _describe_lost_response(names: Names, move: Move, action: str, state: State) -> tuple[str, str]:
@@ -213,7 +216,8 @@ def _describe_lag(names: Names, delay: Delay) -> str:
         return "the latest backup was taken before that"
     if delay.holder == REPLICA:
         return "one of the API servers lags, and misses that"
-    return f"{name_actor(names, delay.task, delay.holder)} does not observe the change of {COLLECTIONS[delay.collection]}"
+    actor = name_actor(names, delay.task, delay.holder)
+    return f"{actor} does not see this yet, as its watch of {COLLECTIONS[delay.collection]} lags"
 
 
 def name_actor(names: Names, task: Task, holder: str) -> str:
@@ -271,7 +275,23 @@ def _describe_change(before: Object | None, after: Object | None) -> Clause:
         return Clause(
             "mark", sentences.format_kind_and_name(after), after["status"]["phase"].lower() + (f" ({reason})" if reason else "")
         )
+    if before and after and is_deleted(after) and not is_deleted(before):
+        for finalizer in after["metadata"].get("finalizers", ()):
+            if finalizer in _CASCADES:
+                return Clause("delete", sentences.format_kind_and_name(after), f"with --cascade={_CASCADES[finalizer]}")
+    if before and after and after["kind"] in ("Job", "CronJob"):
+        return sentences.describe_object_change(_simplify_status(before), _simplify_status(after))
     return sentences.describe_object_change(before, after)
+
+
+def _simplify_status(owner: Object) -> Object:
+    """Return a Job with only the status of each condition, or a CronJob with only the names of its active Jobs."""
+    status = dict(owner.get("status") or {})
+    if "conditions" in status:
+        status["conditions"] = {condition["type"]: condition["status"] for condition in status["conditions"]}
+    if owner["kind"] == "CronJob" and status.get("active"):
+        status["active"] = " and ".join(job["name"] for job in status["active"])
+    return {**owner, "status": status}
 
 
 def _describe_containers(change: Change) -> Clause | None:

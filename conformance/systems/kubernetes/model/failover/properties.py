@@ -64,7 +64,7 @@ HAZARDS = {
         "a ResourceQuota on `pods`, which rejects the surplus; or a StatefulSet, whose pods have fixed names",
     ),
     "two_leaders": Hazard(
-        "Two leaders of the same kind are active at the same time.",
+        "Two schedulers or controller managers both act as leader.",
         "nothing, as Kubernetes has no fencing; a shorter --leader-elect-renew-deadline only shortens this split brain",
     ),
     "overcommitted_node": Hazard(
@@ -80,11 +80,11 @@ HAZARDS = {
         "three or more control-plane nodes and members of etcd, of which a majority survives",
     ),
     "lost_write": Hazard(
-        "Acknowledged writes are lost.",
+        "A restore of etcd loses writes that were acknowledged.",
         "recovering from an up-to-date member (etcd --force-new-cluster), not a backup; frequent backups only lose less",
     ),
     "duplicate_pod": Hazard(
-        "After a restore, a pod or an ordinal of a StatefulSet runs twice.",
+        "After a restore of etcd, two pods with the same name run at once.",
         "stopping the containers on all nodes before the API servers start on the restored data",
     ),
     "deleted_replacement": Hazard(
@@ -92,7 +92,7 @@ HAZARDS = {
         "nothing, as the controller sends no uid; the pod is created again, so let the application survive one more restart",
     ),
     "deleted_claim": Hazard(
-        "A StatefulSet's claim is deleted, although no user has scaled it down.",
+        "A StatefulSet's PersistentVolumeClaim is deleted, although no user has scaled the StatefulSet down.",
         "`whenScaled: Retain`, the default; a volume with `persistentVolumeReclaimPolicy: Retain` at least keeps the data",
     ),
     "missing_pod": Hazard(
@@ -122,8 +122,8 @@ HAZARDS = {
     ),
     "repeated_work": Hazard(
         "A Job has an active pod, although its status has all its completions.",
-        f"Kubernetes {Behaviour.OWN_WRITES_AWAITED.value.since} (feature gate StaleControllerConsistencyJob), but only as long "
-        "as no fault occurs; make the Job's work idempotent, so that an extra pod does no harm",
+        f"without a fault, Kubernetes {Behaviour.OWN_WRITES_AWAITED.value.since} (feature gate StaleControllerConsistencyJob); "
+        "with a fault, nothing: make the Job's work idempotent, so that an extra pod does no harm",
     ),
     "broken_anti_affinity": Hazard(
         "Two pods are in the same node or zone, although a required anti-affinity keeps them apart.",
@@ -139,7 +139,7 @@ GUARANTEES = ("bound_once", KEEPS_WRITES, "one_pod_per_ordinal", CONVERGES)
 def list_preventions(kinds: Sequence[str], masters: int, faults: int, etcd: str) -> dict[str, str]:
     """Return what prevents each hazard. For an outage, that depends on how the control plane fails, and how often."""
     if RESTORE in kinds and not (MACHINE in kinds and stops_cluster(masters, faults, etcd)):
-        outage = "nothing, as the fault `restore` begins with the loss of etcd's quorum, whatever the size of the cluster"
+        outage = "nothing, as the fault `restore` assumes that etcd loses its quorum, however large the cluster is"
     elif etcd == STACKED:
         outage = f"{2 * faults + 1} or more control-plane nodes, so that a majority of etcd's members survives"
     else:

@@ -115,6 +115,11 @@ def value(kind: str, metadata: dict[str, Any] | None = None, **spec: Any) -> dic
         (value("Pod"), value("Pod", {"deletionTimestamp": "now"}), "deletes pod a"),
         (value("Pod", {"deletionTimestamp": "now"}), None, "removes pod a"),
         (value("Pod"), value("Pod", {"ownerReferences": [{"kind": "Job", "name": "j"}]}), "adopts pod a for Job j"),
+        (
+            value("PersistentVolumeClaim"),
+            value("PersistentVolumeClaim", {"ownerReferences": [{"kind": "Pod", "name": "p"}]}),
+            "makes pod p the owner of PersistentVolumeClaim a",
+        ),
         (value("Node"), value("Node", taints=[{"key": "k", "effect": "NoExecute"}]), "taints Node a with k:NoExecute"),
         (value("Lease", holderIdentity="x"), value("Lease", holderIdentity="y"), "acquires Lease a"),
         (value("Lease", holderIdentity="x"), value("Lease", holderIdentity="x", renewTime="now"), "renews Lease a"),

@@ -1,0 +1,97 @@
+"""The sentences in which a search of a failover says what holds, how far it has gone, and what its steps do."""
+
+import pytest
+from click.testing import CliRunner
+
+from kubeproof.conformance.cli.main import cli
+from kubeproof.conformance.commands.explore.failover_bounds import FAULT_NOUNS, format_amounts, format_untried, name_faults
+from kubeproof.conformance.commands.explore.failover_claims import GUARANTEES, HAZARD_NOUNS, state_guarantees
+from kubeproof.conformance.failover.search.result import ALL_HAZARDS
+from kubeproof.conformance.report.lines import list_brief
+from kubeproof.conformance.report.steps import merge_repeated_steps
+from kubeproof.conformance.run.details.exploration import ExplorationDetails, ExploredHazard
+from kubeproof.conformance.systems.coordinated.properties import LEADER_RETURNS, ONE_LEADER
+from kubeproof.conformance.systems.kubernetes.model.failover import faults, properties
+
+
+def test_each_fault_hazard_and_guarantee_has_its_words():
+    assert (*FAULT_NOUNS,) == faults.KINDS
+    assert all(kind in noun.split() for kind, noun in FAULT_NOUNS.items())
+    assert (*HAZARD_NOUNS,) == ALL_HAZARDS
+    assert {*GUARANTEES} == {*properties.GUARANTEES, ONE_LEADER.id, LEADER_RETURNS}
+
+
+@pytest.mark.parametrize(
+    ("searches", "sentence"),
+    [
+        (["fault=crash faults=2"], "at most 2 leader crashes (faults=2)"),
+        (
+            ["fault=none faults=1 delays=1 lag=2"],
+            "at most 1 late write or stale cache (delays=1); a cache lags by up to 2 objects (lag=2)",
+        ),
+        (["fault=none delays=0 lag=2"], "no late write or stale cache (delays=0)"),
+        (["fault=node faults=1 outages=0"], "at most 1 worker node outage (faults=1); no further worker outage (outages=0)"),
+        (["fault=none lag=2", "fault=none lag=3"], "a cache lags by up to 3 objects (lag=3; only 2 in some searches)"),
+    ],
+)
+def test_the_bounds_say_what_a_run_may_have(searches, sentence):
+    assert [*format_amounts(searches, has_sizes=False)] == [f"bounds (--set changes them): {sentence}"]
+
+
+def test_several_kinds_of_fault_are_listed():
+    assert "faults tried: leader pause, etcd restore" in format_amounts(["fault=pause,restore faults=1"], has_sizes=False)
+    assert name_faults({"fault": "pause,restore"}) == "fault pause or restore"
+
+
+def test_a_fault_counts_as_tried_only_if_a_run_can_have_it():
+    [line] = format_untried(ExplorationDetails(settings="fault=crash faults=0 outages=1"))
+    assert line.startswith("faults not tried: leader crash, ")
+    assert "worker node outage" not in line
+
+
+@pytest.mark.parametrize(
+    ("reached", "opening"),
+    [
+        (["more_pods"], "still true within the bounds below"),
+        (["outage"], "still true within the bounds below, if an administrator repairs the outage"),
+        (["outage", "lost_write"], "still true within the bounds below, unless a restore of etcd loses writes"),
+    ],
+)
+def test_a_guarantee_names_the_hazard_that_limits_it(reached, opening):
+    hazards = [ExploredHazard(name, "", steps=[]) for name in reached]
+    assert state_guarantees(["bound_once"], hazards) == f"{opening}: no pod is bound twice"
+
+
+def test_repeated_steps_are_one_line_unless_all_are_wanted():
+    lines = ["1. a", "2. b", "3. b", "4. b", "5. c", "6. c", "d", "d", "d"]
+    merged = [*merge_repeated_steps(lines)]
+    assert merged == lines
+    assert list_brief(merged) == ["1. a", "2-4. b (3 times)", *lines[4:]]
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(
+    ("words", "fragments"),
+    [
+        (
+            "failover --forbid deleted_orphan --set workload=orphan-deletion fault=none deletions=0",
+            ["does not see this yet, as its watch of pods lags", "a user deletes ReplicaSet web with --cascade=orphan"],
+        ),
+        (
+            "failover --forbid repeated_work --set workload=job fault=etcd-leader deletions=0",
+            ["(conditions.Complete: none -> True, ", "with a fault, nothing: make the Job's work idempotent"],
+        ),
+        ("failover --forbid concurrent_jobs --set workload=cronjob deletions=0", ["(active: none -> web-"]),
+        (
+            "coordinated-election --forbid election_stalled --set component=kube-scheduler fault=crash,lose_grant",
+            ["the leader scheduler-1 crashes", "3-6. 2.5 seconds pass (4 times)", "(which does not respond)", "does not retry"],
+        ),
+        (
+            "coordinated-election --forbid two_leaders_by_clock --set component=kube-scheduler fault=skew",
+            ["scheduler-1 and scheduler-2 act as leader", "scheduler-1 (whose response looks outdated)"],
+        ),
+    ],
+)
+def test_steps_are_told_in_the_words_of_kubernetes(tmp_path, words, fragments):
+    text = CliRunner().invoke(cli, ["explore", "--jobs", "1", "--out", str(tmp_path), *words.split()]).stdout
+    assert [fragment for fragment in fragments if fragment not in text] == []
