@@ -37,6 +37,7 @@ def check_manifests(
     *,
     base: Base | None = None,
     is_last: bool = True,
+    is_configured: bool = False,
 ) -> list[Result]:
     """Return a result for each event. The invariants of the options are added to `invariants`. Raises InvalidInput."""
     from kubeproof.conformance.systems.kubernetes.manifests.checking import check_applications
@@ -52,6 +53,7 @@ def check_manifests(
         suggest=not options.no_suggestions,
         base=base,
         is_last=is_last,
+        is_configured=is_configured,
     )
 
 
@@ -82,7 +84,6 @@ def generate_event_jobs(results: Sequence[Result], subject: str | None) -> Itera
         present = partial(
             ManifestsPresenter,
             is_named=result.subject != subject,
-            is_configured=subject is None,
             causes=causes,
             obstacles=obstacles,
         )

@@ -29,8 +29,6 @@ class ManifestsPresenter(Presenter[Details]):
 
     is_named: bool = False
     """Whether the heading names the application."""
-    is_configured: bool = False
-    """Whether its options are keys of a configuration."""
     causes: Sequence[Cause] | None = None
     """These and the obstacles are those of all results that are printed together with this one."""
     obstacles: Sequence[Obstacle] = ()
@@ -66,9 +64,7 @@ class ManifestsPresenter(Presenter[Details]):
         return self.event.counterexample or None
 
     def format_text(self) -> list[str]:
-        return format_manifests_result(
-            self.result, is_named=self.is_named, is_configured=self.is_configured, causes=self.causes, obstacles=self.obstacles
-        )
+        return format_manifests_result(self.result, is_named=self.is_named, causes=self.causes, obstacles=self.obstacles)
 
     def format_alone(self) -> list[str]:
         return [*format_manifests_result(self.result), *format_closing_notes([self.result]), *format_patches([self.result])]

@@ -10,15 +10,17 @@ from __future__ import annotations
 import re
 import shlex
 from collections.abc import Callable, Iterator, Sequence
+from functools import partial
 
 from kubeproof.conformance.commands.manifests.causes import Cause, Obstacle, Symptom, find_causes, find_obstacles, find_warnings
-from kubeproof.conformance.commands.manifests.wording import CLAIMS, name_event, spell_as_keys, state_claims
+from kubeproof.conformance.commands.manifests.wording import CLAIMS, name_event, state_claims
 from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.lines import INDENT, abridge, detail, indent, keep_first, keep_whole, set_layout, wrap
 from kubeproof.conformance.report.results import format_time, format_verdict, make_printable
 from kubeproof.conformance.run.details.manifests import BaseDetails, ManifestsDetails, ManifestViolation, Place, Suggestion
 from kubeproof.conformance.run.properties import list_checked, list_unchecked, list_violated
 from kubeproof.conformance.run.verdict import Result, Verdict
+from kubeproof.conformance.systems.kubernetes.manifests.settings import spell_option
 from kubeproof.conformance.systems.kubernetes.objects.sentences import (
     format_count,
     join_with_and,
@@ -35,7 +37,6 @@ BRIEF_STEPS_MAX = 6
 REMARKS_MAX = 8
 BRIEF_REMARKS_MAX = 2
 """So many of each kind keep the default output on one screen."""
-SEARCH_FIXES = "next: to get a tested fix, run it again without --no-suggestions"
 SEARCH_FAILOVERS = "next: `kubeproof failover FILE --search` also tries paused leaders and lost responses, and prints the steps"
 
 
@@ -55,14 +56,12 @@ def format_manifests_result(
     result: Result,
     *,
     is_named: bool = False,
-    is_configured: bool = False,
     causes: Sequence[Cause] | None = None,
     obstacles: Sequence[Obstacle] = (),
 ) -> list[str]:
     """Return the verdict of an event with its violations. With `is_named`, the title also names the application.
 
-    `causes` and `obstacles` are those of all results that are printed together with this one. If the check `is_configured` in
-    a file, its options are spelled as the keys of that.
+    `causes` and `obstacles` are those of all results that are printed together with this one.
     """
     details = result.details
     if isinstance(details, BaseDetails):
@@ -90,7 +89,7 @@ def format_manifests_result(
         incidents = [line for cause in _list_incidents(result) for line in _format_cause(cause, is_told=True, steps_max=None)]
         lines += abridge(incidents, _format_event_causes(result, find_causes([result]) if causes is None else causes))
     exceptions = _list_exceptions(details, has_closing_notes=causes is not None)
-    lines += detail(map(spell_as_keys, exceptions) if is_configured else exceptions)
+    lines += detail(exceptions)
     if result.verdict is Verdict.VIOLATED:
         undecided = [name for name in list_unchecked(result) if name in (details.properties or ())]
         if undecided:
@@ -252,11 +251,8 @@ def format_closing_notes(results: Sequence[Result], *, has_warnings: bool = True
 
     If the check `is_configured` in a file, its options are spelled as the keys of that.
     """
-    spell = spell_as_keys if is_configured else str
-
-    def collect(select: Callable[[ManifestsDetails], Sequence[str]]) -> list[str]:
-        return _collect_remarks(results, lambda event: [*map(spell, select(event))])
-
+    no_suggestions = spell_option("no_suggestions", is_configured=is_configured)
+    collect = partial(_collect_remarks, results)
     releases = collect(lambda event: [f"the cluster runs Kubernetes {event.release} (see --release)"] if event.release else [])
     assumptions = collect(lambda event: event.assumptions_made)
     has_unsought_fixes = any(
@@ -272,7 +268,7 @@ def format_closing_notes(results: Sequence[Result], *, has_warnings: bool = True
         *_format_remarks("Notes", collect(_list_plain_notes), "more note"),
         *_format_remarks("Assumptions", assumptions + releases, "more assumption"),
         *_format_remarks("Not modelled", collect(lambda event: event.not_modelled), "more unmodelled part"),
-        *([spell(SEARCH_FIXES)] if has_unsought_fixes else ()),
+        *([f"next: to get a tested fix, run it again without {no_suggestions}"] if has_unsought_fixes else ()),
     ]
 
 

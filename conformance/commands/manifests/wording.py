@@ -1,8 +1,7 @@
-"""Puts the ids and options in the results of `kubeproof manifests` into the words of their reader."""
+"""Puts the ids in the results of `kubeproof manifests` into the words of their reader."""
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterable
 
 CLAIMS = {
@@ -20,9 +19,6 @@ CLAIMS = {
     "objects_accepted": "the API server accepts the objects",
 }
 """What it means that a property holds."""
-SWITCH = re.compile(r"--(strict|single-replicas)(?= counts it$)|(?<=run it again without )--no-suggestions$")
-FORBID = re.compile(r"--forbid (\w+)(?= makes that a violation)")
-"""Both match only our own advice, since a user's text may have the same options."""
 
 
 def state_claims(properties: Iterable[str]) -> str:
@@ -33,9 +29,3 @@ def state_claims(properties: Iterable[str]) -> str:
 def name_event(event: str) -> str:
     """Return the name of an event. Helm's users would take a bare `upgrade` for that of their release."""
     return "upgrade (of the nodes)" if event == "upgrade" else event
-
-
-def spell_as_keys(text: str) -> str:
-    """Replace the options of `manifests` by their keys in the configuration, since `verify` has no such options."""
-    text = SWITCH.sub(lambda match: f"`{match[0][2:].replace('-', '_')} = true` under `manifests`", text)
-    return FORBID.sub(r'`forbid = ["\1"]` under `manifests`', text)

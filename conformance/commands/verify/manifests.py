@@ -46,7 +46,7 @@ def check_entries(project: Project, given: VerifyOptions, execution: Execution) 
         if base:
             base.invariants = (*former_shared, *_list_former_invariants(options, former, entries))
         is_last = position == len(entries) - 1
-        check = partial(check_manifests, options, execution, invariants, accepted, base=base, is_last=is_last)
+        check = partial(check_manifests, options, execution, invariants, accepted, base=base, is_last=is_last, is_configured=True)
         for result in collect_results(options.subject, check, execution.limits()):
             applied.update(list_checked(result), list_unchecked(result))
             yield attribute_result(result, ("manifests", position))

@@ -9,7 +9,7 @@ from msgspec import structs
 
 from kubeproof.conformance.cli.init import EXAMPLES
 from kubeproof.conformance.commands.manifests.text import format_closing_notes, format_manifests_result
-from kubeproof.conformance.commands.manifests.wording import CLAIMS, spell_as_keys
+from kubeproof.conformance.commands.manifests.wording import CLAIMS
 from kubeproof.conformance.commands.verify.summary import format_total
 from kubeproof.conformance.run.decision import Account, decide
 from kubeproof.conformance.run.details.manifests import AcceptedViolation, BaseDetails
@@ -17,7 +17,7 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Result, Verdict
 from kubeproof.conformance.systems.kubernetes.manifests.checking import check_applications
 from kubeproof.conformance.systems.kubernetes.manifests.properties import PROPERTIES
-from kubeproof.conformance.systems.kubernetes.manifests.settings import Settings
+from kubeproof.conformance.systems.kubernetes.manifests.settings import Settings, spell_option
 from kubeproof.conformance.systems.kubernetes.manifests.wiring import WIRING
 from tests.commands import run
 from tests.conformance.cli.test_pull_requests import git
@@ -63,17 +63,17 @@ def test_verify_names_what_has_passed(tmp_path):
 
 
 @pytest.mark.parametrize(
-    ("advice", "option", "key"),
+    ("setting", "option", "key"),
     [
-        ("{} counts it", "--strict", "`strict = true`"),
-        ("{} counts it", "--single-replicas", "`single_replicas = true`"),
-        ("({} makes that a violation)", "--forbid a_b", '`forbid = ["a_b"]`'),
-        ("run it again without {}", "--no-suggestions", "`no_suggestions = true`"),
+        (["strict"], "--strict", "`strict = true`"),
+        (["single_replicas"], "--single-replicas", "`single_replicas = true`"),
+        (["forbid", "a_b"], "--forbid a_b", '`forbid = ["a_b"]`'),
+        (["no_suggestions"], "--no-suggestions", "`no_suggestions = true`"),
     ],
 )
-def test_only_advice_is_spelled_as_a_key(advice, option, key):
-    assert spell_as_keys(advice.format(option)) == advice.format(f"{key} under `manifests`")
-    assert spell_as_keys(f"our script passes {option}") == f"our script passes {option}"
+def test_only_advice_is_spelled_as_a_key(setting, option, key):
+    assert spell_option(*setting, is_configured=False) == option
+    assert spell_option(*setting, is_configured=True) == f"{key} under `manifests`"
 
 
 @pytest.mark.long

@@ -102,11 +102,12 @@ def check_applications(
     suggest: bool = True,
     base: Base | None = None,
     is_last: bool = True,
+    is_configured: bool = False,
 ) -> list[Result]:
     """Return a result for each event of each application. Raises InvalidInput, unless it concerns one application of several.
 
     With a `base`, only the applications that differ from it have results, and only their new violations count. Unless this
-    check `is_last`, it leaves time for others.
+    check `is_last`, it leaves time for others. If it `is_configured` in a file, advice names the keys of that.
     """
     if settings.deployed:
         base = None
@@ -145,6 +146,7 @@ def check_applications(
         explorer=explorer,
         suggest=suggest,
         base=base,
+        is_configured=is_configured,
     )
     if len(versions) == 1 and not (base or versions[0][0].owner):
         return check(settings.subject, *versions[0], limits if is_last else limits.share(APPLICATION_SHARE))
@@ -190,6 +192,7 @@ def _check_application(
     explorer: Explorer,
     suggest: bool,
     base: Base | None,
+    is_configured: bool,
 ) -> list[Result]:
     started = time.perf_counter()
     forbidden = settings.forbid if base else [*settings.forbid, LEFT_OUT]
@@ -261,6 +264,7 @@ def _check_application(
         former_invariants=inputs.assessment.former,
         written=inputs.assessment.written.new,
         formerly_written=inputs.assessment.written.old,
+        is_configured=is_configured,
     )
     events = [*dict.fromkeys(settings.events)]
     finder = _create_finder(settings, limits, invariants, application, None if inputs.old is None else old, inputs)

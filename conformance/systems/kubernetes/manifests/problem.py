@@ -83,6 +83,8 @@ class Problem:
     written: tuple[Json, ...] = ()
     """The objects of other kinds, which only invariants read."""
     formerly_written: tuple[Json, ...] = ()
+    is_configured: bool = False
+    """Whether the settings come from a configuration, so that advice names its keys and not the options of a command."""
     tells_causes: bool = False
     """Whether a violation is found once for each of its causes, so that two versions can be compared."""
     sought: tuple[tuple[str, str, Ref | None, str], ...] = ()

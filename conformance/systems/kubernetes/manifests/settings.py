@@ -52,6 +52,15 @@ class Settings(msgspec.Struct, forbid_unknown_fields=True, kw_only=True):
         return " ".join([*filter(None, [self.command]), *self.files, *[f"--values {file}" for file in self.values]])
 
 
+def spell_option(key: str, item: str | None = None, *, is_configured: bool) -> str:
+    """Return how a user turns a setting on, or adds an item to it. `verify` has only the keys of its configuration."""
+    if is_configured:
+        value = "true" if item is None else f'["{item}"]'
+        return f"`{key} = {value}` under `manifests`"
+    option = f"--{key.replace('_', '-')}"
+    return option if item is None else f"{option} {item}"
+
+
 class Accept(msgspec.Struct, forbid_unknown_fields=True, kw_only=True):
     """A known violation. `object` is a workload, Service or budget, as kubectl names it: deployment/web."""
 

@@ -24,6 +24,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.outcomes import (
     Placement,
     Violation,
 )
+from kubeproof.conformance.systems.kubernetes.manifests.settings import spell_option
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, make_ref
 
 NO_PROBE = "no_readiness_probe"
@@ -55,8 +56,12 @@ def find_hazards(inventory: Inventory) -> dict[tuple[str, Ref], Ref]:
 
 def note_hazards(inventory: Inventory) -> tuple[Note, ...]:
     """Return a note for each hazard that is not forbidden."""
-    hazards = [(name, ref) for name, ref in find_hazards(inventory) if name not in inventory.problem.forbidden]
-    return tuple([Note(ref, f"{ref} {HAZARDS[name]} (--forbid {name} makes that a violation)") for name, ref in hazards])
+    notes = []
+    for name, ref in find_hazards(inventory):
+        if name not in inventory.problem.forbidden:
+            option = spell_option("forbid", name, is_configured=inventory.problem.is_configured)
+            notes.append(Note(ref, f"{ref} {HAZARDS[name]} ({option} makes that a violation)"))
+    return tuple(notes)
 
 
 def add_forbidden(inventory: Inventory, outcome: Outcome) -> Outcome:

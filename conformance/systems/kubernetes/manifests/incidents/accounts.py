@@ -29,6 +29,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.risks import (
     Risk,
     report_risks,
 )
+from kubeproof.conformance.systems.kubernetes.manifests.settings import spell_option
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 
 ACCEPTED = "accepted"
@@ -44,9 +45,11 @@ LOSSES = {
 """What is only a note, by the property that it would violate (losses.py)."""
 
 
-def build_account(outcome: Outcome, inputs: Inputs, inheritance: Inheritance, *, only_new: bool) -> Account:
+def build_account(
+    outcome: Outcome, inputs: Inputs, inheritance: Inheritance, *, only_new: bool, is_configured: bool = False
+) -> Account:
     """Return the account of an event. With `only_new`, the risks and omissions of the deployed version are no gaps."""
-    account = Account([*outcome.checked], gaps=[*inputs.gaps], outside=dict(_list_outside(outcome)))
+    account = Account([*outcome.checked], gaps=[*inputs.gaps], outside=dict(_list_outside(outcome, is_configured=is_configured)))
     for gap in outcome.gaps:
         account.extend(_account_for_search(outcome, inputs, gap) if only_new else Account(gaps=[gap]))
     inherited = inputs.inherited if only_new else ()
@@ -177,7 +180,7 @@ def _exclude_search(outcome: Outcome, reason: str) -> Account:
     return Account([RENDERED], outside={name: reason for name in outcome.checked if name in PROPERTIES})
 
 
-def _list_outside(outcome: Outcome) -> Iterator[tuple[str, str]]:
+def _list_outside(outcome: Outcome, *, is_configured: bool) -> Iterator[tuple[str, str]]:
     """Yield the properties of which the search guarantees only a part, each with the reason."""
     if outcome.is_blocked:
         for name in OF_CONVERGED_STATES:
@@ -185,7 +188,9 @@ def _list_outside(outcome: Outcome) -> Iterator[tuple[str, str]]:
                 yield name, "the blocked upgrade leaves a node cordoned; the event drain checks what that does to other workloads"
     if outcome.outages:
         names = abbreviate_names([*map(str, outcome.outages)])
-        yield "available", f"the outage of a single pod is not counted for {names}; --single-replicas counts it"
+        option = spell_option("single_replicas", is_configured=is_configured)
+        yield "available", f"the outage of a single pod is not counted for {names}; {option} counts it"
     for name in dict.fromkeys(loss.property for loss in outcome.losses if loss.property in outcome.checked):
         names = abbreviate_names([*dict.fromkeys(str(loss.subject) for loss in outcome.losses if loss.property == name)])
-        yield name, f"{LOSSES[name]} is not counted for {names}; --strict counts it"
+        option = spell_option("strict", is_configured=is_configured)
+        yield name, f"{LOSSES[name]} is not counted for {names}; {option} counts it"

@@ -138,7 +138,7 @@ def check_manifests(
     )
     results = []
     for outcome in outcomes:
-        account = build_account(outcome, inputs, inheritance, only_new=only_new)
+        account = build_account(outcome, inputs, inheritance, only_new=only_new, is_configured=problem.is_configured)
         results.append(name_owners(reporter.build_result(outcome, account, basis), inputs.stand_ins))
     return results
 
