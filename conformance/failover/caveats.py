@@ -24,6 +24,14 @@ from kubeproof.impl.control_plane.names import CONTROLLER_MANAGER
 from kubeproof.impl.release import Older
 
 NAMED_MAX = 3
+DURATIONS = {
+    "restart": "a crashed process restarts after {}",
+    "apiserver_start": "an API server starts in {}",
+    "pod_start": "a pod starts in {}",
+    "member_join": "a member joins etcd in {}",
+    "machine_stop": "the machine of a removed member stops after {}",
+}
+ENDPOINTS = {"balancer": "a load balancer", "vip": "a virtual IP address", "local": "a proxy on each node"}
 
 
 def list_notes(spec: ClusterSpec, failure: Failure, outages: Mapping[str, OutageBound]) -> Iterator[str]:
@@ -88,32 +96,33 @@ def list_assumptions(spec: ClusterSpec) -> Iterator[str]:
     if plane.version.distribution != "kubeadm":
         yield f"{plane.version.distribution} and its proxies work as designed: the bugs of its releases are not modelled"
     if plane.version.is_one_process:
-        yield "no server of k3s exits because another machine fails, as long as etcd keeps its majority"
+        yield "no k3s server exits because another machine fails, as long as etcd keeps its majority"
     if members == [DATASTORE]:
         yield "the datastore never fails by itself, and each zone reaches it"
     else:
         condition = " once all are up" if len(plane.list_running(ETCD)) < len(members) else ""
         yield f"etcd has {format_count(len(members), 'member')}, and can lose {spare}{condition}; {_describe_members(plane)}"
     for endpoint, clients in _group_clients(plane).items():
-        yield f"{join_with_and(clients)} use {_describe_endpoint(plane, endpoint)}"
+        yield f"{join_with_and(clients)} reach the API through {_describe_endpoint(plane, endpoint)}"
     if plane.endpoint.kind == "balancer" and not _list_endpoint_hosts(plane):
         zone = next((host.zone for host in plane.hosts if host.zone), None)
         place = f"zone: {zone}" if zone else "machines: [lb-1]"
-        yield f"{REDUNDANT_BALANCER}; if yours is a single machine, write `endpoint: {{kind: balancer, {place}}}` to check it"
+        yield f"{REDUNDANT_BALANCER}; if yours is one machine, write `endpoint: {{kind: balancer, {place}}}` to try its loss too"
     if plane.coordinated:
         yield f"the API servers have --runtime-config=coordination.k8s.io/v1beta1=true, which {GATE} needs"
         yield f"the clocks agree: with {GATE}, one that is behind can cause two leaders of {' or '.join(plane.coordinated)}"
     for name in plane.operators:
         yield f"{name} runs on {join_with_and(plane.list_hosts(name))}, and a replacement of its pod finds a node"
     liveness = max(server.timers.liveness for server in plane.list_processes(API_SERVER))
-    durations = [f"{name.replace('_', '-')} {format_seconds(value)}" for name, value in plane.durations._asdict().items()]
+    durations = [DURATIONS[name].format(format_seconds(value)) for name, value in plane.durations._asdict().items()]
     probe = "no liveness probe restarts an API server"
     if liveness < inf:
         probe = f"a liveness probe restarts an API server after {format_seconds(liveness)} without etcd"
-    yield f"these times, which `durations` changes: {', '.join(durations)}; {probe}"
-    yield "flags that the input lacks have their defaults; no server is overloaded; etcd's votes are split at most once"
+    yield f"{join_with_and(durations)} (the key `durations` changes these)"
+    yield probe
+    yield "flags that are not set have their defaults; no server is overloaded; etcd elects a leader in two rounds at most"
     if spec.workloads and plane.fencing is None:
-        yield "no administrator or cloud deletes a dead Node or its pods (`fencing`)"
+        yield "no administrator or cloud deletes a dead Node or its pods; if one does, set the key `fencing`"
     yield from _describe_maintenance(spec)
     yield from spec.assumptions
 
@@ -123,10 +132,13 @@ def _describe_maintenance(spec: ClusterSpec) -> Iterator[str]:
     is_replaced = any(kind.name == "member-replacement" for kind in spec.kinds)
     if is_replaced and not set(spec.plane.list_hosts(ETCD)).isdisjoint(spec.plane.list_hosts(API_SERVER)):
         where = "inside" if maintenance.is_self_hosted else "outside"
-        yield f"the procedure {maintenance.replacement} replaces nodes (`replacement`), from {where} the cluster (`self-hosted`)"
+        yield (
+            f"control-plane nodes are replaced with the steps of {maintenance.replacement}, by a tool that runs {where} the "
+            "cluster (the keys `replacement` and `self-hosted` change that)"
+        )
     if is_replaced or maintenance.own:
-        yield "balancers get a new machine as a backend; a node that a procedure stops permanently has been drained"
-        yield "only etcd and the API hold a procedure back: its installer's own health checks, timeouts and bugs are not modelled"
+        yield "during maintenance, a new machine is added to the load balancers, and a node is drained before it is removed"
+        yield "the tool for maintenance waits only for etcd and the API; its own checks, timeouts and bugs are not modelled"
 
 
 def list_defects(plane: Plane) -> Iterator[str]:
@@ -174,10 +186,10 @@ def name_some(names: Sequence[str]) -> str:
 def _describe_members(plane: Plane) -> str:
     servers = plane.list_processes(API_SERVER)
     if all(server.is_local for server in servers):
-        return "each API server uses the one on its node"
+        return "each API server uses the member on its node"
     if all({*server.members} == {*plane.list_hosts(ETCD)} for server in servers):
         return "each API server uses all of them"
-    return "; ".join(f"the API server on {server.host} uses {join_with_and(server.members)}" for server in servers)
+    return "; ".join(f"the API server on {server.host} uses etcd on {join_with_and(server.members)}" for server in servers)
 
 
 def _group_clients(plane: Plane) -> dict[Endpoint, list[str]]:
@@ -200,9 +212,9 @@ def _list_endpoint_hosts(plane: Plane) -> list[str]:
 
 def _describe_endpoint(plane: Plane, endpoint: Endpoint) -> str:
     if endpoint.kind == "single":
-        return f"only the API server on {endpoint.backends[0]}"
+        return f"the one API server on {endpoint.backends[0]}"
     if endpoint.kind == "dns":
-        return "a name with all addresses; each new connection may first wait for a silent one"
+        return "a DNS name with all addresses; each new connection may first wait for a silent one"
     if endpoint.kind == "service":
         return "the Service `kubernetes`, whose changes kube-proxy learns through the endpoint of the kubelets"
     if endpoint.is_elected:
@@ -215,7 +227,7 @@ def _describe_endpoint(plane: Plane, endpoint: Endpoint) -> str:
         traits.append(f"leaves a lost machine within {format_seconds(endpoint.vrrp.machine_s)}")
     if {*endpoint.backends} != {*plane.list_hosts(API_SERVER)}:
         traits.append(f"leads only to {join_with_and(endpoint.backends)}")
-    return f"an endpoint ({endpoint.kind}) that {', '.join([*traits, *_describe_balancing(endpoint.balancing)])}"
+    return f"{ENDPOINTS.get(endpoint.kind, 'an endpoint')} that {', '.join([*traits, *_describe_balancing(endpoint.balancing)])}"
 
 
 def _describe_balancing(balancing: Balancing) -> Iterator[str]:
@@ -228,4 +240,4 @@ def _describe_balancing(balancing: Balancing) -> Iterator[str]:
     every = format_seconds(balancing.check_every_s)
     yield f"checks {checked} every {every} with a timeout of {format_seconds(balancing.check_timeout_s)}"
     yield f"takes a server out after {format_count(balancing.check_failures, 'failure')}"
-    yield f"and {'closes' if balancing.closes_connections else 'keeps'} its connections"
+    yield f"and {'closes' if balancing.closes_connections else 'keeps'} the connections to such a server"

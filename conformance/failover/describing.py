@@ -14,6 +14,8 @@ from kubeproof.conformance.failover.records import KUBELET, Process
 from kubeproof.conformance.failover.spec import ClusterSpec
 from kubeproof.conformance.run.details.failover import PlaneLayout, ProcessLayout
 
+HEAD = "# Your cluster as kubeproof reads it, with the origin of each value. To check it, run the command without --describe."
+UNREAD = "# Not modelled, so a check may end as UNKNOWN:"
 FIRST_KEYS = ("release", "versions", "distribution", "machines", "etcd", "endpoint", "node-endpoint", "flags")
 PLAIN = re.compile(r"(?!(?i:y|n|yes|no|on|off|true|false|null)$)[A-Za-z/][\w./+-]*|\d+(ms|s|m|h)|\d+(\.\d+){3}", re.ASCII)
 """The texts that YAML takes for texts without quotes."""
@@ -26,7 +28,7 @@ def format_description(spec: ClusterSpec) -> list[str]:
     Kubernetes' own defaults are comments. As keys, they would override the files and the release that are given with this one.
     """
     tree = spec.long_form
-    lines = [*_format_tree({key: tree[key] for key in FIRST_KEYS if key in tree} | tree, "")]
+    lines = [HEAD, *_format_tree({key: tree[key] for key in FIRST_KEYS if key in tree} | tree, "")]
     defaults: dict[str, dict[str, str]] = {}
     for process in spec.plane.processes:
         for name, flag in process.flags.items():
@@ -40,6 +42,8 @@ def format_description(spec: ClusterSpec) -> list[str]:
 
 def _format_tree(tree: Tree, indent: str) -> Iterator[str]:
     for key, inner in tree.items():
+        if key == "unread" and not indent:
+            yield UNREAD
         head = f"{indent}{_format_content(key)}:"
         if isinstance(inner, Value):
             content = inner.content

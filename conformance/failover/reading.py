@@ -74,7 +74,10 @@ def read_spec(paths: Sequence[str], limits: Limits, release: str | None = None) 
     files = open_files(paths, limits, name=paths[0])
     facts = files.facts
     if facts.unrecognised and not (files.written.value or facts.recognised or facts.nodes):
-        expected = "a description with `zones`, a dump, or a file of an installer or a balancer"
+        expected = (
+            "a description of your cluster (YAML with the key `zones`), the output of `kubectl get -o yaml`, "
+            "or the configuration of an installer or a load balancer"
+        )
         raise reject(facts.unrecognised[0], f"expected {expected} (`kubeproof help control-plane-files.md`)")
     return merge_files(files, release, lambda tree: _read(tree, files.written.origin, facts, limits))
 
@@ -209,6 +212,7 @@ def _read(tree: Tree, origin: Origin, facts: Facts, limits: Limits) -> ClusterSp
     gaps = [(name, text) for name, text in gaps if name not in given.ignore]
     unresolved = [text for name, text in gaps if name == ENDPOINT and not _has_balanced_candidates(plane)]
     unmodelled = [text for name, text in gaps if name not in harmless and text not in unresolved]
+    ignorable = [name for name, text in gaps if text in unmodelled or text in unresolved]
     invariants = tuple(read_described_invariants(given, origin))
     workloads = None
     omitted = []
@@ -232,8 +236,9 @@ def _read(tree: Tree, origin: Origin, facts: Facts, limits: Limits) -> ClusterSp
         omitted += [*workloads.omitted, *map(describe, find_unaccepted(inputs.left_out, inputs.accepted, "node_loss"))]
         if "release" not in given.ignore:
             omitted += _list_newer_fields(objects, plane)
-        if "webhooks" not in given.ignore:
+        if "webhooks" not in given.ignore and workloads.intercepting:
             unmodelled += workloads.intercepting
+            ignorable.append("webhooks")
         assumptions += workloads.assumptions
         assumptions += inputs.assumptions if facts.nodes else _restate_nodes(inputs, given)
     if invariants and not workloads:
@@ -251,6 +256,7 @@ def _read(tree: Tree, origin: Origin, facts: Facts, limits: Limits) -> ClusterSp
         tuple(omitted),
         tuple(assumptions),
         unresolved=tuple(unresolved),
+        ignorable=tuple(dict.fromkeys(ignorable)),
         are_members_known=bool(facts.members) or "zones" not in dict(gaps),
         stand_ins=frozenset(stand_ins),
         long_form=_detach(tree, facts, paths, needs_objects=bool(profiles or omitted or invariants)),

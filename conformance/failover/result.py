@@ -232,6 +232,7 @@ class Checker:
             hazards=[*list_election_hazards(name for name in spec.plane.coordinated if outages[name].periods)],
             assumptions_made=[*list_assumptions(spec)],
             not_modelled=[*unread, *spec.omitted, *versions.outside.values()],
+            ignorable=[*spec.ignorable],
             limits={name: limit for name, limit in spec.limits.items() if limit < inf},
             layout=summarize_plane(spec) if with_layout else None,
             operators=spec.plane.operators,
@@ -342,8 +343,8 @@ class Checker:
         else:
             observed = self._find_witness(failure, longest.schedule, names, runs, limit)
             is_certain = observed > limit and is_understood
-            extent = f"for up to {ceil(longest.worst.length)} s (limit: {format_seconds(limit)}, "
-            extent += f"{self._describe_witness(observed, limit)})"
+            witness = "" if failure.name in spec.accepted and not observed else self._describe_witness(observed, limit)
+            extent = f"for up to {ceil(longest.worst.length)} s (your limit is {format_seconds(limit)}{witness})"
         causes = [longest.worst.cause]
         if failure.procedure and longest.worst.end < inf:
             causes = [period.cause for period in longest.periods if period.length > limit]
@@ -356,10 +357,12 @@ class Checker:
     def _describe_witness(self, observed: float, limit: float) -> str:
         """Return whether a simulation has confirmed what the timers allow."""
         if observed > limit:
-            return f"longest simulation: {format_seconds(observed)}"
+            return f", and a simulation took {format_seconds(observed)}"
         if observed:
-            return f"unconfirmed, as the longest simulation took {format_seconds(observed)}"
-        return "unconfirmed by a simulation" if self._seeds else "unconfirmed, as --seeds 0 skips the simulations"
+            return f", but the longest simulation took only {format_seconds(observed)}"
+        if self._seeds:
+            return ", but no simulation has confirmed that it is exceeded"
+        return "; to simulate whether it is really exceeded, omit --seeds 0"
 
     def _explain_recurrence(self, failure: Failure, outage: OutageBound, observed: float) -> _Objection:
         """Explain an outage without a bound, which only a simulation can show to exceed its limit."""
@@ -368,7 +371,7 @@ class Checker:
         limit = spec.limits[outage.limit]
         fix = find_lower_latency(spec, failure, outage.limit)
         if limit < observed < inf and not (spec.unmodelled or spec.unresolved):
-            extent = f"for {format_seconds(observed)} in a simulation (limit: {format_seconds(limit)})"
+            extent = f"for {format_seconds(observed)} in a simulation (your limit is {format_seconds(limit)})"
             return _Objection(outage.limit, None, names, f"{_describe_lack(outage.limit, names)} {extent}: {outage.doubt}", fix)
         cause = f"there may be {_describe_lack(outage.limit, names)} while the latency lasts: {outage.doubt}"
         return _Objection(outage.limit, GapKind.UNSETTLED, names, cause, fix)

@@ -48,6 +48,8 @@ class ClusterSpec:
     """The failures that may exceed the limits, by their names, with the user's reasons."""
     unresolved: tuple[str, ...] = ()
     """What is unknown about an endpoint that no candidate uses. Nothing holds, but the outage of a leader stays certain."""
+    ignorable: tuple[str, ...] = ()
+    """The names under which `ignore` accepts what is unmodelled or unresolved."""
     are_members_known: bool = True
     """False if the machines are only assumed, so that not even a lost majority is certain."""
     stand_ins: frozenset[Ref] = frozenset()

@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import partial
-from math import ceil
+from math import ceil, inf
 
 from kubeproof.conformance.commands.failover.procedures import format_procedures
 from kubeproof.conformance.failover.periods import format_seconds
@@ -14,7 +14,7 @@ from kubeproof.conformance.report.presenter import Presenter
 from kubeproof.conformance.report.results import format_verdict, make_printable
 from kubeproof.conformance.report.tables import tabulate
 from kubeproof.conformance.run.decision import Account, account_for, decide
-from kubeproof.conformance.run.details.failover import REDUNDANT_BALANCER, Excess, FailoverDetails, OutageTimes
+from kubeproof.conformance.run.details.failover import REDUNDANT_BALANCER, STEPS_ACCEPTED, Excess, FailoverDetails, OutageTimes
 from kubeproof.conformance.run.gaps import GapKind
 from kubeproof.conformance.run.verdict import Result, Verdict
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count, join_with_and
@@ -25,19 +25,23 @@ SUBJECTS = {
     "kube-controller-manager": "controller manager",
     "kube-scheduler": "scheduler",
 }
-LIMITS = {
-    "api-writes": "the time without API writes",
-    "service-writes": "the time without API writes from pods",
-    "leader": "the time without a leader",
-    "pods-replaced": "the time until pods are replaced",
+AMOUNTS = {
+    "api-writes": "without API writes",
+    "service-writes": "without API writes from pods",
+    "leader": "without a leader",
+    "pods-replaced": "until pods are replaced",
 }
+"""What each limit measures. The other keys of `require` are the user's operators."""
+BROKEN = {
+    STEPS_ACCEPTED: "maintenance gets stuck",
+    "version-skew": "versions differ by more than Kubernetes supports",
+    "leader": "several leaders are active",
+}
+"""What it means that a property is violated, if not by an outage."""
 MARKS = {Verdict.VIOLATED: "over limit", Verdict.UNKNOWN: "undecided"}
 ACCEPTED = "accepted"
 PERMANENT = "permanent"
-AFTER_UNREAD_INPUT = (
-    "next: what is not modelled prevents a verdict; supply what its line asks for, "
-    "or list it under `ignore` if it makes no difference (`kubeproof help reference/control-plane.md`)"
-)
+HAZARDS_HEAD = "hazards, which Kubernetes allows during such failures, and which do not change the verdict:"
 NO_FIX = "no setting that was tried helps"
 VOLUME_CONFLICT = "didn't match PersistentVolume's node affinity"
 """The scheduler's words for a node that cannot use a pod's volume."""
@@ -65,9 +69,11 @@ def format_cluster(results: Sequence[Result]) -> list[str]:
     defects = [f"already degraded: {text}" for text in rows[0].degraded]
     table = tabulate(tabulate_outages(rows), heads=1, narrowest=CELL_WIDTH_MIN)
     body = [*defects, *table, *unchecked, *explain_outages(rows, holds=verdict is Verdict.HOLDS)]
-    is_unread = any(gap.kind is GapKind.UNREAD for result in results for gap in result.gaps)
-    if verdict is Verdict.UNKNOWN and is_unread and rows[0].not_modelled:
-        body.append(AFTER_UNREAD_INPUT)
+    if verdict is Verdict.UNKNOWN and rows[0].ignorable:
+        names = json.dumps(rows[0].ignorable, ensure_ascii=False)
+        body.append(
+            f"next: if what is not modelled makes no difference to a failover, add `ignore: {names}` to your cluster file"
+        )
     return [f"{format_verdict(verdict)}  {make_printable(heading)}", *indent(body, ""), *others]
 
 
@@ -86,26 +92,62 @@ def summarize_cluster(results: Sequence[Result]) -> tuple[Verdict, str]:
     if verdict is Verdict.VIOLATED:
         parts += _summarize_violations([row for row in rows if row.accepted is None])
     elif verdict is Verdict.UNKNOWN and names:
-        parts.append(f"undecided: {_name_open_questions(names)}")
+        parts.append(_summarize_doubts(rows[0], [*names]))
     elif verdict is Verdict.HOLDS and len(rows) > len(accepted):
-        limits = ", ".join(f"{name} {format_seconds(seconds)}" for name, seconds in rows[0].limits.items())
-        within = f"within the limits ({limits})" if limits else "(no limit is set in `require`)"
-        parts.append(f"recovers from {'every other' if accepted else 'each'} failure {within}")
+        parts.append(f"recovers from {'every other' if accepted else 'each'} failure{_state_limits(rows[0])}")
     if accepted:
-        parts.append(f"accepted: {_name_some(accepted, NAMED_MAX)}")
+        if verdict is Verdict.HOLDS:
+            parts.append(f"passes only because you accept the outages of: {_name_some(accepted, NAMED_MAX)}")
+        else:
+            parts.append(f"you accept the outages of: {_name_some(accepted, NAMED_MAX)}")
     return verdict, "; ".join(parts)
 
 
-def _name_open_questions(properties: Iterable[str]) -> str:
-    """Return the properties in words, since a user who has set no limit has never seen their keys."""
-    return join_with_and(LIMITS.get(name, name) for name in properties)
+def state_recovery(row: FailoverDetails) -> str:
+    """Return why one failure has passed, without its name."""
+    parts = [f"already degraded: {text}" for text in row.degraded[:1]]
+    if row.excesses:
+        parts.append(f"you accept this: {row.excesses[0].cause}")
+    else:
+        parts.append("the cluster recovers within your limits" if row.limits else "the cluster recovers")
+    if row.procedure and row.procedure.risk:
+        parts.append(row.procedure.risk)
+    return "; ".join(parts)
+
+
+def _name_amount(limit: str) -> str:
+    return AMOUNTS.get(limit, f"without a leader of {limit}")
+
+
+def _state_limits(row: FailoverDetails) -> str:
+    if not row.limits:
+        return "; any duration passes, as you have set no limit (the key `require`)"
+    amounts = ", ".join(f"{format_seconds(seconds)} {_name_amount(name)}" for name, seconds in row.limits.items())
+    return f" within your limits ({amounts})"
+
+
+def _summarize_doubts(row: FailoverDetails, properties: Sequence[str]) -> str:
+    """Return the open questions in words, since a user who has set no limit has never seen their keys."""
+    if row.ignorable:
+        return "the times below may be wrong, as a part of your input is not modelled"
+    questions = []
+    for name in properties:
+        if name in row.limits:
+            questions.append(f"whether the time {_name_amount(name)} stays within your limit")
+        elif name in AMOUNTS or name in row.operators:
+            questions.append("whether the cluster recovers")
+        elif name == STEPS_ACCEPTED:
+            questions.append("whether the maintenance finishes")
+        else:
+            questions.append(f"whether {name} holds")
+    return f"undecided {join_with_and(dict.fromkeys(questions))}"
 
 
 def _summarize_violations(rows: Sequence[FailoverDetails]) -> Iterator[str]:
     """Yield the failures after which an outage never ends, the limits that other outages exceed, and what else is violated."""
     endless = []
     exceeded = []
-    others = []
+    others: dict[str, list[str]] = {}
     for row in rows:
         outages = [excess for excess in row.excesses if excess.verdict is Verdict.VIOLATED and excess.measures]
         for excess in outages:
@@ -114,13 +156,16 @@ def _summarize_violations(rows: Sequence[FailoverDetails]) -> Iterator[str]:
             else:
                 exceeded.append(excess.property)
         timed = {excess.property for excess in outages}
-        others += [name for name, own in (row.properties or {}).items() if own is Verdict.VIOLATED and name not in timed]
+        for name, own in (row.properties or {}).items():
+            if own is Verdict.VIOLATED and name not in timed:
+                others.setdefault(name, []).append(row.failure)
     if endless:
-        yield f"does not recover: {_name_some([*dict.fromkeys(endless)], NAMED_MAX)}"
+        yield f"does not recover from: {_name_some([*dict.fromkeys(endless)], NAMED_MAX)}"
     if exceeded:
-        yield f"limits exceeded: {', '.join(dict.fromkeys(exceeded))}"
-    if others:
-        yield f"violated: {', '.join(dict.fromkeys(others))}"
+        yield f"too long {join_with_and(map(_name_amount, dict.fromkeys(exceeded)))}"
+    for name, failures in others.items():
+        problem = BROKEN.get(name, f"your invariant {name} is violated")
+        yield problem if len(failures) == len(rows) else f"{problem} in: {_name_some(failures, NAMED_MAX)}"
 
 
 def list_rows(results: Iterable[Result]) -> list[FailoverDetails]:
@@ -189,9 +234,18 @@ def format_cell(row: FailoverDetails, names: Sequence[str]) -> str:
     name = max(names, key=lambda name: row.times[name].worst or 0)
     times = row.times[name]
     mark = _mark(row, name)
-    if times.worst is None and mark == MARKS[Verdict.VIOLATED]:  # That needs no limit.
+    if (times.worst is None and mark == MARKS[Verdict.VIOLATED]) or (
+        mark == MARKS[Verdict.UNKNOWN] and times.doubt
+    ):  # That needs no limit.
         mark = ""
+    elif mark == MARKS[Verdict.UNKNOWN] and _may_exceed_limit(row, name):
+        mark = "maybe over limit"
     return ", ".join(filter(None, (format_times(times), _format_pods(times), mark)))
+
+
+def _may_exceed_limit(row: FailoverDetails, name: str) -> bool:
+    limits = [row.limits.get(excess.property, inf) for excess in row.excesses if name in excess.measures]
+    return (row.times[name].worst or 0) > min(limits)
 
 
 def format_times(times: OutageTimes) -> str:
@@ -201,7 +255,10 @@ def format_times(times: OutageTimes) -> str:
     if not times.worst and not times.doubt:
         return "0 s"
     bound = "max unknown" if times.doubt else f"max {ceil(times.worst)} s"
-    return bound if times.typical is None else f"{times.typical:.0f} s ({bound})"
+    if times.typical is None:
+        return bound
+    # A bare 0 s would contradict the lost pods beside it.
+    return f"{times.typical:.0f} s ({bound})" if round(times.typical) else f"usually 0 s ({bound})"
 
 
 def explain_outages(rows: Sequence[FailoverDetails], *, verbose: bool = True, holds: bool = False) -> Iterator[str]:
@@ -211,7 +268,7 @@ def explain_outages(rows: Sequence[FailoverDetails], *, verbose: bool = True, ho
     assumed never to fail is named even in the brief output.
     """
     causes = _merge_explanations(rows, partial(explain_row, verbose=verbose))
-    yield from abridge(causes, _merge_explanations(rows, _explain_excesses))
+    yield from abridge(causes, _merge_explanations(rows, partial(_explain_excesses, has_consequences=False)))
     yield from format_remarks(rows, verbose=verbose, holds=holds)
 
 
@@ -249,15 +306,24 @@ def _format_hazards(rows: Sequence[FailoverDetails]) -> list[str]:
         lines.append(keep_whole(f"  steps and prevention: {hazard.command}"))
     sentences = {hazard.id: hazard.sentence for hazard in hazards}
     brief = [f"  {id_}: {sentence}" for id_, sentence in sentences.items()]
-    return abridge(lines, ["Kubernetes also allows these hazards, which fail no check (-v has a command for each):", *brief])
+    return abridge(lines, [HAZARDS_HEAD, *brief])
 
 
 def _explain_missing_hazards(rows: Sequence[FailoverDetails]) -> Iterator[str]:
     """Yield the limit of the search for hazards, so that nobody takes one that is not named for impossible."""
+    most = rows[0].hazards_states_max
+    has_hazards = any(row.hazards for row in rows)
+    explaining = "add --search to see how each hazard happens and what prevents it"
     if stop := rows[0].hazards_incomplete:
-        yield f"the search for hazards has stopped, so some may be missing: {stop}; raise the limit, or use --search"
-    elif most := rows[0].hazards_states_max:
-        yield f"the search for hazards stops after {most:,} states, and can miss some; --search goes further"
+        yield f"the search for hazards has stopped, so some may be missing: {stop}; raise that limit to finish it"
+        if has_hazards:
+            yield explaining
+    elif has_hazards and most:
+        yield f"{explaining}; it may also find more than this quick search of at most {most:,} states"
+    elif has_hazards:
+        yield explaining
+    elif most:
+        yield f"a quick search of at most {most:,} states found no hazard, such as surplus pods; --search looks further"
 
 
 def _group_explanations(
@@ -297,17 +363,38 @@ def _merge_explanations(rows: Sequence[FailoverDetails], explain: Callable[[Fail
         yield from (f"  {line}" for line in lines)
 
 
-def _explain_excesses(row: FailoverDetails) -> Iterator[str]:
+def _omit_consequences(row: FailoverDetails) -> list[Excess]:
+    """Return the excesses without those that only repeat why API writes may never resume. The table still has them."""
+    writes = row.times["api-writes"]
+    main = next((excess for excess in row.excesses if "api-writes" in excess.measures), None)
+    if main is None or (writes.worst is not None and not writes.doubt):
+        return row.excesses
+
+    def follows(excess: Excess) -> bool:
+        if excess is main or not excess.measures or excess.verdict is not main.verdict:
+            return False
+        own = [row.times[name] for name in excess.measures]
+        if writes.worst is None:
+            has_same_cause = all(times.worst is None and times.cause == writes.cause for times in own)
+        else:
+            has_same_cause = all(times.worst is not None and times.doubt == writes.doubt for times in own)
+        return has_same_cause and (excess.fix == main.fix or bool(excess.fix and main.fix and excess.fix in main.fix))
+
+    return [excess for excess in row.excesses if not follows(excess)]
+
+
+def _explain_excesses(row: FailoverDetails, *, has_consequences: bool = True) -> Iterator[str]:
+    excesses = row.excesses if has_consequences else _omit_consequences(row)
     if row.latency:
         yield from row.latency.sentences
     if row.accepted is not None:
-        yield f"accepted: {row.accepted or 'no reason given'}"
-        for excess in row.excesses:
+        yield f"you accept this ({row.accepted}):" if row.accepted else "you accept this, under `accept` in your cluster file:"
+        for excess in excesses:
             is_open = (row.properties or {}).get(excess.property) is Verdict.UNKNOWN and not excess.measures
             yield f"undecided: {excess.cause}" if is_open else f"  {excess.cause}"
         return
     fixes: dict[str | None, list[str]] = {}
-    for excess in row.excesses:
+    for excess in excesses:
         cause = excess.cause if excess.verdict is Verdict.VIOLATED else f"undecided: {excess.cause}"
         fixes.setdefault(_advise_without_fix(excess) if _lacks_fix(excess) else excess.fix, []).append(cause)
     if row.excesses and row.procedure and row.procedure.beside and row.procedure.risk:
@@ -324,7 +411,7 @@ def explain_row(row: FailoverDetails, *, verbose: bool) -> Iterator[str]:
     others: dict[str, list[str]] = {}
     for name, times in row.times.items():
         if times.cause and not _mark(row, name) and (verbose or times.worst is None):
-            others.setdefault(times.cause, []).append(SUBJECTS.get(name, name))
+            others.setdefault(times.cause, []).append(name_column(row, name))
     yield from (f"{_name_some(names, NAMED_MAX)}: {cause}" for cause, names in others.items())
 
 

@@ -36,6 +36,12 @@ class FailoverPresenter(Presenter[FailoverDetails]):
         beginnings = accumulate(path.split(" "), "{} {}".format)
         return next(filter(os.path.isfile, beginnings), path), line
 
+    def state_outcome(self) -> str:
+        """The title already names a failure that has passed."""
+        if self.result.verdict is not Verdict.HOLDS:
+            return super().state_outcome()
+        return outages.state_recovery(self.details)
+
     def format_text(self) -> list[str]:
         return outages.format_cluster([self.result])
 

@@ -27,14 +27,14 @@ def format_procedures(rows: Sequence[FailoverDetails], *, with_steps: bool) -> I
             lines.append(f"  safer: {procedure.proposal}")
         if procedure.origin and not lines and all(step.voters == procedure.steps[0].voters for step in procedure.steps):
             continue
-        heading = f"{row.failure}, by the procedure {name_procedure(procedure)}" if procedure.origin else row.failure
+        heading = f"{row.failure}, with the steps of {name_procedure(procedure)}" if procedure.origin else row.failure
         table = tabulate(_tabulate_steps(procedure.steps), heads=1) if with_steps else []
         brief = [f"{heading}:", *lines] if lines else []
         if procedure.origin and not lines:
-            brief = [f"`{row.failure}` follows the procedure {name_procedure(procedure)}"]
+            brief = [f"`{row.failure}` follows the steps of {name_procedure(procedure)}"]
         yield from abridge([f"{heading}:", *table, *lines] if table else brief, brief)
     if any(STEPS_ACCEPTED in (row.properties or {}) for row in rows):
-        yield "not checked: whether an installer takes these steps; its own health checks, timeouts and bugs can stop it"
+        yield "not checked: the tool that performs the maintenance, whose own health checks, timeouts or bugs can stop it"
 
 
 def name_procedure(procedure: ProcedureLayout) -> str:

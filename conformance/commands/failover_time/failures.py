@@ -10,12 +10,12 @@ CLAUSES = {
     "crash": "the leader crashes",
     "SIGTERM": "the leader gets SIGTERM",
     "pause": "the leader is paused",
-    "partition": "the leader is cut off",
+    "partition": "the leader cannot reach the API server",
     "slow API server": "the API server is slow",
-    "dead connections": "dead connections after a crash",
-    "crash with its API server": "leader and API server crash",
-    "crash and lost write": "a write is lost after a crash",
-    "older candidate": "an older version starts",
+    "dead connections": "a crash leaves standbys on dead connections",
+    "crash with its API server": "the leader and an API server crash",
+    "crash and lost write": "the successor's first Lease update is lost",
+    "older candidate": "an older version preempts the leader",
     CLOCK_BEHIND: "the leader's clock is behind",
 }
 

@@ -14,7 +14,7 @@ from fractions import Fraction
 from typing import TYPE_CHECKING
 
 from kubeproof.conformance.commands.execution import Execution
-from kubeproof.conformance.commands.failover_time.failures import state_condition
+from kubeproof.conformance.commands.failover_time.failures import CLAUSES, state_condition
 from kubeproof.conformance.commands.failover_time.options import TimingOptions
 from kubeproof.conformance.commands.job import Job
 from kubeproof.conformance.commands.timers import RELEASES_LEASE
@@ -71,12 +71,14 @@ def make_jobs(options: TimingOptions, _execution: Execution) -> list[Job]:
         findings = [*_find_overlaps(components)]
         message = _summarize_overlaps(components)
         if not findings:
-            message = f"two leaders are possible only {state_condition(name for name in UNAVOIDABLE if name in failures)}"
+            exception = state_condition(name for name in UNAVOIDABLE if name in failures)
+            message = f"these timers allow only one active leader at a time, except {exception}, where no timers help"
         if permanent := [name for name, times in failures.items() if times.may_be_permanent]:
             message += f"; there may be no leader permanently {state_condition(permanent)}"
         return decide(Account([ONE_LEADER], findings)).make_summary(subject, "timing", details, message=message)
 
-    return [Job("timing", f"{float(lease):g}/{float(renew):g}/{float(retry):g} s", check_timing)]
+    timers = f"lease duration {float(lease):g} s, renew deadline {float(renew):g} s, retry period {float(retry):g} s"
+    return [Job("timing", timers, check_timing)]
 
 
 def _tabulate(failures: Iterable[Failure]) -> dict[str, FailoverTimes]:
@@ -93,16 +95,20 @@ def _list_unsafe(failures: Mapping[str, FailoverTimes]) -> list[str]:
 def _find_overlaps(components: Mapping[str, Mapping[str, FailoverTimes]]) -> Iterator[AnyFinding]:
     for component, failures in components.items():
         if unsafe := _list_unsafe(failures):
-            yield Finding(ONE_LEADER, f"{component} can have two leaders {state_condition(unsafe)}", objects=(component,))
+            yield Finding(ONE_LEADER, f"{component} can have two active leaders {state_condition(unsafe)}", objects=(component,))
 
 
 def _summarize_overlaps(components: Mapping[str, Mapping[str, FailoverTimes]]) -> str:
-    """Return when there can be two leaders. Components with the same failures share a sentence."""
-    by_condition: dict[str, list[str]] = {}
-    for component, failures in components.items():
-        if unsafe := _list_unsafe(failures):
-            by_condition.setdefault(state_condition(unsafe), []).append(component)
-    return "; ".join(f"{' and '.join(names)} can have two leaders {condition}" for condition, names in by_condition.items())
+    """Return when there can be two leaders: first the failures that all components share, then those of single ones."""
+    unsafe = {component: names for component, failures in components.items() if (names := _list_unsafe(failures))}
+    shared = [name for name in CLAUSES if unsafe and all(name in names for names in unsafe.values())]
+    clauses = []
+    if shared:
+        clauses.append(f"{' and '.join(unsafe)} can have two active leaders {state_condition(shared)}")
+    for component, names in unsafe.items():
+        if own := [name for name in names if name not in shared]:
+            clauses.append(f"{component} {'also' if shared else 'can have two active leaders'} {state_condition(own)}")
+    return ", and ".join(clauses)
 
 
 def _parse_ratio(text: str) -> Fraction:

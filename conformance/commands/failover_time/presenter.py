@@ -31,8 +31,12 @@ class TimingPresenter(Presenter[TimingDetails]):
         return Heading.HAZARD if self.result.verdict is Verdict.HOLDS and may_stay_leaderless else super().heading
 
     def list_work(self, *, has_statistics: bool) -> Iterator[str]:
-        yield "leader election with this lease duration/renew deadline/retry period"
+        yield "timers of a leader election"
         yield from super().list_work(has_statistics=has_statistics)
+
+    def state_outcome(self) -> str:
+        """The only property needs no id."""
+        return self.result.message
 
     def advise_on_violation(self) -> str:
         """Each further second of the lease delays the next leader by one. No lease helps against a pause."""
@@ -40,19 +44,22 @@ class TimingPresenter(Presenter[TimingDetails]):
         overlap = max(
             times.together or 0 for failures in components for name, times in failures.items() if name not in UNAVOIDABLE
         )
-        return f"next: raise --leader-elect-lease-duration by {int(overlap) + 1} s, which makes a failover that much slower"
+        return (
+            f"next: raise --leader-elect-lease-duration by {int(overlap) + 1} s, so that the old leader stops before a new one "
+            "starts; a failover then takes that much longer"
+        )
 
     def format_text(self) -> list[str]:
         rows = []
         for component, failures in self.details.components.items():
-            rows.append((component, "without a leader", "two leaders"))
+            rows.append((component, "time without a leader", "two active leaders"))
             rows += [(f"  {CLAUSES[name]}", *self.format_times(times)) for name, times in failures.items()]
         return [*super().format_text(), *indent([*tabulate(rows), *self.list_remarks()])]
 
     @staticmethod
     def format_times(times: FailoverTimes) -> tuple[str, str]:
         """Return for how long there is no leader, and for how long there are two."""
-        alone = "permanent" if times.may_be_permanent else f"{times.first:g} to {times.last:g} s"
+        alone = "possibly permanent" if times.may_be_permanent else f"{times.first:g} to {times.last:g} s"
         if times.together is None:
             return alone, "no"
         return alone, f"for up to {times.together:g} s" if times.together else "for an instant"
@@ -63,14 +70,17 @@ class TimingPresenter(Presenter[TimingDetails]):
 
     def list_remarks(self) -> list[str]:
         """Return the sentences below the table."""
-        unavoidable = state_condition(name for name in UNAVOIDABLE if name in self.details.failures)
-        lines = [f"no timers prevent two leaders {unavoidable}, so the verdict does not count that"]
+        lines = []
+        if self.result.verdict is Verdict.VIOLATED:  # Otherwise the message says so.
+            unavoidable = state_condition(name for name in UNAVOIDABLE if name in self.details.failures)
+            lines.append(f"{unavoidable}, two leaders are possible with any timers, so that is not counted as a violation")
         if survived := self.details.outage_survived:
-            lines.append(f"the leader survives an outage of the API server that is shorter than {survived:g} s")
+            lines.append(f"the leader keeps its Lease if the API server is down for less than {survived:g} s")
         else:
             lines.append("even the shortest outage of the API server can cost the leader its Lease")
         if any(times.may_be_permanent for times in self.details.failures.values()):
             lines.append(
-                "restarting the Lease's holder ends a permanent outage; with --renew 4s --retry 1s, it survives one lost write"
+                "to end a permanent outage, restart the process that the Lease names; with shorter timers, such as "
+                "--renew 4s --retry 1s, a successor retries one lost update in time"
             )
         return lines

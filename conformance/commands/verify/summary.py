@@ -95,7 +95,7 @@ def format_passed(presenters: Sequence[AnyPresenter]) -> list[str]:
     passed = [presenter for presenter in presenters if presenter.has_passed and presenter.result.kind != "manifests"]
     passed.sort(key=lambda presenter: presenter.heading is Heading.HOLDS)
     for presenter in passed:
-        news = _state_news(presenter).removeprefix(f"{presenter.title.rpartition(': ')[2]}: ")  # Both name a failover's fault.
+        news = _state_news(presenter)
         lines.append(": ".join(filter(None, ("passed", presenter.title, news))))
     if len(lines) > NAMED_MAX + 1:
         lines[NAMED_MAX:] = ["(more passed checks with --verbose)"]

@@ -18,7 +18,10 @@ from kubeproof.impl.control_plane.cluster import API_SERVER
 REPLICAS_MAX = 15
 """The most members of etcd, and the most control-plane nodes."""
 ASSUMED = Source("assumed")
-ADVICE = "add `kubectl get nodes -o yaml`, or write `zones: {a: {control-plane: 3, workers: 2}}`"
+ADVICE = (
+    "also give the output of `kubectl get nodes -o yaml`, "
+    "or a file that describes the cluster, such as `zones: {a: {control-plane: 3, workers: 2}}`"
+)
 
 
 class Inventory:
@@ -45,7 +48,7 @@ class Inventory:
         elif facts.recognised:
             self._add_implied()
         if not self.list_running(API_SERVER):
-            raise reject_key((), f"expected control-plane nodes, there are none: {ADVICE}")
+            raise reject_key((), f"expected control-plane nodes, but the input has none: {ADVICE}")
         self._compare_configured()
 
     def list_running(self, component: str) -> list[Machine]:

@@ -42,7 +42,8 @@ def require_distinct_flags(given: Description) -> None:
         for component, flags in table.items():
             for name in flags:
                 if name.startswith("-") and name.lstrip("-") in flags:
-                    raise reject_key((*keys, "flags", component, name), "expected this flag once, with or without dashes")
+                    problem = "expected this flag once, but it is also there without dashes: remove one of them"
+                    raise reject_key((*keys, "flags", component, name), problem)
 
 
 class FlagTable:

@@ -207,3 +207,5 @@ class FailoverDetails(Details):
     """The limit of time or memory that has stopped the search for `hazards`, if one has."""
     hazards_states_max: int | None = None
     """The fewest states that this search was allowed for a workload and a fault; null if there was no search."""
+    ignorable: list[str] = field(default_factory=list)
+    """The names under which `ignore` accepts the settings that are not modelled."""

@@ -104,14 +104,18 @@ def read_text(*words):
 @pytest.mark.parametrize(
     ("words", "sentence"),
     [
-        ("--lease 15s", "kube-scheduler can have two leaders if the leader is cut off or the API server is slow"),
-        ("--lease 15s", "no timers prevent two leaders if the leader is paused, so the verdict does not count that"),
-        ("--lease 11s", "one_leader: kube-controller-manager and kube-scheduler can have two leaders if the leader is cut off"),
+        ("--lease 15s", "VIOLATED  lease duration 15 s, renew deadline 10 s, retry period 2 s  "),
+        ("--lease 15s", "if the API server is slow, and kube-scheduler also if the leader cannot reach the API server\n"),
+        ("--lease 15s", "if the leader is paused, two leaders are possible with any timers"),
+        ("--lease 11s", "  kube-controller-manager and kube-scheduler can have two active leaders if the leader cannot reach"),
+        ("--lease 27s", "  kube-scheduler can have two active leaders if the API server is slow\n"),
         ("--lease 27s", "for an instant"),
-        ("--lease 28s", "two leaders are possible only if the leader is paused"),
+        ("--lease 28s", "these timers allow only one active leader at a time, except if the leader is paused"),
+        ("--lease 28s", "the leader keeps its Lease if the API server is down for less than 8 s"),
         ("--lease 5s", "--lease 5s --renew 10s --retry 2s: Kubernetes rejects these timers"),
         ("--lease 3s --renew 2.5s", "even the shortest outage of the API server can cost the leader its Lease"),
-        ("--coordinated", "there may be no leader permanently if a write is lost after a crash"),
+        ("--coordinated", "there may be no leader permanently if the successor's first Lease update is lost"),
+        ("--coordinated", "to end a permanent outage, restart the process that the Lease names"),
     ],
 )
 def test_the_timers_are_explained_in_sentences(words, sentence):
@@ -121,17 +125,39 @@ def test_the_timers_are_explained_in_sentences(words, sentence):
 @pytest.mark.parametrize(
     ("keys", "sentence"),
     [
-        ({"flags": {"etcd": {"odd": 1}}}, "undecided: the time without API writes and the time without a leader"),
-        ({"flags": {"etcd": {"odd": 1}}}, "next: what is not modelled prevents a verdict"),
-        ({"require": {"api-writes": "1s"}}, "(limit: 1 s, unconfirmed, as --seeds 0 skips the simulations)"),
-        ({"require": {"api-writes": "1s"}, "accept": ["lose cp-1"]}, " s)  accepted: lose cp-1\n"),
+        ({"flags": {"etcd": {"odd": 1}}}, "the times below may be wrong, as a part of your input is not modelled"),
+        ({"flags": {"etcd": {"odd": 1}}}, "not modelled: the setting `odd` of etcd at "),
+        ({"require": {"api-writes": "1s"}}, "(your limit is 1 s; to simulate whether it is really exceeded, omit --seeds 0)"),
+        ({"require": {"api-writes": "1s"}}, "undecided whether the time without API writes stays within your limit\n"),
+        ({"require": {"api-writes": "1s"}}, "max 11 s, maybe over limit"),
+        ({"require": {"api-writes": "1s"}, "accept": ["lose cp-1"]}, "passes only because you accept the outages of: lose cp-1"),
         ({"require": {"pods-replaced": "1s"}}, "`require` has pods-replaced, but no workload has pods"),
-        ({"failures": ["slow-disk 2s"]}, "there may be no leader of kube-scheduler while the latency lasts"),
+        ({"failures": ["slow-disk 2s"]}, "there may be no API writes while the latency lasts"),
     ],
 )
 def test_the_table_says_what_is_undecided_and_why(tmp_path, keys, sentence):
     cluster = write(tmp_path, **{"zones": make_zones(3), "failures": ["machine"]} | keys)
     assert sentence in read_text(cluster, "--seeds", "0")
+
+
+def test_the_advised_entry_of_ignore_gives_a_verdict(tmp_path):
+    keys = {"zones": make_zones(3), "failures": ["machine"], "flags": {"etcd": {"odd": 1}}}
+    text = read_text(write(tmp_path, **keys), "--seeds", "0")
+    names = json.loads(text.partition("add `ignore: ")[2].partition("`")[0])
+    assert read_text(write(tmp_path, **keys, ignore=names), "--seeds", "0").startswith("HOLDS")
+
+
+@pytest.mark.parametrize(
+    ("keys", "consequence"),
+    [
+        ({"zones": make_zones(2)}, "no leader of kube-controller-manager and kube-scheduler permanently"),
+        ({"failures": ["slow-disk 2s"]}, "there may be no leader of kube-scheduler while the latency lasts"),
+    ],
+)
+def test_what_follows_from_the_lack_of_writes_is_explained_only_on_request(tmp_path, keys, consequence):
+    cluster = write(tmp_path, **{"zones": make_zones(3), "failures": ["machine"]} | keys)
+    assert consequence not in read_text(cluster, "--seeds", "0")
+    assert consequence in read_text(cluster, "--seeds", "0", "-v")
 
 
 @pytest.mark.long
@@ -178,7 +204,7 @@ def test_a_failure_without_a_fix_says_what_to_do(tmp_path):
     cluster.write_text(description + text.partition("if you can live with this, add `")[2].partition("`")[0])
     text = read_text(str(cluster), "--seeds", "0")
     assert not text.startswith("VIOLATED")
-    assert "accepted: lose zone a" in text
+    assert "you accept the outages of: lose zone a" in text
     assert "live with this" not in text
 
 

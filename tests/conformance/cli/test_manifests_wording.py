@@ -150,7 +150,7 @@ def test_a_passed_failover_names_its_fault_once(tmp_path):
     for name in ("cluster.yaml", "chart.yaml"):
         (tmp_path / name).write_text((EXAMPLES / name).read_text())
     (tmp_path / "kubeproof.toml").write_text('failover = ["cluster.yaml"]')
-    assert "passed: cluster.yaml: lose worker-1: all recovers within the limits\n" in run(["verify"], tmp_path).stdout
+    assert "passed: cluster.yaml: lose worker-1: the cluster recovers within your limits\n" in run(["verify"], tmp_path).stdout
 
 
 def test_an_error_without_steps_has_a_fix(tmp_path):

@@ -75,7 +75,8 @@ def test_a_result_without_hazards_names_the_states_after_which_their_search_stop
     cluster = write_cluster(tmp_path, "node", make_workload("Deployment", "web", 1, strategy={"type": "Recreate"}))
     for arguments in (["failover", cluster, "--seeds", "0"], ["manifests", str(tmp_path / "app.yaml"), "--event", "failover"]):
         text = CliRunner().invoke(cli, [*arguments, "--jobs", "1"]).stdout
-        assert "the search for hazards stops after 1,200 states, and can miss some" in text
+        assert "1,200 states" in text
+        assert "--search" in text
 
 
 def test_the_table_names_a_limit_that_has_stopped_the_search_and_keeps_the_saved_hazards(tmp_path, monkeypatch):

@@ -96,7 +96,7 @@ def test_a_loss_is_permanent_if_the_other_voters_cannot_form_a_majority(tmp_path
 def test_the_risk_is_named_with_a_safer_order(tmp_path):
     result = replace(tmp_path)
     text = "\n".join(format_cluster([result]))
-    assert "by the procedure kubeadm (assumed)" in text
+    assert "with the steps of kubeadm (assumed)" in text
     assert "from step 1 (remove the member cp-1) until step 5 (promote cp-1), with 2 voters, `lose cp-2` or `lose cp-3`" in text
     assert "not checked: whether an installer" in text
     assert f"safer: {ADD_FIRST}" in text
