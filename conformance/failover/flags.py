@@ -106,7 +106,8 @@ def split_gates(text: str) -> tuple[bool, str]:
 
 def explain_unmodelled(component: str, name: str, source: Source) -> str:
     """Name a flag that is a gap. Its value may be a secret."""
-    return f"the setting `{name}` of {component} at {source}{HINTS.get(name, '')}"
+    setting = f"the setting {name}" if component == KUBELET else f"the flag --{name}"
+    return f"{setting} of {component} at {source}{HINTS.get(name, '')}"
 
 
 def read_lease(component: str, host: str, flags: Flags) -> str:

@@ -126,7 +126,7 @@ def test_the_timers_are_explained_in_sentences(words, sentence):
     ("keys", "sentence"),
     [
         ({"flags": {"etcd": {"odd": 1}}}, "the times below may be wrong, as a part of your input is not modelled"),
-        ({"flags": {"etcd": {"odd": 1}}}, "not modelled: the setting `odd` of etcd at "),
+        ({"flags": {"etcd": {"odd": 1}}}, "not modelled: the flag --odd of etcd at "),
         ({"require": {"api-writes": "1s"}}, "(your limit is 1 s; to simulate whether it is really exceeded, omit --seeds 0)"),
         ({"require": {"api-writes": "1s"}}, "undecided whether the time without API writes stays within your limit\n"),
         ({"require": {"api-writes": "1s"}}, "max 11 s, maybe over limit"),

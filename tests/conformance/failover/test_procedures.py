@@ -98,7 +98,7 @@ def test_the_risk_is_named_with_a_safer_order(tmp_path):
     text = "\n".join(format_cluster([result]))
     assert "with the steps of kubeadm (assumed)" in text
     assert "from step 1 (remove the member cp-1) until step 5 (promote cp-1), with 2 voters, `lose cp-2` or `lose cp-3`" in text
-    assert "not checked: whether an installer" in text
+    assert "not checked: the tool that performs the maintenance" in text
     assert f"safer: {ADD_FIRST}" in text
     assert [len(step.voters) for step in result.details.procedure.proposed_steps] == [3, 3, 3, 4, 3, 3]
 

@@ -135,7 +135,7 @@ def test_the_first_line_names_only_the_limits_that_are_set(tmp_path, keys, outco
 def test_a_result_that_holds_names_a_balancer_that_cannot_fail(tmp_path, endpoint, verdict, is_named):
     text = "\n".join(list_brief(format_cluster(check(tmp_path, failures=["zone"], endpoint=endpoint))))
     assert verdict in text.split()[0]
-    assert ("write `endpoint: {kind: balancer, zone: a}` to check it" in text) == is_named
+    assert ("write `endpoint: {kind: balancer, zone: a}` to try its loss too" in text) == is_named
 
 
 def test_a_bound_over_the_limit_is_a_violation_only_with_a_witness(tmp_path):
