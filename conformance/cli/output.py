@@ -24,7 +24,7 @@ from kubeproof.conformance.commands.job import Job
 from kubeproof.conformance.commands.requirements import Requirements
 from kubeproof.conformance.commands.table import present
 from kubeproof.conformance.report.headings import format_verdict
-from kubeproof.conformance.report.lines import detail, format_omitted, indent, make_printable, select_brief
+from kubeproof.conformance.report.lines import detail, drop_repetitions, format_omitted, indent, make_printable, select_brief
 from kubeproof.conformance.report.presenter import AnyPresenter, Present
 from kubeproof.conformance.run.gaps import GapKind, Limit, name_reached_limits
 from kubeproof.conformance.run.limits import Limits
@@ -91,6 +91,8 @@ class Report:
     verbose: bool = False
     omitted: Counter[str] = field(default_factory=Counter)
     """What the text has lacked so far without `verbose`. Copies of a report share it."""
+    said: set[str] = field(default_factory=set)
+    """The lines that are printed only once. Copies share them, too."""
     advised: list[Result] = field(default_factory=list)
     """The results whose own text has said which limit to raise. Copies share it, too."""
 
@@ -140,6 +142,7 @@ class Report:
     def print_lines(self, lines: Iterable[str]) -> None:
         """Print text for people: all of it if `verbose`, and nothing with JSON."""
         if not self.as_json:
+            lines = drop_repetitions(lines, self.said)
             print_text(lines if self.verbose else select_brief(lines, self.omitted))
 
     def end(self, presenters: Sequence[AnyPresenter], appendix: Iterable[str] = ()) -> int:

@@ -55,6 +55,8 @@ def print_scenarios(words: Sequence[str], group: str | None, report: Report) -> 
     if not rows:
         raise InvalidInput("--list", None, f"expected words that some scenario mentions, got {' '.join(words)!r}")
     if words or group or report.verbose or report.as_json or not sys.stdout.isatty():
+        if not report.as_json:
+            rows.insert(0, {"group": "group", "scenario": "scenario", "system": "system", "description": "what happens"})
         print_listing(rows, as_json=report.as_json)
     else:
         _print_overview(rows)

@@ -318,7 +318,7 @@ class Checker:
                     )
                     yield _Objection(name, GapKind.UNSETTLED, [outage.name], cause)
                 elif observed > outage.worst.length and not outage.delay:
-                    cause = f"a simulation has exceeded the bound of {outage.name}; please report that"
+                    cause = f"a simulation has exceeded the bound of {outage.name}; please tell kubeproof's maintainers"
                     yield _Objection(name, GapKind.UNSETTLED, [outage.name], cause)
             for group in causes.values():
                 yield self._explain(failure, group, runs)

@@ -159,7 +159,7 @@ class Workloads:
         try:
             outcome = self._explore(replace(self.problem, objects=evictable, invariants=()), loss, refs)
         except InvalidInput as error:  # The user's own objects have been admitted, so this is no mistake of theirs.
-            reason = f"kubeproof has made an invalid copy of a valid workload; please report that ({error})"
+            reason = f"kubeproof has made an invalid copy of a valid workload; please tell its maintainers ({error})"
             outcome = Outcome(loss.event, gaps=(Gap(GapKind.UNSETTLED, reason),))
         examples = [example for example in outcome.counterexamples if example.violation.property in PLACED]
         stuck = {example.subject: _explain_stuck(example) for example in examples}

@@ -6,7 +6,7 @@ datagrams, its faults, the budgets that limit how often each event happens, and 
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Hashable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
@@ -15,16 +15,19 @@ from kubeproof.conformance.explore.system import (
     DUPLICATE,
     LINK,
     MESSAGES,
+    Action,
     Event,
     Local,
     Message,
     Model,
+    Narrated,
     Network,
     Step,
     Symmetry,
 )
 from kubeproof.conformance.nodes import properties
 from kubeproof.conformance.nodes.member import Member, Panicked, advance_member
+from kubeproof.conformance.nodes.narration import describe_changes, format_briefly, name_message
 from kubeproof.conformance.nodes.node import (
     CAMPAIGN,
     HEARTBEAT,
@@ -47,18 +50,14 @@ RECEIVE = "receive"
 COSTS = {PROPOSE: "proposals", RESTART: "restarts", HEARTBEAT: "heartbeats"}
 """The budget that each event of a node consumes. Other events are unlimited."""
 NETWORK = (BREAKS, DROP, DUPLICATE)
-BYTES_SHOWN = 16
-VERBS = {
-    CAMPAIGN: "$actor times out",
-    HEARTBEAT: "$actor sends heartbeats",
-    PROPOSE: "$actor receives a proposal from a client",
-    RESTART: "$actor crashes and restarts",
-    RECEIVE: "$actor receives $message",
-    BREAK: "a connection of $actor breaks, with its messages in flight",
-    "drop": "the network drops $message",
-    "duplicate": "the network duplicates $message",
+CAUSES = {
+    CAMPAIGN: "times out",
+    HEARTBEAT: "sends heartbeats",
+    PROPOSE: "receives a proposal from a client",
+    RESTART: "crashes and restarts",
+    "write": "completes a write to its disk",
 }
-"""The sentences for the steps that all nodes have."""
+"""What a member does in the events that nodes commonly have."""
 
 
 class Delivered(NamedTuple):
@@ -190,7 +189,7 @@ def model(
         sometimes=properties.list_witnesses(cluster.observe, proposes=COSTS[PROPOSE] in active_budgets),
         recoverable=(properties.define_can_commit(cluster.observe, finite),) if recovery else (),
         describe=Describer(cluster).describe,
-        verbs=VERBS,
+        narrate=Describer(cluster).narrate,
         bounds={"terms": terms},
         set_by=dict.fromkeys((MESSAGES, LINK), "capacity" if capacity else "messages"),
         faults=(RESTART, BREAK),
@@ -231,24 +230,40 @@ class Describer:
             case Panicked(_, reason):
                 return f"dead: {reason}"
             case Delivered(sender, message):
-                return f"{message.type} from member {sender} to {message.to} ({_format_body(message.body)})"
+                return f"{name_message(message)} from member {sender} to member {message.to}"
         return str(value)
 
+    def narrate(self, path: Sequence[tuple[tuple[Local, ...], Action]]) -> list[Narrated]:
+        """Word each step of a path by its cause and its effects."""
+        return [self._narrate_action(states, action) for states, action in path]
 
-def _format_body(body: Hashable) -> str:
-    """Format a body that consists of names and values; any other body as text."""
-    if isinstance(body, tuple) and all(isinstance(item, tuple) and len(item) == 2 for item in body):
-        return ", ".join(f"{name} {format_briefly(value)}" for name, value in body)
-    return str(body)
+    def _narrate_action(self, states: tuple[Local, ...], action: Action) -> Narrated:
+        actor = f"member {action.component + 1}"
+        if not action.taken:
+            assert action.message is not None
+            return Narrated(actor, f"the network {action.name}s {self.describe(action.message.body)}")
+        _, cause, step = action.taken[0]
+        before = states[action.component]
+        clauses = [_describe_cause(cause)]
+        if not isinstance(before, Member):
+            clauses.append("stays down")
+        elif isinstance(step.state, Panicked):
+            clauses.append(f"panics: {step.state.reason}")
+        elif isinstance(step.state, Member):
+            clauses += describe_changes(before.number, self.cluster.observe(before), self.cluster.observe(step.state))
+        *first, last = clauses
+        return Narrated(actor, f"{actor} {', '.join([*first, f'and {last}']) if first else last}")
 
 
-def format_briefly(value: object) -> str:
-    """Format a value for people. Long bytes are shown as their length."""
-    if isinstance(value, tuple):
-        return f"({', '.join(map(format_briefly, value))})"
-    if isinstance(value, bytes) and len(value) > BYTES_SHOWN:
-        return f"{len(value):,} bytes"
-    return str(value)
+def _describe_cause(cause: Event | Message) -> str:
+    if isinstance(cause, Message):
+        assert isinstance(cause.body, Delivered)
+        return f"receives {name_message(cause.body.message)} from member {cause.body.sender}"
+    if cause.name == BREAK:
+        assert isinstance(cause.argument, int)
+        return f"loses its connection to member {cause.argument + 1}, with the messages in flight"
+    argument = "" if cause.argument is None else f" ({format_briefly(cause.argument)})"
+    return CAUSES.get(cause.name, f"handles its event {cause.name}{argument}")
 
 
 def _format_observation(observed: Observed) -> str:

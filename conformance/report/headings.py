@@ -28,6 +28,8 @@ class Heading(Enum):
     """Such a state fails the check."""
     REPRODUCED = "reproduced", "unknown"
     """A replay has shown the violation or the hazard again."""
+    DIFFERS = "differs", "violated"
+    """A replay has not given what the file says."""
     CONDITIONAL = "conditional", "unknown"
     """A property is proven, but only under an assumption that Kubernetes does not meet."""
     FOUND = "found", "holds"

@@ -34,6 +34,8 @@ class Line(str):
     """Returns what a terminal of some width has in its place."""
     advice: str = ""
     """What to do, if that is what the line says after its label. The page sets it apart."""
+    is_general: bool = False
+    """Whether it applies to all results alike, so that a command prints it only once."""
 
 
 def _copy(line: str, text: str) -> Line:
@@ -79,6 +81,23 @@ def keep_whole(line: str) -> str:
     """Mark a line that people copy, such as a command or a patch."""
     text = make_printable(line)
     return set_layout(text, lambda _: [text])
+
+
+def say_once(line: str) -> str:
+    """Mark a line that is not repeated below further results."""
+    marked = _copy(line, line)
+    marked.is_general = True
+    return marked
+
+
+def drop_repetitions(lines: Iterable[str], said: set[str]) -> Iterator[str]:
+    """Yield the lines without the general ones that were `said` already, and add the others to those."""
+    for line in lines:
+        if not (isinstance(line, Line) and line.is_general):
+            yield line
+        elif line not in said:
+            said.add(line)
+            yield line
 
 
 def label_advice(label: str, advice: str) -> str:

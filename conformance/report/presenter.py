@@ -19,7 +19,7 @@ from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.lines import indent
 from kubeproof.conformance.run.details.evidence import Evidence, FailedGuard, PropertyViolation
 from kubeproof.conformance.run.details.manifests import Place
-from kubeproof.conformance.run.properties import format_property_counts
+from kubeproof.conformance.run.properties import format_property_counts, list_unchecked
 from kubeproof.conformance.run.verdict import Details, Result, Verdict
 
 if TYPE_CHECKING:
@@ -197,7 +197,9 @@ class Presenter(Generic[DetailsT_co]):
         return [results.format_guard(guard)]
 
     def format_unchecked(self) -> list[str]:
-        """Return what was not checked, with the reasons."""
+        """Return what was not checked, with the reasons. The error in an input is not repeated as one."""
+        if self.result.verdict is Verdict.INVALID and {*list_unchecked(self.result).values()} == {self.result.message}:
+            return []
         return results.format_unchecked(self.result)
 
     # ---- annotations

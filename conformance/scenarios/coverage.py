@@ -28,7 +28,7 @@ def describe_scenario(scenario: Scenario, model: Model) -> ExploredScenario:
     deadlock = () if model.may_end is None else (DEADLOCK,)
     claims = {each.id: each.sentence for each in (*model.always, *model.recoverable, *model.eventually, *deadlock)}
     claims |= {id_: f"This hazard is not reached: {claims[id_]}" for id_ in model.preventions if id_ in claims}
-    claims |= {witness.id: f"This must be possible: {witness.sentence}" for witness in model.sometimes}
+    claims |= {witness.id: f"At least one run reaches this: {witness.sentence}" for witness in model.sometimes}
     return ExploredScenario(
         scenario.system,
         origin="model" if is_custom else "file",
@@ -36,6 +36,7 @@ def describe_scenario(scenario: Scenario, model: Model) -> ExploredScenario:
         bugs=[*scenario.bugs],
         has_node=scenario.node is not None,
         claims=claims,
+        has_sentences=bool(model.narrate or model.verbs),
     )
 
 

@@ -309,7 +309,7 @@ def _open_checkpoint(scenario: Scenario, how: How) -> Checkpoint | None:
 def _make_search(name: str, model: Model, limits: Limits, how: How, checkpoint: Checkpoint | None) -> Search:
     if model.symmetry is not None and (how.exact or model.eventually):
         reason = "--exact" if how.exact else "a liveness property"
-        problem = f"expected no symmetry, which merges states that {reason} must keep apart: use --set symmetry=false"
+        problem = f"{reason} must keep apart the states that this scenario merges as symmetric: add --set symmetry=false"
         raise InvalidInput(name, None, problem)
 
     def finish_level(exploration: Exploration) -> None:

@@ -41,6 +41,8 @@ class SearchAccount(Account):
         """Return the result for a model with the properties `ids`."""
         violated = next((finding.code or finding.property for finding in self.findings), None)
         if remaining := self.list_open(ids):
-            cause = f"{violated} is violated" if violated else decide(self).explain()
-            self.gaps.append(Gap(GapKind.STOPPED, f"the search is incomplete: {cause}", remaining))
+            reason = f"the search has stopped at the violation of {violated}"
+            if not violated:
+                reason = f"the search is incomplete: {decide(self).explain()}"
+            self.gaps.append(Gap(GapKind.STOPPED, reason, remaining))
         return replace(decide(self).make_result(name, "exploration", self.details, seconds=seconds), property=violated)

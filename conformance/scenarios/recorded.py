@@ -138,7 +138,8 @@ def take(model: Model, numbers: Sequence[int], limits: Limits) -> Way:
         limits.check()
         found = next(islice(generate_successors(model, state), number, None), None)
         if found is None:
-            raise InvalidInput(f"options.way[{len(way)}]", None, f"expected the number of a successor, got {number}")
+            problem = f"expected the number of a successor, got {number}: the file does not fit this model, so save it anew"
+            raise InvalidInput(f"options.way[{len(way)}]", None, problem)
         way.append(found)
         state = found[1]
     return way

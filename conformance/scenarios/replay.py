@@ -47,7 +47,7 @@ from kubeproof.impl.release import MIXED, Release
 REPLAY = "replay"
 RECORDED_SYSTEMS = ("apiserver", "etcd", "kubernetes", "elector")
 ONLY_CHECKED = "a recording of live clients cannot be repeated, so it was checked as by `kubeproof check`"
-NO_MAPPING = "every event is as recorded, but only `kubeproof explore --refines` checks the steps against a custom mapping"
+NO_MAPPING = "the saved steps were repeated, but only `kubeproof explore --refines` checks the steps against a custom mapping"
 
 
 def replay(path: str, limits: Limits, node: str | None = None, model: str | None = None) -> Result:
@@ -112,7 +112,8 @@ def _check_recording(path: str, limits: Limits) -> Result:
     checked = result.get_details(CheckDetails)
     details = ReplayDetails(events=checked.events, line=checked.line, steps=None, evidence=checked.evidence)
     details |= Details(properties=checked.properties, not_judged=checked.not_judged)
-    return replace(result, kind=REPLAY, message="; ".join(filter(None, (result.message, ONLY_CHECKED))), details=details)
+    remark = "" if result.verdict is Verdict.VIOLATED else ONLY_CHECKED  # The advice on a violation says so.
+    return replace(result, kind=REPLAY, message="; ".join(filter(None, (result.message, remark))), details=details)
 
 
 def _has_custom_mapping(header: Header) -> bool:
@@ -204,7 +205,7 @@ def _choose_replayer(path: str, header: Header, limits: Limits, node: str | None
     except InvalidInput as error:
         raise InvalidInput(path, 1, str(error)) from error
     raise InvalidInput(
-        path, 1, "options: expected those of a Run that kubeproof has simulated (seed, schedule) or explored (way)"
+        path, 1, "options: expected a seed or a path, as `simulate` and `explore` save them; `kubeproof check` reads other traces"
     )
 
 

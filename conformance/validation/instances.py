@@ -40,8 +40,10 @@ def make_header(spec: Specification, settings: Named, where: str) -> Header:
 
 def _list_elements(sort: Sort, given: object, where: str) -> Sequence[Any]:
     if isinstance(given, str):
-        return [given]
+        given = [given]
     if isinstance(given, list | tuple | range) and given:
+        if sort.ordered and (words := [element for element in given if isinstance(element, str)]):
+            raise InvalidInput(where, None, f"expected integers, since the specification orders these values, got {words[0]!r}")
         return list(given)
     if type(given) is not int:
         raise InvalidInput(where, None, f"expected a number of elements, or their names, got {given!r}")
@@ -57,7 +59,8 @@ def read_settings(texts: Iterable[str]) -> dict[str, Any]:
     for text in texts:
         name, _, value = text.partition("=")
         if not all(value.split(",")):
-            raise InvalidInput("--set", None, f"expected SORT=SIZE, SORT=A,B,C or CONSTANT=VALUE, got {text!r}")
+            examples = "node=5 for five nodes, node=a,b,c for their names, or limit=2 for a constant"
+            raise InvalidInput("--set", None, f"expected NAME=VALUE, got {text!r}; write for example {examples}")
         if "," in value:
             settings[name] = [_read_value(part) for part in value.split(",")]
         else:

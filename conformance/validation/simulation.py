@@ -42,7 +42,8 @@ def simulate_specification(
         out = out.replace("{seed}", str(seed))
     plan = _Plan(spec, header, seed, steps_max, as_itf=out is not None and out.endswith(ITF_SUFFIX))
     file_name = re.sub(r"\W", "_", spec.name)
-    result = run_simulation(file_name, SimulationDetails(seed=seed, spec=name), plan.run_into, out, limits)
+    claims = {id_: claim.sentence for id_, claim in spec.properties.items()}
+    result = run_simulation(file_name, SimulationDetails(seed=seed, spec=name, claims=claims), plan.run_into, out, limits)
     return replace(result, subject=f"{name} seed {seed}")
 
 
@@ -80,7 +81,7 @@ class _Plan(NamedTuple):
         writer.finish()
         account.extend(_account_for_properties(self.spec, interpreter.violations, taken))
         if never_taken := [action for action in self.spec.actions if action not in taken]:
-            remarks.append(f"never taken: {', '.join(never_taken)}")
+            remarks.append(f"actions that this run has never taken: {', '.join(never_taken)}")
         return conclude(account, SimulationDetails(events=taken.total(), actions=dict(taken)), "; ".join(remarks))
 
 

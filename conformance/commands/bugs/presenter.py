@@ -47,7 +47,7 @@ class BugPresenter(Presenter[BugDetails]):
         return f"with the bug, {effect} after {format_step_count(details.steps)}"
 
     def advise_on_violation(self) -> str:
-        return "next: report this to kubeproof, whose own check has failed; it says nothing about your cluster"
+        return "next: tell kubeproof's maintainers, since its self-test has failed; that says nothing about your cluster"
 
     def format_text(self) -> list[str]:
         result = self.result

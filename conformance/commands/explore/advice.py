@@ -20,7 +20,7 @@ def choose_next_step(result: Result, scenario: ExploredScenario) -> str:
     details = result.get_details(ExplorationDetails)
     bugs = " and ".join(scenario.bugs)
     if scenario.origin == "model":
-        step = "correct the model if one of these steps is wrong, or else the property, and explore it again"
+        step = "change your code so that these steps cannot happen, or the property if they are harmless, and explore it again"
         return _WITHOUT_COUNTEREXAMPLE.get(result.property or "", step)
     if details.as_expected and bugs:
         return f"nothing to fix, as this scenario demonstrates the bug {bugs}; `kubeproof help {scenario.bugs[0]}` has its source"

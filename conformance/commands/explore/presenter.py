@@ -59,6 +59,7 @@ if TYPE_CHECKING:
 
 
 CLAIMS_SHOWN = 3
+REFINES = "Each step of the model is one that the formal specification of this name allows."
 AS_USUAL = frozenset({"resumed", "local_step_seconds", "expected", "expected_property", "as_expected"})
 """These details matter only to programs, if the verdict is the expected one."""
 
@@ -115,6 +116,11 @@ class ExplorationPresenter(Presenter[ExplorationDetails]):
         scope = " within the bounds below" if any(format_sizes(self.details)) else " in any state of this model"
         return f"no checked property is violated{scope}"
 
+    def advise(self) -> str:
+        if self.heading is Heading.MISSED:
+            return "next: raise the bounds if the violation needs more; if it is fixed, write `expected: holds` in the scenario"
+        return super().advise()
+
     def advise_on_size(self) -> str:
         is_stopped = self.result.verdict is Verdict.UNKNOWN and any(gap.kind is GapKind.LIMIT for gap in self.result.gaps)
         return advise_on_limit(self.details, name_reached_limits(self.result.gaps)) if is_stopped else ""
@@ -145,8 +151,10 @@ class ExplorationPresenter(Presenter[ExplorationDetails]):
         return "next: change the system or its settings so that these steps cannot happen, and explore it again"
 
     def format_evidence(self) -> Iterator[str]:
-        yield from merge_repeated_steps(super().format_evidence())
         details = self.details
+        if details.steps and details.scenario and not details.scenario.has_sentences:
+            yield "the steps, each as `component: event -> its new state`:"
+        yield from merge_repeated_steps(super().format_evidence())
         if not details.scenario:
             return
         claims = details.scenario.claims
@@ -154,7 +162,7 @@ class ExplorationPresenter(Presenter[ExplorationDetails]):
         if details.needs_all_steps and not details.loop and self.result.property in claims:
             yield "then the system is stuck: it does not get to what the property requires"
         if self.result.property == NOT_WITNESSED:
-            yield from (f"{id_}: {claims[id_]}" for id_ in list_violated(self.result) if id_ in claims)
+            yield from (f"not true: {id_}: {claims[id_]}" for id_ in list_violated(self.result) if id_ in claims)
         if details.scenario.description:
             yield f"scenario: {details.scenario.description}"
 
@@ -227,7 +235,7 @@ def _format_coverage(result: Result, details: ExplorationDetails) -> list[str]:
     lines += format_unchecked(result)
     is_scenario = ".py" not in result.subject  # A custom model expects no verdict.
     if result.verdict is Verdict.VIOLATED and details.as_expected is False and is_scenario:
-        lines.append(f"the scenario expects {_name_expectation(details)}")
+        lines.append(f"the scenario expects {_name_expectation(details)}, so this result is unexpected")
     bounds = _format_bounds(details.bounds or {})
     if not details.counterexample:
         lines += _format_reachable(list_reachable_hazards(result))
@@ -252,10 +260,10 @@ def _format_claims(result: Result, details: ExplorationDetails) -> list[str]:
     """Return what the properties that hold say. Where hazards are the news, only -v prints them."""
     if result.verdict is not Verdict.HOLDS or not details.scenario:
         return []
-    claims = details.scenario.claims | dict.fromkeys(details.refines or (), "Each step is one that this specification allows.")
+    claims = details.scenario.claims | dict.fromkeys(details.refines or (), REFINES)
     checked = details.properties or {}
     lines = [f"checked: {id_}: {sentence}" for id_, sentence in claims.items() if id_ in checked]
-    lines += [f"checked: {id_}, a liveness property of a specification" for id_ in checked if id_ not in claims]
+    lines += [f"checked: {id_}: This goal of the specification is reached." for id_ in checked if id_ not in claims]
     if list_reachable_hazards(result):
         return detail(lines, "checked property")
     return keep_first(lines, CLAIMS_SHOWN, "more checked property")
@@ -263,9 +271,9 @@ def _format_claims(result: Result, details: ExplorationDetails) -> list[str]:
 
 def _format_statistics(details: ExplorationDetails) -> Iterator[str]:
     if details.events:
-        yield "events: " + ", ".join(f"{name} {count:,}" for name, count in details.events.items())
+        yield "how often each event was taken: " + ", ".join(f"{name} {count:,}" for name, count in details.events.items())
     if details.never:
-        yield f"never under these bounds: {', '.join(details.never)}"
+        yield f"cases that no run within these bounds has reached: {', '.join(details.never)}"
     if details.collision_probability:
         yield f"probability that a state was missed: at most {details.collision_probability:.1e}"
 
@@ -303,21 +311,21 @@ def _format_bounds(bounds: Mapping[str, SearchBound]) -> list[str]:
     """Say how many transitions each bound has pruned, and how to explore them."""
     if not bounds:
         return []
-    counts = ", ".join(f"{bound.dropped:,} by {name}={bound.value}" for name, bound in bounds.items())
+    counts = ", ".join(f"{bound.dropped:,} because of {name}={bound.value}" for name, bound in bounds.items())
     ways = []
     if sizes := [f"{name}={bound.value + 1}" for name, bound in bounds.items() if bound.is_size]:
         ways.append(f"use --set {' '.join(sizes)}")
     if others := [name for name, bound in bounds.items() if not bound.is_size]:
         ways.append(f"raise {', '.join(others)} in the model")
-    return [make_printable(f"transitions pruned by bounds: {counts}; to explore more, {', or '.join(ways)}")]
+    return [make_printable(f"steps left out by the search: {counts}; to explore more, {', or '.join(ways)}")]
 
 
 def _format_refinement(spec: str, counts: RefinementCounts) -> str:
-    line = f"{spec}: {counts.local_steps:,} local steps checked, {counts.refused:,} rejected"
+    line = f"compared with the specification {spec}: {counts.local_steps:,} distinct steps, {counts.refused:,} rejected"
     if counts.refused_by:
         return f"{line}: {', '.join(f'{count:,} by {reason}' for reason, count in counts.refused_by.items())}"
     unused = [name for name, count in counts.actions.items() if not count]
-    return f"{line}; actions never taken: {', '.join(unused) or 'none'}"
+    return f"{line}; its actions that no step takes: {', '.join(unused) or 'none'}"
 
 
 def _explain_guards(spec: str, counts: RefinementCounts) -> Iterator[str]:

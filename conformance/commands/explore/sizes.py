@@ -89,7 +89,7 @@ AMOUNTS: Mapping[str, Mapping[str, str]] = {
     },
     "election": {
         "candidates": "{n} candidate{s}",
-        "lease_duration": "a lease duration of {n} tick{s}",
+        "lease_duration": "a lease duration of {n} clock tick{s}",
         "renew_deadline": "a renew deadline of {n} tick{s}",
         "retry_period": "a retry period of {n} tick{s}",
         "request_timeout": "a request timeout of {n} tick{s}",
@@ -152,7 +152,8 @@ def format_sizes(details: ExplorationDetails) -> Iterator[str]:
         kinds = [f"{text} ({name})" for name, text in SCRIPTED_FAULTS.items() if scenario.options.get(name)]
         yield f"kinds of fault: {'; '.join(kinds) or 'none'}"
     elif untried := [*_list_untried(details, scenario)]:
-        yield f"faults not tried: {', '.join(untried)}; to add one, use for example --set {untried[0].partition(' ')[0]}=1"
+        names = ", ".join(_name_fault(scenario.system, name) for name in untried)
+        yield f"faults not tried: {names}; to add one, use for example --set {untried[0]}=1"
 
 
 def _select_sizes(details: ExplorationDetails, scenario: ExploredScenario) -> dict[str, int]:
@@ -176,8 +177,12 @@ def _list_untried(details: ExplorationDetails, scenario: ExploredScenario) -> It
         impossible = ("drops", "duplicates") if sizes["capacity"] else ("breaks",)
     for name in FAULTS:
         if sizes.get(name) == 0 and name not in impossible:
-            words = _fill(AMOUNTS[scenario.system][name], 0).removeprefix("0 ")
-            yield name if name in words else f"{name} ({words})"
+            yield name
+
+
+def _name_fault(system: str, name: str) -> str:
+    words = _fill(AMOUNTS[system][name], 0).removeprefix("0 ")
+    return words if name in words else f"{words} ({name})"
 
 
 def _format_amounts(system: str, amounts: Mapping[str, int]) -> str:

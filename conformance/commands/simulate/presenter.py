@@ -9,11 +9,24 @@ from dataclasses import dataclass, replace
 from msgspec import UNSET, structs
 
 from kubeproof.conformance.report.headings import Heading
-from kubeproof.conformance.report.lines import keep_whole
+from kubeproof.conformance.report.lines import detail, keep_first, keep_whole, say_once
 from kubeproof.conformance.report.opening import list_amounts, point_to_help
 from kubeproof.conformance.report.presenter import Presenter
 from kubeproof.conformance.run.details.simulation import SimulationDetails
+from kubeproof.conformance.run.properties import list_checked
 from kubeproof.conformance.run.verdict import Verdict
+
+CLAIMS_SHOWN = 3
+MAIN_CLAIMS = {
+    "election_safety": "No two nodes are leader in the same term.",
+    "leader_completeness": "A leader has all entries that were committed in earlier terms.",
+    "members_agree": "Members of etcd that have applied the same entries have the same data.",
+    "state_machine_safety": "All nodes agree on what is committed.",
+    "cas_no_lost_update": "No write with an outdated resourceVersion is accepted.",
+    "bound_once": "No pod is bound to a second node.",
+    "bind_once": "No pod is bound to a second node.",
+}
+"""The best known properties of the systems that ship. They stand for the dozens that a run checks."""
 
 
 @dataclass
@@ -21,7 +34,7 @@ class SimulationPresenter(Presenter[SimulationDetails]):
     """The run of one seed."""
 
     is_only_seed: bool = False
-    """If so, a run without a violation says how little that means. Of many seeds, each gets one line."""
+    """If so, a run without a violation says what to try next. Of many seeds, only the first says what holds."""
 
     @property
     def run(self) -> str | None:
@@ -55,6 +68,8 @@ class SimulationPresenter(Presenter[SimulationDetails]):
         details = self.details
         if self.result.verdict is Verdict.HOLDS and self.result.message and not details.spec:
             return f"no violation, but {self.result.message}"
+        if self.result.verdict is Verdict.HOLDS and self.result.message:
+            return f"no property is violated; {self.result.message}"
         if details.rules == "etcd" and details.expected:
             what = f"node {details.node}: {details.reason}; expected {details.expected}, got {details.seen}"
             return f"{self.result.property}: event {details.event}, {what}"
@@ -66,6 +81,20 @@ class SimulationPresenter(Presenter[SimulationDetails]):
         if self.details.bugs:
             return "this run did not expose the injected bug"
         return "no property is violated in this one random run"
+
+    def _format_claims(self) -> list[str]:
+        """Return what the properties say that a run has kept."""
+        checked = list_checked(self.result)
+        sentences = MAIN_CLAIMS if self.details.claims is UNSET else self.details.claims
+        told = {id_: sentence for id_, sentence in sentences.items() if id_ in checked and sentence}
+        lines = [f"checked: {id_}: {sentence}" for id_, sentence in told.items()]
+        if not self.is_only_seed:
+            meaning = "HOLDS means that the random run of a seed violates no checked property"
+            return [*map(say_once, [meaning, *lines[:CLAIMS_SHOWN]])]
+        lines = keep_first(lines, CLAIMS_SHOWN - 1, "more checked property")
+        if others := [id_ for id_ in checked if id_ not in told]:
+            lines += detail([f"also checked: {', '.join(others)}"], "more checked property", len(others))
+        return lines
 
     def advise(self) -> str:
         details = self.details
@@ -83,7 +112,7 @@ class SimulationPresenter(Presenter[SimulationDetails]):
         if self.details.spec:
             step = "strengthen a guard of the specification, or correct the property"
             return f"next: {step}; `kubeproof prove` finds a short run"
-        step = "report this command to kubeproof, as its reference should keep the property"
+        step = "send this command to kubeproof's maintainers, as the simulated system should keep the property"
         if self.details.bugs:
             step = "run the same seed without --bug, to confirm that the injected bug is the cause"
         elif self.details.elections is not UNSET:
@@ -91,6 +120,10 @@ class SimulationPresenter(Presenter[SimulationDetails]):
         return f"next: {step}; {point_to_help(self.result)}"
 
     def format_evidence(self) -> Iterator[str]:
+        if self.heading is Heading.HOLDS:
+            yield from self._format_claims()
+        elif sentence := (self.details.claims or {}).get(self.result.property or ""):
+            yield f"the property says: {sentence}"
         yield from super().format_evidence()
         if not self.run or self.result.verdict is not Verdict.VIOLATED:
             return

@@ -24,7 +24,7 @@ from pathlib import Path
 from types import ModuleType, TracebackType
 from typing import Any
 
-from kubeproof.conformance.nodes.cluster import format_briefly
+from kubeproof.conformance.nodes.narration import format_briefly
 from kubeproof.conformance.nodes.node import Sent
 from kubeproof.conformance.nodes.pysyncobj.node import convert_sent
 from kubeproof.conformance.nodes.pysyncobj.process import Process, Settings, freeze_message

@@ -19,8 +19,9 @@ from typing import NamedTuple
 from kubeproof.conformance.explore.counterexample import Way
 from kubeproof.conformance.explore.system import Event as ModelEvent
 from kubeproof.conformance.explore.system import Message, Step
-from kubeproof.conformance.nodes.cluster import BREAK, RECEIVE, Delivered, format_briefly
+from kubeproof.conformance.nodes.cluster import BREAK, RECEIVE, Delivered
 from kubeproof.conformance.nodes.member import Member, Panicked, advance_member
+from kubeproof.conformance.nodes.narration import format_briefly
 from kubeproof.conformance.nodes.node import Answer, Event, Node, Sent
 from kubeproof.conformance.nodes.pysyncobj.process import Settings
 from kubeproof.conformance.run.verdict import InvalidInput

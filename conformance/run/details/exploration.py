@@ -87,6 +87,8 @@ class ExploredScenario(Struct):
     """Whether the system is a cluster of third-party nodes."""
     claims: dict[str, str] = {}
     """What it means that each property of the model holds."""
+    has_sentences: bool = True
+    """Whether the model words its steps. Otherwise they name an event and a state."""
 
 
 class WorkloadSearch(Struct):

@@ -31,6 +31,8 @@ class SimulationDetails(RejectionDetails):
     """The specification that was simulated, as `--spec` names it."""
     actions: dict[str, int] | UnsetType = UNSET
     """For a specification, how often each action was taken."""
+    claims: dict[str, str] | UnsetType = UNSET
+    """For a specification, what each property says."""
     elections: int | UnsetType = UNSET
     """For Raft, the number of elections that were won."""
     commit: int | UnsetType = UNSET

@@ -99,7 +99,9 @@ def explain_missing_start(trace: Trace) -> str:
         raise InvalidInput(
             trace.origin.file, trace.origin.line, f"expected elements and constants that satisfy the axiom {names}"
         )
-    return f"no initial state has these values: they contradict init {names}" if names else "no initial state has the properties"
+    if not names:
+        return "no initial state has the properties"
+    return f"no initial state has these values: they contradict the initial condition {names}"
 
 
 def _make_finding(trace: Trace, event: Event | Header, obstacle: Obstacle, more: list[Evidence]) -> TraceFinding:

@@ -29,12 +29,12 @@ def test_people_read_what_happened_and_what_never_did(tmp_path: Path) -> None:
     )
     assert len(claims) == 10
     assert first.startswith("HOLDS     election-failover  (479 states, ")
-    assert judged.startswith("election: 450 local steps checked, 0 rejected; actions never taken: ")
+    assert judged.startswith("compared with the specification election: 450 distinct steps, 0 rejected; its actions ")
     assert "10 properties checked, 0 not checked" in first
-    assert dropped.startswith("transitions pruned by bounds: ")
-    assert events.startswith("events: ")
+    assert dropped.startswith("steps left out by the search: ")
+    assert events.startswith("how often each event was taken: ")
     assert "elector_crash" in events
-    assert never == "never under these bounds: conflict, fell back from the fast path"
+    assert never == "cases that no run within these bounds has reached: conflict, fell back from the fast path"
     assert missed == "probability that a state was missed: at most 6.2e-15"
     short, *others = (line.strip() for line in kubeproof(tmp_path, "explore", "election-failover").stdout.splitlines())
     assert ("transitions" in first, "transitions" in short) == (True, False)
@@ -79,9 +79,10 @@ def test_settings_change_options_too(tmp_path: Path) -> None:
 
 @pytest.mark.long
 def test_a_group_is_listed_and_explored(tmp_path: Path) -> None:
-    listed = kubeproof(tmp_path, "explore", "--list", "--group", "full").stdout.splitlines()
+    head, *listed = kubeproof(tmp_path, "explore", "--list", "--group", "full").stdout.splitlines()
+    assert head.split() == ["group", "scenario", "system", "what", "happens"]
     assert {line.split()[0] for line in listed} == {"full"}
-    everything = kubeproof(tmp_path, "explore", "--list").stdout.splitlines()
+    everything = kubeproof(tmp_path, "explore", "--list").stdout.splitlines()[1:]
     assert {line.split()[0] for line in everything} == {"quick", "full", "bugs"}
 
 
@@ -92,7 +93,7 @@ def test_a_group_is_listed_and_explored(tmp_path: Path) -> None:
         (("register", "two-phase-commit", "--checkpoint", "x"), "expected one SCENARIO"),
         (("register", "--threads", "0"), "'--threads', an alias of '--jobs'"),
         (("register", "--group", "slow"), "--group"),
-        (("raft-elections-symmetric", "--exact"), "expected no symmetry"),
+        (("raft-elections-symmetric", "--exact"), "add --set symmetry=false"),
     ],
 )
 def test_wrong_calls_get_one_line(tmp_path: Path, arguments: tuple[str, ...], problem: str) -> None:

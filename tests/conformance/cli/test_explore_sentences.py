@@ -36,7 +36,7 @@ def test_a_search_that_holds_says_what_and_how_far() -> None:
     lines = tell("raft-read-alone")
     assert "checked: election_safety: No two members are leader in the same term." in lines
     assert "bounds (--set changes them): 1 member, 2 terms, 1 proposal, 1 crash, 4 messages in flight and 1 read" in lines
-    assert any(line.startswith("faults not tried: drops (lost messages), ") for line in lines)
+    assert any(line.startswith("faults not tried: lost messages (drops), ") for line in lines)
     assert any(line.startswith("scenario: A single member serves a read") for line in lines)
 
 
@@ -75,7 +75,7 @@ def test_another_number_of_states_is_not_blamed_on_steps(tmp_path: Path) -> None
 
 def test_what_no_state_reaches_is_explained() -> None:
     lines = tell("monitored-etcd-store", "steps=30", "seeds=1")
-    assert any(line.startswith("many_keys: This must be possible: ") for line in lines)
+    assert any(line.startswith("not true: many_keys: At least one run reaches this: ") for line in lines)
     assert any(line.startswith("next: raise the bounds") for line in lines)
 
 

@@ -67,8 +67,9 @@ def test_a_replay_that_differs_says_which_side_is_expected(tmp_path):
     header, *events = (ROOT / "traces/good-plain.ndjson").read_text().splitlines(keepends=True)
     (tmp_path / "edited.ndjson").write_text("".join([header, events[1], *events[1:]]))
     code, first, text = tell(tmp_path, "replay", "edited.ndjson")
-    assert (code, first) == (1, "VIOLATED")
-    assert "next: the replay gives another event than the file expects" in text
+    assert (code, first) == (1, "DIFFERS")
+    assert "departs from the file at line 2: as `action`, the file expects apply_conf_change, but the replay gives start" in text
+    assert "next: the file, your model or kubeproof has changed" in text
 
 
 @pytest.mark.long
@@ -76,7 +77,7 @@ def test_the_recording_of_an_elector_has_its_cause_and_fix(tmp_path):
     path = ROOT / "docs/findings/electors-python-partition.ndjson"
     text = tell(tmp_path, "check", path)[2]
     assert text.count("hang or fail (no_deadline). To fix it in the elector: Give each attempt a deadline") == 1
-    assert f"next: `kubeproof check {shlex.quote(str(path))}` also says what to do" in tell(tmp_path, "replay", path)[2]
+    assert f"next: `kubeproof check {shlex.quote(str(path))}` says what to do" in tell(tmp_path, "replay", path)[2]
 
 
 def test_a_simulation_is_reproduced_only_if_it_has_a_violation(tmp_path):

@@ -274,7 +274,7 @@ def test_a_saved_hazard_must_recur(start, model_file, tmp_path):
     (tmp_path / "counter.py").write_text(COUNTER.replace("got == frozenset(range(1, len(got) + 1))", "True"))
     replayed = run(["replay", str(tmp_path / "hazard.ndjson"), "--model", model_file])
     assert replayed.returncode == 1
-    assert "expected a violation after this step" in replayed.stdout
+    assert "the saved violation no longer occurs" in replayed.stdout
 
 
 def test_an_exception_of_the_block_is_not_the_models(model_file):

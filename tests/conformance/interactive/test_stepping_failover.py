@@ -136,7 +136,7 @@ def test_only_a_forced_deletion_runs_an_ordinal_twice(tmp_path):
     assert all(goal.kind == "witness" for goal in twice.take("regains its connection").run_on().reached)
     twice.save(tmp_path / "path.ndjson")
     assert kubeproof.step(str(tmp_path / "path.ndjson")).address == twice.address
-    assert "occurs again: one_pod_per_ordinal" in run(["replay", str(tmp_path / "path.ndjson")]).stdout
+    assert "hazard occurs again\n          one_pod_per_ordinal: " in run(["replay", str(tmp_path / "path.ndjson")]).stdout
 
 
 def test_labels_say_that_a_job_completes_and_that_a_pod_does_not_fit():
@@ -320,7 +320,7 @@ def test_the_commands_take_a_saved_path(start, tmp_path):
         assert "etcd elects a new leader" in run(["show", "harmless.ndjson"]).stdout
         verified = run(["verify"])
         assert (verified.returncode, verified.stdout.partition("  (")[0]) == (0, "REPRODUCED  replays")
-        assert "passed: hazard.ndjson: every event is as recorded, and the hazard occurs again: more_pods" in verified.stdout
+        assert "passed: hazard.ndjson: the saved run was repeated, and its hazard occurs again: more_pods" in verified.stdout
         assert run(["report", "harmless.ndjson"]).returncode == 0
         assert "etcd elects a new leader" in (tmp_path / "report.html").read_text()
         assert run(["report", "hazard.ndjson"]).returncode == 1

@@ -28,8 +28,14 @@ SOUND, BROKEN = "system: register\nsize: {servers: 1}\n", "system: register\nsiz
         (SOUND + "expected: violated\nproperty: p\n", "holds", False, "expected a violation of p, found none", 1),
         (BROKEN + "expected: violated\nproperty: reads_a_write\n", "violated", True, None, 1),
         (BROKEN + "expected: violated\n", "violated", True, None, 1),
-        (BROKEN + "expected: violated\nproperty: p\n", "violated", False, "the scenario expects a violation of p", 1),
-        (BROKEN + "expected: holds\n", "violated", False, "the scenario expects no violation", 1),
+        (
+            BROKEN + "expected: violated\nproperty: p\n",
+            "violated",
+            False,
+            "the scenario expects a violation of p, so this result is unexpected",
+            1,
+        ),
+        (BROKEN + "expected: holds\n", "violated", False, "the scenario expects no violation, so this result is unexpected", 1),
     ],
 )
 def test_an_unexpected_outcome_is_visible(

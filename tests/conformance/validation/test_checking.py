@@ -104,7 +104,7 @@ CASES = {
     ),
     "initial values against init": (
         [[{**TWO, "initial": {"left": ["a"]}}, step("arrive", "a")]],
-        r"violated: line 1: no initial state has these values: they contradict init start: left\(a\) is true",
+        r"violated: line 1: no initial state has these values: they contradict the initial condition start: left\(a\) is true",
     ),
     "no values": ([[TWO, {"state": {}}]], "unknown: the trace constrains nothing"),
     "no guard and no effect": ([[TWO, step("rest")]], "unknown: the trace constrains nothing"),

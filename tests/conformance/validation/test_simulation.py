@@ -75,7 +75,7 @@ def test_each_seed_has_its_file(tmp_path):
     [
         ("--set clients=2", "client"),
         ("--set client=0", "expected 1 to"),
-        ("--set client", "expected SORT=SIZE"),
+        ("--set client", "expected NAME=VALUE"),
         ("--set token=a,b", "token"),
         ("--set issued=5", "issued"),
         ("--events 0", "expected 1 to"),

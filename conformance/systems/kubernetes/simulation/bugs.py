@@ -101,9 +101,9 @@ FINALIZER_RACES = {
 """The races of the released API server, with their properties. No workload aims at them, but `kubeproof bugs` finds them."""
 
 NOT_GUARANTEED = {
-    row.property: f"the simulation keeps it, but Kubernetes does not guarantee it: --bug {row.bug} injects its flaw"
+    row.property: f"real Kubernetes can violate it, but this simulation only with --bug {row.bug}"
     for row in FOUND
     if row.bug in RELEASED_NAMES
-} | {"one_active_leader": "the simulation keeps it, but Kubernetes does not guarantee it: it does not fence a former leader"}
+} | {"one_active_leader": "real Kubernetes can violate it, since it does not fence a former leader as this simulation does"}
 """The properties that the simulated cluster keeps only because it is better than the release. They never count as holding."""
-NOT_GUARANTEED |= {id_: f"the simulation keeps it, but Kubernetes has the bug {bug}" for bug, id_ in FINALIZER_RACES.items()}
+NOT_GUARANTEED |= {id_: f"real Kubernetes can violate it by the race {bug}" for bug, id_ in FINALIZER_RACES.items()}

@@ -161,7 +161,7 @@ def _choose_suite(path: str, directives: list[Directive], limits: Limits) -> Han
             return QuorumSuite().handle
     if not directives:
         raise InvalidInput(path, None, "the file contains no directive")
-    raise InvalidInput(path, directives[0].line, "expected a command of the interaction, confchange or quorum suite")
+    raise InvalidInput(path, directives[0].line, "expected a test file of etcd-io/raft, with commands such as add-nodes")
 
 
 def _read(path: str) -> str:

@@ -29,7 +29,7 @@ def test_clusters_are_safe_and_come_to_rest(seed: int, topology: str) -> None:
     assert {"room_on_nodes", "unique_pod_cidr", "bind_within_capacity"} <= outcome.details["properties"].keys()
     for name in ("convergence", "one_active_leader"):
         assert name not in outcome.details["properties"]
-        assert "Kubernetes does not guarantee it" in outcome.details["not_judged"][name]
+        assert "real Kubernetes can violate it" in outcome.details["not_judged"][name]
     assert outcome.details["not_judged"]["updates_kept"] == "no workload `scripts`"
 
 

@@ -1,0 +1,74 @@
+"""What `simulate`, `replay` and `interaction` say can be read without the manual."""
+
+import json
+from pathlib import Path
+
+from kubeproof.conformance.nodes.narration import describe_changes, name_message
+from kubeproof.conformance.nodes.node import Entry, Observed, Role, Sent
+from tests import commands
+
+ROOT = Path(__file__).parents[3]
+FENCING = str(ROOT / "docs/tutorial/fencing.py")
+
+
+def tell(*arguments, folder=None):
+    return [line.strip() for line in commands.run([*map(str, arguments)], folder).stdout.splitlines()]
+
+
+def test_a_simulation_says_what_holds():
+    assert "checked: election_safety: No two nodes are leader in the same term." in tell("simulate", "raft", "--events", 300)
+    assert sum(line.startswith("checked: ") for line in tell("simulate", "--spec", FENCING, "--events", 20)) == 2
+
+
+def test_a_simulation_claims_nothing_that_it_has_not_checked():
+    assert not any("election_safety" in line for line in tell("simulate", "raft", "--events", 10))
+
+
+def test_many_seeds_say_once_what_holds():
+    lines = tell("simulate", "--spec", FENCING, "--events", 20, "--seeds", 3, "--jobs", 1)
+    assert lines.count("HOLDS means that the random run of a seed violates no checked property") == 1
+    assert sum(line.startswith("checked: ") for line in lines) == 2
+
+
+def test_a_replay_without_a_violation_says_what_it_has_compared():
+    claim = "the saved run was repeated: it gives exactly the events in the file, and reproduces no violation"
+    assert tell("replay", ROOT / "traces/good-plain.ndjson")[1:] == [claim]
+
+
+def test_replays_give_their_advice_once():
+    path = ROOT / "traces/bad-vote-not-stored.ndjson"
+    lines = tell("replay", path, path)
+    assert lines[1] == "the saved run was repeated, and its violation occurs again"
+    assert [sum(line.startswith(start) for line in lines) for start in ("durable_state: ", "next: to test a fix")] == [2, 1]
+
+
+def test_an_interaction_names_who_differs(tmp_path):
+    (tmp_path / "a.txt").write_text("log-level info\n----\nfine\n")
+    assert tell("interaction", "a.txt", folder=tmp_path)[1].startswith("kubeproof's Raft prints other output than the file")
+
+
+def test_an_invalid_input_is_no_reason_for_an_unchecked_property(tmp_path):
+    (tmp_path / "a.txt").write_text("hello\n")
+    assert len(tell("replay", "a.txt", "-v", folder=tmp_path)) == 2
+
+
+def test_an_unknown_bug_gets_no_list():
+    advice = "--bug: this simulation has no bug 'nonsense'; `kubeproof help reference/bugs.md` lists the bugs"
+    assert tell("simulate", "raft", "--bug", "nonsense")[1] == advice
+
+
+def test_a_message_of_a_node_is_told_without_its_envelope():
+    body = json.dumps({"from": 1, "to": 2, "type": "MsgApp", "term": 1, "entries": [{"index": 2, "term": 1, "data": "x"}]})
+    assert name_message(Sent(2, "MsgApp", body)) == "MsgApp (term 1, entries at index 2)"
+    assert name_message(Sent(2, "vote", "{}")) == "vote"
+
+
+def test_a_step_of_a_node_is_told_by_its_changes():
+    log = tuple(Entry(index=index, term=1) for index in range(3))
+    before = Observed(Role.CANDIDATE, 2, log, 1, voted_for=3)
+    assert [*describe_changes(3, before, before)] == []
+    assert [*describe_changes(3, before, before._replace(role=Role.LEADER, commit_index=2))] == [
+        "becomes leader in term 2 with a log that ends at entry 2",
+        "commits up to entry 2",
+    ]
+    assert [*describe_changes(3, before, before._replace(log=log[:2], voted_for=0))] == ["forgets its vote", "loses entry 2"]
