@@ -14,6 +14,7 @@ from typing import Any
 
 from kubeproof.conformance.failover.caveats import name_some
 from kubeproof.conformance.failover.expansion import spread_over_zones
+from kubeproof.conformance.failover.overlaps import compare_overlaps
 from kubeproof.conformance.failover.plane import Plane
 from kubeproof.conformance.failover.reading import copy_node
 from kubeproof.conformance.failover.records import (
@@ -370,7 +371,12 @@ def _shorten_leases(components: Collection[str], lease: int, renew: int, retry: 
         flags = f"vip_leaseduration={lease}, vip_renewdeadline={renew} and vip_retryperiod={retry} of kube-vip"
     elif components != ELECTED:
         flags = f"its lease duration to {lease} s, renew deadline to {renew} s and retry period to {retry} s"
-    return _change_processes(spec, f"set {flags}, with which a leader exits after shorter outages", components, shorten)
+    changed = _change_processes(spec, f"set {flags}, with which a leader exits after shorter outages", components, shorten)
+    if changed is None or ENDPOINT in components:  # The formulas assume a timeout of requests that kube-vip may not have.
+        return changed
+    sentence, after = changed
+    overlaps = "; ".join(compare_overlaps(spec.plane, after.plane, components))
+    return f"{sentence} ({overlaps})" if overlaps else sentence, after
 
 
 def _tolerate_less(spec: ClusterSpec) -> Changed:

@@ -40,6 +40,7 @@ from kubeproof.conformance.failover.outages import (
     observe,
 )
 from kubeproof.conformance.failover.outcomes import list_outcomes, may_fail
+from kubeproof.conformance.failover.overlaps import list_unsafe_timers
 from kubeproof.conformance.failover.periods import Period, find_longest, format_seconds
 from kubeproof.conformance.failover.plane import Plane
 from kubeproof.conformance.failover.reading import read_spec
@@ -241,6 +242,7 @@ class Checker:
             latency=slowness.summarize() if slowness else None,
             forces_election=any(Bounds(spec.plane, outages[API_WRITES].schedule).list_disruptions()),
             degraded=[*list_defects(spec.plane), *[finding.message for finding in versions.findings]],
+            unsafe_timers=[*list_unsafe_timers(spec.plane)],
             accepted=spec.accepted.get(failure.name) if any(finding.excuse for finding in account.findings) else None,
         )
         message = _describe_decision(decision, details)

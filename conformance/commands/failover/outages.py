@@ -288,6 +288,7 @@ def format_remarks(rows: Sequence[FailoverDetails], *, verbose: bool = True, hol
         for note in row.notes:
             notes.setdefault(note, []).append(row.failure)
     yield from detail([f"note: {note} ({_name_some(failures, NAMED_MAX)})" for note, failures in notes.items()], "note")
+    yield from (f"warning: {text}" for text in rows[0].unsafe_timers)
     yield from _format_hazards(rows)
     yield from _explain_missing_hazards(rows)
     omitted = [f"not modelled: {text}" for text in rows[0].not_modelled]

@@ -14,12 +14,11 @@ from fractions import Fraction
 from typing import TYPE_CHECKING
 
 from kubeproof.conformance.commands.execution import Execution
-from kubeproof.conformance.commands.failover_time.failures import CLAUSES, state_condition
 from kubeproof.conformance.commands.failover_time.options import TimingOptions
 from kubeproof.conformance.commands.job import Job
 from kubeproof.conformance.commands.timers import RELEASES_LEASE
 from kubeproof.conformance.run.decision import Account, decide, report_gap
-from kubeproof.conformance.run.details.timing import UNAVOIDABLE, FailoverTimes, TimingDetails
+from kubeproof.conformance.run.details.timing import CLAUSES, UNAVOIDABLE, FailoverTimes, TimingDetails, state_condition
 from kubeproof.conformance.run.durations import parse_duration
 from kubeproof.conformance.run.findings import AnyFinding, Finding
 from kubeproof.conformance.run.limits import LimitReached, Limits

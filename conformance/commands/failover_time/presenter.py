@@ -8,12 +8,11 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from kubeproof.conformance.commands.failover_time.failures import CLAUSES, state_condition
 from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.lines import indent
 from kubeproof.conformance.report.presenter import Presenter
 from kubeproof.conformance.report.tables import tabulate
-from kubeproof.conformance.run.details.timing import UNAVOIDABLE, FailoverTimes, TimingDetails
+from kubeproof.conformance.run.details.timing import CLAUSES, UNAVOIDABLE, FailoverTimes, TimingDetails, state_condition
 from kubeproof.conformance.run.verdict import Verdict
 
 

@@ -191,6 +191,8 @@ class FailoverDetails(Details):
     """The keys of `times` that are the user's own operators."""
     degraded: list[str] = field(default_factory=list)
     """What is wrong with the cluster before any failure."""
+    unsafe_timers: list[str] = field(default_factory=list)
+    """The components whose election timers allow two leaders for longer than the defaults, in words. They change no verdict."""
     accepted: str | None = None
     """The user's reason, which may be empty, for accepting the excesses of this failure; null if there are none or they count."""
     procedure: ProcedureLayout | None = None

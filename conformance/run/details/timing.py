@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
+
 from msgspec import Struct
 
 from kubeproof.conformance.run.verdict import Details
@@ -9,6 +11,19 @@ from kubeproof.conformance.run.verdict import Details
 CLOCK_BEHIND = "clock behind"
 UNAVOIDABLE = ("pause", CLOCK_BEHIND)
 """The failures after which no timing prevents two leaders."""
+CLAUSES = {
+    "crash": "the leader crashes",
+    "SIGTERM": "the leader gets SIGTERM",
+    "pause": "the leader is paused",
+    "partition": "the leader cannot reach the API server",
+    "slow API server": "the API server is slow",
+    "dead connections": "a crash leaves standbys on dead connections",
+    "crash with its API server": "the leader and an API server crash",
+    "crash and lost write": "the successor's first Lease update is lost",
+    "older candidate": "an older version preempts the leader",
+    CLOCK_BEHIND: "the leader's clock is behind",
+}
+"""The words for each kind of failure. The short names are the keys in JSON."""
 
 
 class FailoverTimes(Struct, omit_defaults=True):
@@ -33,3 +48,8 @@ class TimingDetails(Details):
     """The leader survives an outage of the API server that is shorter than this many seconds."""
     components: dict[str, dict[str, FailoverTimes]]
     """The times for each component, by the kind of failure."""
+
+
+def state_condition(names: Iterable[str]) -> str:
+    """Return the condition that one of these failures happens, as in "if the leader is paused"."""
+    return f"if {' or '.join(CLAUSES[name] for name in names)}"

@@ -7,6 +7,7 @@ import pytest
 
 from kubeproof.conformance.commands.failover.outages import format_cluster
 from kubeproof.conformance.failover import workloads
+from kubeproof.conformance.failover.records import ELECTED
 from kubeproof.conformance.failover.result import check_failover
 from kubeproof.conformance.report.lines import list_brief
 from kubeproof.conformance.run.limits import Limits
@@ -15,6 +16,7 @@ from tests.conformance.failover.clusters import (
     BALANCER,
     KEEPING,
     MANAGER,
+    SCHEDULER,
     check,
     make_workload,
     make_zones,
@@ -86,6 +88,32 @@ def test_an_outage_has_a_cause_and_a_fix_that_works(tmp_path, keys, cause, fix, 
     assert cause in excess.cause
     assert fix in excess.fix
     assert {result.verdict for result in check(tmp_path, **keys | fixed)} == {"holds"}
+
+
+def set_timers(lease, renew, retry):
+    timers = {"leader-elect-lease-duration": lease, "leader-elect-renew-deadline": renew, "leader-elect-retry-period": retry}
+    return {MANAGER: timers, SCHEDULER: timers}
+
+
+@pytest.mark.parametrize(("lease", "present"), [("15s", "for up to 12 s"), ("28s", "never")])
+def test_a_fix_names_the_two_leaders_that_its_timers_allow(tmp_path, lease, present):
+    [result] = check(tmp_path, failures=["machine"], flags=set_timers(lease, "10s", "2s"), require={"leader": "20s"})
+    fix = result.details.excesses[0].fix
+    assert "lease-duration=8s" in fix
+    # The scheduler works for 1 + 2 + 4 + 4 s after its last renewal, and its Lease expires after 8 s.
+    assert fix.endswith(f"kube-scheduler can then have two leaders for up to 3 s, and with its present timers {present})")
+    assert f"{MANAGER} can" not in fix
+
+
+@pytest.mark.parametrize(
+    ("timers", "warned"),
+    [(("15s", "10s", "2s"), []), (("8s", "4s", "1s"), []), (("5s", "4s", "1s"), [MANAGER]), (("11s", "10s", "2s"), ELECTED)],
+)
+def test_timers_that_are_less_safe_than_the_defaults_get_a_warning(tmp_path, timers, warned):
+    results = check(tmp_path, failures=["machine"], flags=set_timers(*timers))
+    warnings = [line for line in format_cluster(results) if line.startswith("warning: the timers of ")]
+    assert ([line.split()[4] for line in warnings], results[0].verdict) == ([*warned], "holds")
+    assert all("--lease {} --renew {} --retry {}`".format(*timers) in line for line in warnings)
 
 
 def test_the_fix_that_restores_the_quorum_comes_first(tmp_path):
