@@ -55,7 +55,8 @@ def list_changes(limit: str, faults: int) -> Iterator[Change]:
     yield from (_repair, _add_candidates, _connect_members, _add_backends, _track_balancer, _enable_pre_vote)
     yield from (_coordinate_servers, _stop_coordinating)
     yield from (_add_balancer, _close_connections, _check_readiness, _delay_shutdown, _check_sooner, _use_local_server)
-    yield from (_elect_sooner, partial(_add_members, 2 * faults + 1), _spread_members, partial(_add_servers, faults + 1))
+    yield from (_elect_sooner, partial(_add_members, 2 * faults + 1), _add_tiebreaker, _spread_members)
+    yield partial(_add_servers, faults + 1)
     yield partial(_shorten_leases, (ENDPOINT,), 5, 3, 1)
     if limit not in LIMITS:
         yield partial(_add_replica, limit)
@@ -277,6 +278,20 @@ def _add_members(wanted: int, spec: ClusterSpec) -> Changed:
     is_stacked = _is_stacked(spec.plane)
     plane = _add_hosts(spec.plane, ETCD, wanted, (ETCD, *SERVING) if is_stacked else (ETCD,))
     return f"run {wanted} {'control-plane nodes' if is_stacked else 'members of etcd'}", replace(spec, plane=plane)
+
+
+def _add_tiebreaker(spec: ClusterSpec) -> Changed:
+    """Add one member if a zone has exactly half of them. The other zones then have a majority, and no machine has to move."""
+    plane = spec.plane
+    sizes = _count_by_zone(plane, ETCD)
+    most = max(sizes.values(), default=0)
+    if not most or 2 * most != sizes.total() or "" in sizes:
+        return None
+    zone = min((zone for zone in plane.zones if zone and sizes[zone] < most), key=sizes.__getitem__, default="new-1")
+    is_stacked = _is_stacked(plane)
+    sentence = f"add {'a control-plane node' if is_stacked else 'a member of etcd'} in {_name_zone(plane, zone)}"
+    plane = _add_host(plane, Host(f"new-{len(plane.hosts)}", zone), (ETCD, *SERVING) if is_stacked else (ETCD,))
+    return f"{sentence}, so that etcd keeps its quorum without any one zone", replace(spec, plane=plane)
 
 
 def _add_servers(wanted: int, spec: ClusterSpec) -> Changed:

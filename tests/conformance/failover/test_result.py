@@ -67,6 +67,18 @@ def test_two_lost_machines_need_five_members(tmp_path, size, verdict):
             {"zones": make_zones(1, 1, 1)},
         ),
         (
+            {"zones": make_zones(2, 2), "failures": ["zone"]},
+            "keeps 2 of 4",
+            "add a control-plane node in a new zone",
+            {"zones": make_zones(2, 2, 1)},
+        ),
+        (
+            {"etcd": {"external": {"a": 2, "b": 2}}, "failures": ["zone"]},
+            "keeps 2 of 4",
+            "add a member of etcd in zone c",
+            {"etcd": {"external": {"a": 2, "b": 2, "c": 1}}},
+        ),
+        (
             {"zones": make_zones(2), "failures": ["machine"]},
             "keeps 1 of 2",
             "run 3 control-plane nodes",
