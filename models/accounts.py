@@ -49,7 +49,8 @@ UNEDITED = Hypothesis(
 READS = Hypothesis("consistent_lookups", "a GET of an account returns its latest state", provable=True)
 EVENTS = Hypothesis(
     "removals_delivered",
-    "the informer reports the removal of each account; a new list hides it if the account was never cached, or has a successor",
+    "the informer reports the removal of each account; it misses one when it lists again, if the account was never cached or"
+    " was created again",
     unmet=True,
 )
 ACTIVE = Hypothesis("active_namespace", "the namespace is not being deleted, and no quota or webhook rejects a write for ever")
@@ -62,14 +63,15 @@ RETRIES = Hypothesis(
 
 accounts = Specification(
     "accounts",
-    "A namespace gets its default account, and a Secret keeps its token until an account that it names is removed.",
+    "A namespace gets its default ServiceAccount, and a token Secret is kept until a ServiceAccount that it names is removed.",
     (Account, Secret, Identity),
     universes=({"account": 2, "secret": 1, "identity": 2}, {"account": 3, "secret": 2, "identity": 2}),
     hypotheses=(UNEDITED,),
     release=Release(
         "Kubernetes",
         unmet=(
-            "If a new list hides the removal of an account, its Secrets may stay, or the default account may stay missing.",
+            "If the informer lists again and so misses the removal of an account, its Secrets may stay, or the default account"
+            " may stay missing.",
             "After 10 failed retries a Secret stays as it is until its next event.",
         ),
     ),
@@ -77,20 +79,20 @@ accounts = Specification(
 
 # ---- the store
 
-name = accounts.function("account_name", Account, to=Identity, rigid=True)
-DEFAULT = accounts.constant("default", Identity)
-created = accounts.relation("created", Account)
-removed = accounts.relation("removed", Account)
+name = accounts.function("account_name", Account, to=Identity, rigid=True, says="the account's name")
+DEFAULT = accounts.constant("default", Identity, says="the name `default`")
+created = accounts.relation("created", Account, says="the account was created, and may have been removed since")
+removed = accounts.relation("removed", Account, says="the account was removed")
 
 names = accounts.relation("names", Secret, Account, rigid=True, says="the annotations that the user has written fit the account")
 requested = accounts.relation("requested", Secret, says="a user has created the Secret")
-deleted = accounts.relation("deleted", Secret)
+deleted = accounts.relation("deleted", Secret, says="the Secret was deleted")
 token = accounts.relation("token", Secret, Account, says="the Secret has a token of the account, and its UID as an annotation")
 
 # ---- the controllers
 
-noticed = accounts.relation("noticed", Account, says="they have observed its removal")
-namespace_queued = accounts.relation("namespace_queued")
+noticed = accounts.relation("noticed", Account, says="the controllers have observed the account's removal")
+namespace_queued = accounts.relation("namespace_queued", says="the namespace is in the work queue")
 queued = accounts.relation("queued", Secret, says="it is in the queue, or an event that puts it there is on its way")
 orphaned = accounts.relation("orphaned", Secret, says="the API server has responded that its account does not exist")
 doomed = accounts.relation("doomed", Secret, says="the removal of its account is in the queue")
@@ -211,7 +213,8 @@ def find_default(do: Action, a: Account) -> None:
 
 @accounts.action
 def fill(do: Action, s: Secret, a: Account) -> None:
-    """The controller writes a token for an account that it has found, and that may be removed by now. Its event follows."""
+    """The controller writes a token for an account that it has found, and that may be removed by now. The write queues the Secret
+    again."""
     do.require(names(s, a) & created(a), "is_named")
     do.require(is_stored(s), "exists")
     do.require(is_empty(s), "has_no_token")
@@ -293,7 +296,8 @@ SOURCE = "Kubernetes, managing service accounts"
 
 @accounts.invariant(source=f"{SOURCE}, token controller")
 def token_is_of_named_account(s: Secret, a: Account, b: Account) -> Formula:
-    """A Secret gets the token of only one account, which it names and which has existed: never that of a successor, too."""
+    """A Secret gets the token of only one ServiceAccount, which it names and which has existed. It never also gets that of a
+    later one with the same name."""
     return token(s, a) >> (names(s, a) & created(a) & (token(s, b) >> (a == b)))
 
 
@@ -332,7 +336,7 @@ live.fair("observe_removal", "a", because="the watch delivers each removal")
 live.fair("create_default", only=lambda: namespace_queued(), because="a leader runs, and retries")
 live.settles(
     "default_account_exists",
-    "In the end a namespace that is not being deleted has the account `default`, even if that was deleted.",
+    "Eventually a namespace that is not being deleted has the ServiceAccount `default`, even if that was deleted.",
     HAS_DEFAULT,
     rank=[those(~HAS_DEFAULT), those(Account, is_unnoticed)],
     helpful={"observe_removal": ENABLED, "create_default": lambda: ~HAS_DEFAULT & ~exists(Account, is_unnoticed)},
@@ -354,7 +358,7 @@ live.settles(
 )
 live.settles(
     "tokens_converge",
-    "In the end each Secret for a token is deleted, or has the token of an account that exists.",
+    "Eventually each token Secret is deleted, or has the token of an account that exists.",
     forall(Secret, lambda s: is_stored(s) >> exists(Account, lambda a: token(s, a) & present(a))),
     rank=[
         those(Secret, is_stored),

@@ -39,7 +39,8 @@ class Record(Element):
 
 admission = Specification(
     "admission",
-    "With any number of API servers, quotas are kept, addresses are unique, and no object survives its namespace.",
+    "With any number of API servers, no ResourceQuota is exceeded, cluster IPs and node ports are unique, and no object"
+    " outlives its namespace.",
     (Object, Namespace, Server, Slot, Record),
     universes=(
         {"object": 2, "namespace": 1, "server": 2, "slot": 1, "record": 1},
@@ -53,12 +54,12 @@ admission = Specification(
                 "exceeded without any fault (kubernetes#123434)."
             ),
             (
-                "The repair of addresses cannot observe pending requests. It only waits before it releases an address, so a "
-                "request that takes longer loses it."
+                "The repair loop for cluster IPs and node ports cannot see pending requests. It only waits for a while before"
+                " it releases an address, so a slower request loses its address."
             ),
             (
-                "Nothing bounds the lag of an API server or the duration of a write by 5 seconds, so an object can survive "
-                "its namespace (kubernetes#131421)."
+                "The namespace controller waits 5 seconds, but an API server can lag or a write can take longer than that, so"
+                " an object can outlive its namespace (kubernetes#131421)."
             ),
             (
                 "A quota is checked only when an object is admitted, and only once the controller has written its status. It "
@@ -70,12 +71,14 @@ admission = Specification(
 
 RECOUNT = Hypothesis(
     "exact_recount",
-    "a slot is released only when no object or pending request holds it: the controller's cache is up to date",
+    "a unit of quota or an address is released only when no object or pending request holds it, so the controller's cache must"
+    " be up to date",
     unmet=True,
 )
 GRACE = Hypothesis(
     "prompt_servers",
-    "within the 5 s for which the controller waits, all servers observe the termination, and finish older requests",
+    "within the 5 s for which the namespace controller waits, all API servers observe that the namespace is terminating, and"
+    " finish older requests",
     unmet=True,
 )
 QUOTA_FIRST = Hypothesis(
@@ -85,11 +88,9 @@ QUOTA_FIRST = Hypothesis(
 )
 CHARGED = Hypothesis(
     "usage_is_admitted",
-    "no update of a status adds to the usage of a quota, as one does that revives a finished pod or grows a claim's allocation",
+    "no status update adds to the usage of a quota, for example by reviving a finished pod or growing the allocation of a claim",
 )
-OWN_RECORDS = Hypothesis(
-    "records_left_alone", "no other client than the control plane deletes an IPAddress, or writes the status of a quota"
-)
+OWN_RECORDS = Hypothesis("records_left_alone", "only the control plane deletes an IPAddress, or writes the status of a quota")
 NOT_FORCED = Hypothesis(
     "no_forced_finalization", "only the namespace controller removes the finalizer kubernetes from the spec of a namespace"
 )
@@ -100,18 +101,18 @@ ALL_SERVED = Hypothesis(
 
 # ---- configuration
 
-namespace = admission.function("namespace", Object, to=Namespace, rigid=True)
-record = admission.function("record", Slot, to=Record, rigid=True, says="where it is stored whether the slot is reserved")
+namespace = admission.function("namespace", Object, to=Namespace, rigid=True, says="the object's namespace")
+record = admission.function("record", Slot, to=Record, rigid=True, says="the object that stores whether the slot is reserved")
 address = admission.relation("address", Slot, rigid=True, says="the slot is an address; otherwise it is a unit of a quota")
 limited = admission.relation("limited", Object, rigid=True, says="the object counts against a quota")
 has_address = admission.relation("has_address", Object, rigid=True, says="the object needs a cluster IP or a node port")
 
 # ---- the store
 
-stored = admission.relation("stored", Object)
-reserved = admission.relation("reserved", Slot)
-terminating = admission.relation("terminating", Namespace)
-removed = admission.relation("removed", Namespace)
+stored = admission.relation("stored", Object, says="the object exists")
+reserved = admission.relation("reserved", Slot, says="the slot is reserved")
+terminating = admission.relation("terminating", Namespace, says="the namespace's deletion has started")
+removed = admission.relation("removed", Namespace, says="the namespace is removed")
 
 # ---- servers and the namespace controller
 
@@ -119,7 +120,9 @@ pending = admission.relation("pending", Object, says="a server has admitted the 
 holds = admission.relation("holds", Object, Slot, says="the slot was reserved for the object")
 read = admission.relation("read", Server, Slot, says="the slot was reserved when the server read the record")
 unchanged = admission.relation("unchanged", Server, Record, says="the record has the version that the server has read")
-sees_terminating = admission.relation("sees_terminating", Server, Namespace)
+sees_terminating = admission.relation(
+    "sees_terminating", Server, Namespace, says="the server has observed that the namespace is terminating"
+)
 drained = admission.relation("drained", Namespace, says="the controller has waited for the servers")
 
 # ---- initially
@@ -277,7 +280,7 @@ def drained_admits_nothing(s: Server, o: Object, n: Namespace) -> Formula:
     assumes=(RECOUNT, QUOTA_FIRST, CHARGED, OWN_RECORDS),
 )
 def quota_is_kept(o: Object, p: Object, x: Slot) -> Formula:
-    """Each object that counts against a quota has a unit of the hard limit for itself, so there are no more than units."""
+    """No quota is exceeded: each object that counts against it has its own unit of the hard limit."""
     return ((stored(o) & limited(o)) >> has_own(o, unit)) & ((stored(o) & stored(p) & holds(o, x) & holds(p, x)) >> (o == p))
 
 
@@ -287,7 +290,7 @@ def quota_is_kept(o: Object, p: Object, x: Slot) -> Formula:
     assumes=(RECOUNT, OWN_RECORDS),
 )
 def addresses_are_unique(o: Object, p: Object, x: Slot) -> Formula:
-    """Each Service that needs a cluster IP or a node port has one for itself. Its externalIPs are not reserved."""
+    """Each Service that needs a cluster IP or a node port has one that no other Service has. This does not cover externalIPs."""
     return ((stored(o) & has_address(o)) >> has_own(o, address)) & (
         (stored(o) & stored(p) & holds(o, x) & holds(p, x)) >> (o == p)
     )

@@ -45,12 +45,14 @@ class Client(Element):
 
 NO_UNSAFE_DELETION = Hypothesis(
     "no_unsafe_deletion",
-    "no DELETE has ignoreStoreReadErrorWithClusterBreakingPotential, which skips finalizers and preconditions if its gate is on",
+    "no DELETE sets the option ignoreStoreReadErrorWithClusterBreakingPotential, which skips finalizers and preconditions if"
+    " its feature gate is on",
 )
 
 api = Specification(
     "api",
-    "Resource versions protect updates, UIDs protect deletions, and consistent lists protect views.",
+    "In the Kubernetes API, a resourceVersion prevents lost updates, a UID precondition prevents deleting the wrong object,"
+    " and consistent lists keep a client's cache from going back.",
     (Name, Uid, Version, Server, Client),
     universes=(
         {"name": 1, "uid": 2, "version": 3, "server": 2, "client": 1},
@@ -61,9 +63,9 @@ api = Specification(
         caveats=(
             "A restore of etcd from a backup breaks `durable_log`: it loses writes, and can use resource versions again.",
             ETCD_REORDERS_CHANGES,
-            "`removal_hits_what_was_read` does not cover a removal that another write overtakes, which Kubernetes allows. "
-            "A deletion can then ignore a new finalizer, and a patch that removes the last finalizer can remove "
-            "the next object of that name.",
+            "`removal_hits_what_was_read` does not cover a removal with another write between the check and the removal, which"
+            " Kubernetes allows. A deletion can then ignore a new finalizer, and a patch that removes the last finalizer can"
+            " remove the next object of that name.",
         ),
     ),
     hypotheses=(NO_UNSAFE_DELETION,),
@@ -83,7 +85,7 @@ deletes = api.relation("deletes", Version, rigid=True, says="the write removes t
 finalized = api.relation(
     "finalized", Version, rigid=True, says="the object has a finalizer other than orphan and foregroundDeletion in this version"
 )
-written = api.relation("written", Version)
+written = api.relation("written", Version, says="the write was applied")
 ended = api.relation("ended", Uid, says="the object was removed")
 
 # ---- servers and clients
@@ -95,13 +97,21 @@ sees = api.relation("sees", Client, Version, says="the client's cache reflects t
 
 # ---- history
 
-over = api.relation("over", Version, Version, ghost=True, says="the first is an update that has named the second")
-based_on = api.relation("based_on", Version, Version, ghost=True, says="the first is an update of the second's content")
+over = api.relation(
+    "over", Version, Version, ghost=True, says=("the first write is an update that has named the second as its resourceVersion")
+)
+based_on = api.relation(
+    "based_on", Version, Version, ghost=True, says=("the first write is an update that is based on the content of the second")
+)
 meant = api.relation("meant", Version, Uid, ghost=True, says="the deletion has named this UID")
-decided_on = api.relation("decided_on", Version, Version, ghost=True, says="the first is a removal that has read the second")
+decided_on = api.relation(
+    "decided_on", Version, Version, ghost=True, says=("the first write is a removal, for which the server has read the second")
+)
 overtaken = api.relation("overtaken", Version, ghost=True, says="another write came between the removal and its read")
 saw = api.relation("saw", Client, Version, ghost=True, says="the client's cache has reflected the write at some time")
-may_go_back = api.relation("may_go_back", Client, ghost=True, says="it has listed at an old version, not consistently since")
+may_go_back = api.relation(
+    "may_go_back", Client, ghost=True, says=("the client has listed at an old version, and has not listed consistently since")
+)
 
 # ---- initially
 
@@ -200,7 +210,8 @@ def remove_unchanged(do: Action, v: Version, w: Version, read: Version) -> None:
 
 @api.action
 def remove_overtaken(do: Action, v: Version, w: Version, read: Version) -> None:
-    """The release also deletes the key if it was written since that read: it removes whatever has the name now."""
+    """Kubernetes also removes an object that was written since the server checked its finalizers: it removes whatever has the
+    name now."""
     do.require(written(read) & (name(read) == name(w)) & (read < w), "was_read")
     remove(do, v, w)
     do.add(decided_on, v, read)
@@ -307,7 +318,7 @@ def only_optional_versions_are_omitted(v: Version, w: Version) -> Formula:
 
 @api.invariant(source=f"{CONCEPTS}, object names and IDs")
 def one_object_of_a_name(v: Version, w: Version) -> Formula:
-    """An object gets the name of another one only after that one is removed."""
+    """An object can have the name of another one only after that one is removed."""
     return (written(v) & written(w) & (v < w) & (name(v) == name(w)) & (uid(v) != uid(w))) >> ended(uid(v))
 
 
@@ -319,15 +330,16 @@ def nothing_after_removal(v: Version, w: Version) -> Formula:
 
 @api.invariant(source=f"{CONCEPTS}, resource versions")
 def no_lost_update(v: Version, w: Version, x: Version) -> Formula:
-    """No other client writes an object between the version that an update has named and the update, unless the update removes
-    the object with its last finalizer, or creates it again after a deletion. The resourceVersion "0" names no version."""
+    """An update with a resourceVersion succeeds only if the object was not written since that version. The exceptions are an
+    update that removes the object with its last finalizer, and one that creates it again after a deletion. The resourceVersion
+    "0" counts as none."""
     return (over(v, w) & written(x) & (w < x) & (x < v)) >> (name(x) != name(v))
 
 
 @api.corollary(using=("only_optional_versions_are_omitted", "no_lost_update"), source="AllowUnconditionalUpdate")
 def versioned_types_lose_no_update(v: Version, w: Version, x: Version) -> Formula:
-    """If its type requires versions, as that of a Lease does, no PUT of an object replaces a write that it has not read. A patch,
-    a server-side apply or a PUT of the scale needs no version, and can."""
+    """For a kind that requires a resourceVersion, such as Lease, no PUT overwrites a write that the client has not read. A patch,
+    a server-side apply or a PUT of the scale subresource needs no resourceVersion, and can overwrite one."""
     has_read = over(v, w) | based_on(v, w)
     return (versioned(name(v)) & has_read & written(x) & (w < x) & (x < v)) >> (name(x) != name(v))
 
@@ -340,15 +352,16 @@ def deletion_hits_uid(v: Version, u: Uid) -> Formula:
 
 @api.invariant(source=f"{CONCEPTS}, resource deletion; kubernetes#77988")
 def removal_hits_what_was_read(v: Version, w: Version, x: Version) -> Formula:
-    """A removal that no other write overtakes hits the object and the version whose finalizers the server has checked."""
+    """If no other write comes in between, an API server removes exactly the object and version whose finalizers it has
+    checked."""
     is_between = written(x) & (w < x) & (x < v) & (name(x) == name(v))
     return (decided_on(v, w) & ~overtaken(v)) >> (written(v) & (uid(v) == uid(w)) & ~is_between)
 
 
 @api.invariant(source=f"{CONCEPTS}, the resourceVersion parameter; kubernetes#59848", strength=Strength.VIEW_RELATIVE)
 def view_never_goes_back(c: Client, v: Version) -> Formula:
-    """A client still has whatever it has observed of its collection, unless it has listed or watched at version 0, or at an older
-    one than it had, and has not listed consistently since."""
+    """A client's cache never goes back to an older state, unless the client has listed or watched at resourceVersion 0, or at an
+    older one than it had, and has not listed consistently since."""
     return (saw(c, v) & ~may_go_back(c)) >> sees(c, v)
 
 
@@ -361,10 +374,10 @@ def view_has_no_gap(c: Client, v: Version, w: Version) -> Formula:
 for action in ("list_not_older", "list_any"):
     api.needs_not(f"{action}.requested", "a list that no client has requested would do no harm")
 for action in ("delete", "delete_by_name", "remove_unchanged", "remove_overtaken"):
-    api.needs_not(f"{action}.deletes", "it describes the write")
+    api.needs_not(f"{action}.deletes", "it only says which kind of write this is")
 for action in ("delete", "delete_by_name"):
     api.needs_not(f"{action}.no_finalizer_remains", "the specification end_to_end says what a finalizer guarantees")
-api.needs_not("remove_overtaken.was_read", "nothing is guaranteed of what it has read")
+api.needs_not("remove_overtaken.was_read", "no claim is about what such a removal has read")
 api.needs_not("update_unconditionally.was_read", "nothing depends on what the client has read")
 
 # ---- pictures

@@ -30,15 +30,16 @@ class Reduction(Element):
 
 availability = Specification(
     "availability",
-    "During a rolling update enough pods stay available.",
+    "During a rolling update, a Deployment keeps at least replicas - maxUnavailable pods available, apart from pods that fail"
+    " by themselves.",
     (Pod, Replica, Reduction),
     universes=({"pod": 2, "replica": 1, "reduction": 2}, {"pod": 3, "replica": 2, "reduction": 2}),
     release=Release(
         "Kubernetes",
         differs=(
-            "The controller counts the available pods in the status of the ReplicaSets. While an old one has unavailable pods, it"
-            " overlooks the pods that another has yet to delete, as in `reductions_are_not_counted` (rolling.go,"
-            " cleanupUnhealthyReplicas). Otherwise it acts as specified.",
+            "The real controller takes the number of available pods from the status of the ReplicaSets. While an old"
+            " ReplicaSet has unavailable pods, the controller overlooks the pods that another one has yet to delete (the mutant"
+            " `reductions_are_not_counted`; rolling.go, cleanupUnhealthyReplicas). Otherwise it acts like the model.",
         ),
         unmet=(NO_FENCING, "With minReadySeconds, a ReplicaSet can delete an available pod and keep one that is only ready."),
     ),
@@ -47,11 +48,13 @@ availability = Specification(
 
 STATUS = Hypothesis(
     "observed_availability",
-    "the Deployment observes which pods are available; a failure that it has not observed yet counts as a later one",
+    "the Deployment observes which pods are available; a failure that it has not observed yet is treated as happening later",
 )
-ROLLS = Hypothesis("steady_rollout", "`replicas`, the limits and minReadySeconds do not change")
+ROLLS = Hypothesis("steady_rollout", "`replicas`, maxSurge, maxUnavailable and minReadySeconds do not change")
 REDUCTIONS = Hypothesis(
-    "reductions_counted", "the Deployment counts the available pods that its reduced ReplicaSets have yet to delete", unmet=True
+    "reductions_counted",
+    "the Deployment controller allows for the available pods that its scaled-down ReplicaSets have yet to delete",
+    unmet=True,
 )
 UNAVAILABLE_FIRST = Hypothesis(
     "unavailable_pods_go_first",
@@ -61,9 +64,12 @@ UNAVAILABLE_FIRST = Hypothesis(
 )
 
 needed = availability.relation(
-    "needed", Replica, rigid=True, says="there are replicas - maxUnavailable of them, or one less if both limits round to 0"
+    "needed",
+    Replica,
+    rigid=True,
+    says=("this replica must stay available; their number is replicas - maxUnavailable, or one less if both limits round to 0"),
 )
-available = availability.relation("available", Pod)
+available = availability.relation("available", Pod, says="the pod is available")
 pending = availability.relation("pending", Reduction, says="the ReplicaSet has not deleted the pod yet")
 excused = availability.relation("excused", Pod, ghost=True, says="it has failed by itself since the latest reduction")
 rolling = availability.relation("rolling", ghost=True, says="the update has reduced a ReplicaSet or deleted a pod")
@@ -123,8 +129,9 @@ def reductions_are_covered(p: Pod, x: Reduction) -> Formula:
 
 @availability.invariant(source="Deployment, maxUnavailable", assumes=(ONE_WRITER, STATUS, ROLLS, REDUCTIONS, UNAVAILABLE_FIRST))
 def enough_are_available() -> Formula:
-    """Once the update takes available pods, replicas - maxUnavailable remain, less those that fail after its latest reduction.
-    If maxSurge and maxUnavailable both round to 0, the latter counts as 1."""
+    """Once the update has started to remove available pods, at least replicas - maxUnavailable stay available, minus those that
+    have failed by themselves since the latest scale-down. If maxSurge and maxUnavailable both round to 0, maxUnavailable counts
+    as 1."""
     return rolling() >> (n_needed() <= n_available() + n_excused())
 
 

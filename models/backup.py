@@ -34,7 +34,7 @@ class Watcher(Element):
 
 backup = Specification(
     "backup",
-    "After a restore no revision is used twice, and clients that have observed lost writes are notified.",
+    "After etcd is restored from a backup, no revision is used twice, and clients that have observed lost writes are notified.",
     (Watcher, Key, Value, Revision),
     universes=(
         {"watcher": 1, "key": 1, "value": 2, "revision": 3},
@@ -43,33 +43,38 @@ backup = Specification(
     release=Release(
         "etcd",
         unmet=(
-            "A restore bumps the revision and marks it as compacted. etcdutl does neither by default, and etcdctl 3.4 cannot.",
+            "The proofs assume that a restore bumps the revision and marks it as compacted. etcdutl does neither by default,"
+            " and etcdctl 3.4 cannot.",
             (
-                "The bump exceeds the number of lost revisions by two. etcdutl cannot check that, and with one less a client "
-                "that knows the last of them is not notified."
+                "The proofs assume that the bump exceeds the number of lost revisions by at least two. etcdutl cannot check"
+                " that. If it exceeds it by only one, a client that has seen the last lost revision is not notified."
             ),
         ),
     ),
 )
 
 RESTORE = "etcdutl snapshot restore --bump-revision --mark-compacted"
-BUMP = Hypothesis("revision_bump", "the bump exceeds the number of revisions since the backup by at least two", unmet=True)
+BUMP = Hypothesis(
+    "revision_bump",
+    "a restore raises the revision (--bump-revision) by at least two more than the number of revisions since the backup",
+    unmet=True,
+)
 After = Callable[[Any], Any]
 
 # ---- the store
 
 revision_0 = backup.constant("revision_0", Revision, "the revision of the empty store")
-backup.axiom("revision_0_is_first", forall(Revision, lambda r: revision_0 <= r), "it names the least revision")
+backup.axiom("revision_0_is_first", forall(Revision, lambda r: revision_0 <= r), "revision_0 is the lowest revision")
 
-current_revision = backup.function("current_revision", to=Revision)
+current_revision = backup.function("current_revision", to=Revision, says="the store's revision")
 compact_revision = backup.function("compact_revision", to=Revision, says="watches from before it are rejected")
 record = backup.relation("record", Revision, Key, Value, says="the write of the revision")
 
 # ---- the backup
 
-saved_record = backup.relation("saved_record", Revision, Key, Value)
-saved_revision = backup.function("saved_revision", to=Revision)
-saved_compact_revision = backup.function("saved_compact_revision", to=Revision)
+saved_record = backup.relation("saved_record", Revision, Key, Value, says="`record`, as the backup has it")
+saved_revision = backup.function("saved_revision", to=Revision, says="the revision of the backup")
+saved_compact_revision = backup.function("saved_compact_revision", to=Revision, says="the compact revision of the backup")
 
 # ---- clients
 
@@ -82,7 +87,9 @@ saw = backup.relation("saw", Watcher, Revision, Key, Value, says="the client was
 # ---- history
 
 written = backup.relation("written", Revision, Key, Value, ghost=True, says="it was written, and may have been lost since")
-reused = backup.relation("reused", Revision, ghost=True, says="a second write has got the revision, be it an equal one")
+reused = backup.relation(
+    "reused", Revision, ghost=True, says=("a second write has got the revision, even if it has the same key and value")
+)
 outdated = backup.relation("outdated", Watcher, ghost=True, says="the store was restored since the client's last list")
 
 # ---- initially

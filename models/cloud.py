@@ -33,12 +33,13 @@ class Range(Element):
 
 
 class Controller(Element):
-    """A leader among the controllers, from its start to its end: after a crash it is another one."""
+    """One run of a controller process as leader: after a restart it counts as another one."""
 
 
 cloud = Specification(
     "cloud",
-    "Load balancers have a Service, only nodes without an instance are removed, and pod ranges do not overlap.",
+    "The cloud controllers leak no load balancer, delete only Nodes whose instance is gone, and give no two nodes the same pod"
+    " CIDR.",
     (Service, Node, Instance, Range, Controller),
     universes=(
         {"service": 1, "node": 2, "instance": 2, "range": 1, "controller": 2},
@@ -46,22 +47,24 @@ cloud = Specification(
     ),
     release=Release(
         "Kubernetes",
-        differs=("The controller deletes a node by its UID. The release deletes by name, and can hit a newer node.",),
+        differs=(
+            "In the model, the controller deletes a node by its UID. Kubernetes deletes by name, and can hit a newer node.",
+        ),
         unmet=(
             NO_FENCING,
             (
                 "A cloud can apply a request after the controller has stopped waiting, and some clouds report a new "
                 "instance as missing (kubernetes#81636)."
             ),
-            "The allocator reuses a range after most errors, although the update of the node may have been applied.",
-            "The controllers trust their caches for the ranges of nodes and the finalizers of Services.",
+            "The allocator reuses a pod CIDR after most errors, although the update of the node may have been applied.",
+            "The controllers trust their caches, which may be stale, for the pod CIDRs of nodes and the finalizers of Services.",
         ),
     ),
 )
 
 CLOUD = Hypothesis(
     "truthful_cloud",
-    "the cloud reports an instance as missing only if it is deleted; some clouds do so for new ones, too",
+    "the cloud reports an instance as missing only if it is deleted; some clouds also report new instances as missing",
     unmet=True,
 )
 FINALIZERS = Hypothesis(
@@ -72,7 +75,7 @@ FINALIZERS = Hypothesis(
 )
 TIMELY = Hypothesis(
     "timely_cloud_calls",
-    "only calls for which a worker still waits change a load balancer",
+    "the cloud applies no call to a load balancer after the controller has stopped waiting for it",
     unmet=True,
     guards=("load_balancers.complete_ensure.is_awaited",),
 )
@@ -91,26 +94,26 @@ RANGES = Hypothesis(
 
 # ---- the store and the cloud
 
-present = cloud.relation("present", Service)
+present = cloud.relation("present", Service, says="the Service exists")
 deleting = cloud.relation("deleting", Service, says="it is removed as soon as it has no finalizer")
 finalizer = cloud.relation("finalizer", Service, says="service.kubernetes.io/load-balancer-cleanup")
 balancer = cloud.relation("balancer", Service, says="the cloud has a load balancer for the Service")
 
-instance = cloud.function("instance", Node, to=Instance, rigid=True)
-registered = cloud.relation("registered", Node)
-gone = cloud.relation("gone", Instance)
+instance = cloud.function("instance", Node, to=Instance, rigid=True, says="the node's instance")
+registered = cloud.relation("registered", Node, says="the node was registered")
+gone = cloud.relation("gone", Instance, says="the instance is deleted")
 has_range = cloud.relation("has_range", Node, Range, says="spec.podCIDR of the node, which cannot be changed")
 
 # ---- controllers
 
-leads = cloud.relation("leads", Controller)
+leads = cloud.relation("leads", Controller, says="the controller acts as leader")
 creating = cloud.relation(
     "creating", Controller, Service, says="it has requested a load balancer, which the cloud may yet create"
 )
 protected = cloud.relation("protected", Controller, Service, says="it has added the finalizer, or has it in its cache")
 cleaned = cloud.relation("cleaned", Controller, Service, says="the cloud has confirmed that there is no load balancer")
 missing = cloud.relation("missing", Controller, Instance, says="the cloud has reported that there is no such instance")
-occupied = cloud.relation("occupied", Controller, Node, Range, says="the controller reckons that the node has the range")
+occupied = cloud.relation("occupied", Controller, Node, Range, says="the controller believes that the node has the range")
 assigning = cloud.relation("assigning", Node, Range, says="an update gives the node the range, and may yet be applied")
 
 # ---- history
@@ -255,7 +258,7 @@ def delete_node_by_hand(do: Action, n: Node) -> None:
 
 @cloud.action
 def assign_range(do: Action, c: Controller, n: Node, r: Range) -> None:
-    """The controller gives a node a range that no other node has, as far as it reckons."""
+    """The controller gives a node a range that no other node has, as far as it knows."""
     do.require(leads(c), "leads")
     do.require(forall(Node, lambda m: ~occupied(c, m, r)), "range_is_free")
     do.require(forall(Node, lambda m: (registered(m) & has_range(m, r)) >> occupied(c, m, r)), "range_is_observed")
@@ -356,7 +359,7 @@ def ranges_may_not_overlap(n: Node, m: Node, r: Range) -> Formula:
     assumes=(ONE_WRITER, FINALIZERS, TIMELY, FINALIZER_STAYS),
 )
 def balancer_has_service(s: Service) -> Formula:
-    """A load balancer belongs to a Service that exists, be it one that is being deleted."""
+    """Each load balancer belongs to a Service that exists, although that may be terminating."""
     return balancer(s) >> present(s)
 
 
@@ -370,7 +373,7 @@ def removed_node_has_no_instance(n: Node) -> Formula:
     using=["ranges_may_not_overlap"], source="kubernetes#127792", assumes=(ONE_WRITER, RANGES, KNOWN_OUTCOMES, ALLOCATED)
 )
 def ranges_do_not_overlap(n: Node, m: Node, r: Range) -> Formula:
-    """No two nodes have the same pod range."""
+    """No two nodes have the same pod CIDR."""
     return (registered(n) & registered(m) & has_range(n, r) & has_range(m, r)) >> (n == m)
 
 

@@ -37,13 +37,15 @@ class Scheduler(Element):
 
 VERSIONED = Hypothesis(
     "versioned_bindings",
-    "no pod sets a nodeName, and each binding names the version of its node's load, which Kubernetes' bindings cannot do",
+    "no pod sets its own nodeName, and a binding fails if another pod was bound to the node since the scheduler read it;"
+    " Kubernetes has no such precondition",
     unmet=True,
 )
 
 conditional_binding = Specification(
     "conditional_binding",
-    "If bindings name the version of the node's load, any number of schedulers keep to its capacity.",
+    "A proposal: if a binding fails whenever another pod was bound to its node since the scheduler read it, any number of"
+    " schedulers can work at once without overcommitting a node.",
     (Pod, Node, Unit, Share, Scheduler),
     universes=(
         {"pod": 2, "node": 1, "unit": 1, "share": 1, "scheduler": 2},
@@ -52,20 +54,24 @@ conditional_binding = Specification(
     release=Release(
         "Kubernetes",
         differs=(
-            "It is a proposal. A binding of Kubernetes names no version of its node, so two schedulers can overcommit a node.",
+            "The model is a proposal. In Kubernetes a binding does not depend on the other pods of its node, so two schedulers"
+            " can overcommit a node.",
         ),
     ),
     hypotheses=(ATOMIC_WRITES, VERSIONED, FIXED_RESOURCES, FINAL_PHASES),
 )
 
-node = conditional_binding.function("node", Share, to=Node, rigid=True)
+node = conditional_binding.function("node", Share, to=Node, rigid=True, says="the node of the share's units")
 has = conditional_binding.relation("has", Share, Unit, rigid=True, says="the unit belongs to the share")
 
-bound = conditional_binding.relation("bound", Pod, Node)
-deleted = conditional_binding.relation("deleted", Pod)
+bound = conditional_binding.relation("bound", Pod, Node, says="the pod was bound to the node")
+deleted = conditional_binding.relation("deleted", Pod, says="the pod was deleted")
 share = conditional_binding.function("share", Pod, to=Share, says="the units that a bound pod takes")
 requested = conditional_binding.relation(
-    "requested", Pod, Share, says="a binding is in flight that names the present version of the node's load"
+    "requested",
+    Pod,
+    Share,
+    says=("a binding is in flight that names the present version of the node's load (the set of pods on it)"),
 )
 reads = conditional_binding.relation("reads", Scheduler, Pod, says="the scheduler has read that the pod is bound")
 unchanged = conditional_binding.relation(

@@ -34,14 +34,15 @@ from kubeproof.models.logic.specification import Script, Steps
 
 ONE_WRITER = Hypothesis(
     "fencing",
-    "each role has one leader, and no write of a former leader is applied after the next one has started",
+    "each component (such as the scheduler or the controller manager) has one leader, and no write of a former leader is"
+    " applied after the next one has started",
     unmet=True,
     like=("election.one_guarded_leader", "control_plane.one_leader_per_role", "control_plane.no_write_of_a_former_leader"),
 )
 """The assumption of most other specifications of the control plane."""
 NO_FENCING = (
-    "One writer for each role: Kubernetes has no fencing tokens, so a write of a paused or former leader can be applied after"
-    " the next leader has started."
+    "The proofs assume that only the current leader writes. Kubernetes has no fencing tokens, so a write of a paused or former"
+    " leader can be applied after the next leader has started."
 )
 """Why a release does not meet ONE_WRITER."""
 
@@ -87,26 +88,27 @@ class Process(Element, ordered=True):
 
 
 class Role(Element):
-    """A role, for which processes compete by a Lease."""
+    """A component, such as the scheduler, whose processes compete for one Lease."""
 
 
 FRESH_CACHES = Hypothesis(
     "fresh_caches",
-    "a leader decides only when its cache has its own writes, and all that was written before it took over",
+    "a leader makes decisions only when its cache has its own writes, and everything that was written before it took over",
     unmet=True,
     like=("api.view_never_goes_back",),
     guards=("control_plane.create.cache_is_fresh", "control_plane.bind.cache_is_fresh"),
 )
 KNOWN_OUTCOMES = Hypothesis(
     "known_outcomes",
-    "a leader counts each of its writes until it knows that it has failed, also after a timeout",
+    "a leader treats each of its writes as possibly applied until it knows that the write has failed, even after a timeout",
     unmet=True,
     guards=("control_plane.create.counts_unanswered", "control_plane.bind.counts_unanswered"),
 )
 
 control_plane = Specification(
     "control_plane",
-    "With fencing tokens, controllers and schedulers together create no surplus pods and exceed the capacity of no node.",
+    "With fencing tokens, controller managers and schedulers create no surplus pods and overcommit no node, even across"
+    " failovers.",
     (Pod, ReplicaSet, Replica, Node, Share, Unit, Assignment, Version, Server, Process, Role),
     universes=(
         {"version": 6, "replicaset": 1, "replica": 1, "node": 1, "share": 1, "unit": 1, "assignment": 1, "server": 1},
@@ -116,19 +118,20 @@ control_plane = Specification(
         "Kubernetes",
         differs=(
             (
-                "The store checks fencing tokens, and Kubernetes has none. The properties hold for those of its executions in"
-                " which no write of a former leader is applied."
+                "In the model, the store checks fencing tokens, which Kubernetes does not have. So the claims cover only the"
+                " runs of Kubernetes in which no write of a former leader is applied."
             ),
             (
-                "A controller decides only when its cache has its own writes. The ReplicaSet controller of 1.34 relies on "
-                "expectations instead."
+                "In the model, a controller decides only when its cache has its own writes. The ReplicaSet controller of 1.34"
+                " relies on expectations instead."
             ),
-            "A write without a response still counts. The released scheduler takes such a binding for one that has failed.",
+            "In the model, a write without a response counts as possibly applied. The real scheduler treats such a binding as"
+            " failed.",
         ),
         unmet=(
             (
-                "A new leader starts with a consistent list. Before 1.35 its list can come from an API server that lags "
-                "(kubernetes#59848)."
+                "The proofs assume that a new leader starts with a consistent list. Before 1.35 its list can come from an API"
+                " server that lags (kubernetes#59848)."
             ),
         ),
     ),
@@ -142,7 +145,7 @@ After = Callable[[Any], Any]
 birth = control_plane.function("birth", Pod, to=Version, rigid=True, says="the write that creates the pod")
 removal = control_plane.function("removal", Pod, to=Version, rigid=True, says="the write that removes the pod")
 binds = control_plane.relation("binds", Version, Pod, rigid=True, says="the write binds the pod to a node")
-target = control_plane.function("target", Version, to=Node, rigid=True, says="that node")
+target = control_plane.function("target", Version, to=Node, rigid=True, says="the node to which the write binds the pod")
 sender = control_plane.function("sender", Version, to=Process, rigid=True, says="the process that requests the write")
 
 
@@ -155,25 +158,29 @@ control_plane.axiom("one_effect", forall(Version, Pod, Pod, one_effect), "a writ
 
 # ---- configuration
 
-role = control_plane.function("role", Process, to=Role, rigid=True)
+role = control_plane.function("role", Process, to=Role, rigid=True, says="the component that the process runs")
 # Role is no enumeration: a cluster has further roles, and users' traces give each a name of their own.
 controllers = control_plane.constant("controllers", Role, "the role of the controller manager")
 schedulers = control_plane.constant("schedulers", Role, "the role of the scheduler")
-control_plane.axiom("roles", controllers != schedulers, "each has a Lease of its own")
+control_plane.axiom("roles", controllers != schedulers, "the controller manager and the scheduler each have their own Lease")
 owned = control_plane.relation("owned", Pod, ReplicaSet, rigid=True, says="the pod belongs to the ReplicaSet")
 control_plane.axiom(
     "one_owner",
     forall(Pod, ReplicaSet, ReplicaSet, lambda p, o, q: (owned(p, o) & owned(p, q)) >> (o == q)),
     "a pod has one owner that controls it",
 )
-replica = control_plane.function("replica", Assignment, Pod, to=Replica, rigid=True, ghost=True)
-node = control_plane.function("node", Share, to=Node, rigid=True)
-share = control_plane.function("share", Assignment, Pod, to=Share, rigid=True, ghost=True)
+replica = control_plane.function(
+    "replica", Assignment, Pod, to=Replica, rigid=True, ghost=True, says="the replica that the assignment gives the pod"
+)
+node = control_plane.function("node", Share, to=Node, rigid=True, says="the node of the share's units")
+share = control_plane.function(
+    "share", Assignment, Pod, to=Share, rigid=True, ghost=True, says="the share that the assignment gives the pod"
+)
 has = control_plane.relation("has", Share, Unit, rigid=True, says="the unit belongs to the share")
 
 # ---- the store and its servers
 
-written = control_plane.relation("written", Version)
+written = control_plane.relation("written", Version, says="the store has applied the write")
 in_flight = control_plane.relation("in_flight", Version, says="the write was requested, and may yet be applied")
 cached = control_plane.relation("cached", Server, Version, says="the watch cache has received the write")
 wanted = control_plane.relation("wanted", ReplicaSet, Replica, says="the replicas in the spec, as the controllers observe it")
@@ -467,13 +474,14 @@ def is_applied(v: Version, after: After) -> Formula:
 
 @control_plane.step(source="client-go leaderelection.go")
 def one_leader_per_role(v: Version, after: After) -> Formula:
-    """The writes of two leaders of one role never alternate: once another one has written after a leader, that writes no more."""
+    """The writes of two leaders of one component never alternate: once another leader has written after a leader, the earlier one
+    writes no more."""
     return is_applied(v, after) >> ~followed(sender(v))
 
 
 @control_plane.step(source="client-go leaderelection.go, fencing")
 def no_write_of_a_former_leader(v: Version, after: After) -> Formula:
-    """No write of a leader is applied after the next one of its role has started."""
+    """No write of a leader is applied after the next leader of the same component has started."""
     return is_applied(v, after) >> ~replaced(sender(v))
 
 
@@ -494,7 +502,7 @@ def capacity_is_kept() -> Formula:
 
 @control_plane.invariant(source="BindingREST, assignPod")
 def bound_once(p: Pod, v: Version, u: Version) -> Formula:
-    """A pod is bound once."""
+    """A pod is bound to a node at most once."""
     return (binds(v, p) & binds(u, p) & written(v) & written(u)) >> (v == u)
 
 

@@ -38,7 +38,8 @@ from kubeproof.models.logic.specification import Axiom, Script, Steps
 
 
 class Candidate(Element, ordered=True):
-    """A process. The least is the best: it has the oldest emulated version, then binary, then LeaseCandidate."""
+    """A process. Lower is better: candidates are ordered by the oldest emulated version, then the oldest binary version, then the
+    oldest LeaseCandidate."""
 
 
 GRANTS_ONLY = Hypothesis(
@@ -48,16 +49,19 @@ GRANTS_ONLY = Hypothesis(
 
 coordinated_election = Specification(
     "coordinated_election",
-    "At most one candidate acts as leader if clocks agree, and one does in the end if an expired Lease is granted anew.",
+    "In coordinated leader election, at most one candidate acts as leader if clocks agree, and eventually one does if the"
+    " controller grants an expired Lease again.",
     (Candidate, Real),
     universes=({"candidate": 2}, {"candidate": 3}),
     hypotheses=(ATOMIC_WRITES, UNIQUE_IDENTITIES, GRANTS_ONLY),
     release=Release(
         "Kubernetes",
-        differs=("A leader releases only its own Lease, and stops its work first; client-go does neither.",),
+        differs=("In the model, a leader releases only its own Lease, and stops its work first; client-go does neither.",),
         unmet=(
-            "With the default durations, the offset of a clock and the time of a renewal must together stay below 3 seconds.",
-            "The controller does not grant an expired Lease to its holder again, so there can permanently be no leader.",
+            "With the default durations, the proofs need clock skew and the latency of a renewal together to stay below 3"
+            " seconds. Nothing ensures that.",
+            "The controller does not grant an expired Lease to its holder again, so the component can stay without a leader"
+            " permanently.",
         ),
     ),
 )
@@ -66,15 +70,20 @@ spec.finite(Candidate)
 
 KEP = "KEP-4355, Coordinated Leader Election"
 CLOCKS = Hypothesis(
-    "synchronized_clocks", "a renewTime is at most offset_max behind the clock of every API server when it is stored", unmet=True
+    "synchronized_clocks",
+    "when a renewTime is stored, it is behind the clock of each API server by no more than a fixed bound (offset_max)",
+    unmet=True,
 )
 TIMING = Hypothesis(
     "coordinated_timing",
-    "a leader stops within work_time after a renewal, and lease_duration > work_time + offset_max",
+    "a leader that cannot renew stops within a fixed time (work_time) after its last renewal, and lease_duration > work_time +"
+    " offset_max",
     unmet=True,
 )
 REGRANTS = Hypothesis(
-    "expired_lease_is_regranted", "the controller rewrites an expired Lease for the same holder too", unmet=True
+    "expired_lease_is_regranted",
+    "the controller grants an expired Lease again even if the best candidate is its holder",
+    unmet=True,
 )
 
 # ---- configuration
@@ -82,8 +91,12 @@ REGRANTS = Hypothesis(
 lease_duration = spec.constant("lease_duration", Real, "the duration that a holder writes")
 grant_duration = spec.constant("grant_duration", Real, "the duration that the controller writes")
 work_time = spec.constant("work_time", Real, "the delay of a response, the retry period and the renew deadline together")
-offset_max = spec.constant("offset_max", Real, "the offset of a clock and the time from a read to its write together")
-regrants = spec.relation("regrants", rigid=True, says="the controller has the fix")
+offset_max = spec.constant(
+    "offset_max", Real, "the bound on clock skew plus the time from reading the clock to storing the renewal"
+)
+regrants = spec.relation(
+    "regrants", rigid=True, says=("the controller has the fix: it also grants an expired Lease to its holder again")
+)
 
 zero = number(0)
 spec.axiom("durations", (zero <= work_time) & (zero <= offset_max) & (zero < grant_duration), "durations are not negative")
@@ -99,7 +112,7 @@ silent = spec.relation("silent", Candidate, says="the controller has ceased to w
 
 # ---- processes
 
-running = spec.relation("running", Candidate)
+running = spec.relation("running", Candidate, says="the process is running")
 leads = spec.relation("leads", Candidate, says="it acts as leader")
 work_left = spec.function("work_left", Candidate, to=Real, says="the time until a leader exits, unless it renews")
 observed = spec.relation("observed", Candidate, says="the holder has read the present record, and has not replaced it")
@@ -263,7 +276,7 @@ def lease_outlasts_work(n: Candidate) -> Formula:
 
 @spec.corollary(using=["state_is_consistent", "lease_outlasts_work"], source=KEP, assumes=(CLOCKS, TIMING, ORDERLY_RELEASE))
 def one_leader(n: Candidate, k: Candidate) -> Formula:
-    """At most one candidate acts as leader, with or without the fix."""
+    """At most one candidate acts as leader, whether or not the controller grants an expired Lease to its holder again."""
     return (leads(n) & leads(k)) >> (n == k)
 
 
@@ -289,13 +302,13 @@ live.assume(
     running(best) & forall(Candidate, lambda n: running(n) >> (best <= n)),
     "it is the best process that keeps running",
 )
-live.fair("time_passes", only=lambda d: number(1) <= d, because="time diverges")
+live.fair("time_passes", only=lambda d: number(1) <= d, because="time does not stand still")
 live.fair("grant")
 live.fair("renew")
 is_granted = holder(best) & ~observed(best) & ~exists(Candidate, preferred)
 live.leads_to(
     "a_candidate_leads",
-    "With the fix, a candidate eventually becomes leader.",
+    "A candidate eventually becomes leader, if the controller also grants an expired Lease to its holder again.",
     TRUE,
     exists(Candidate, leads),
     rank=[those(~is_granted), those(~is_granted & (zero < remaining())), ite(is_granted, zero, remaining())],
@@ -373,7 +386,7 @@ spec.mutant(
 )
 spec.mutant(
     "default_timing_with_an_offset",
-    "The control plane's 15, 10 and 2 seconds, and a clock that is 3 seconds behind.",
+    "With the default lease of 15 s, renew deadline of 10 s and retry period of 2 s, a clock is 3 s behind.",
     breaks="one_leader",
     axioms=[
         Axiom("timing", (lease_duration == number(15)) & (work_time == number(12)) & (offset_max == number(3)), "the defaults")

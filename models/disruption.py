@@ -23,7 +23,7 @@ class Pod(Element):
 
 
 class Place(Element):
-    """A pod that is needed, or one disruption that is allowed."""
+    """A slot for one healthy pod: either one that the budget requires, or one that backs an allowed disruption."""
 
 
 class Server(Element):
@@ -32,7 +32,7 @@ class Server(Element):
 
 disruption = Specification(
     "disruption",
-    "Evictions leave as many healthy pods as a disruption budget needs.",
+    "Evictions leave as many healthy pods as a PodDisruptionBudget requires.",
     (Pod, Place, Server),
     universes=({"pod": 2, "place": 2, "server": 2}, {"pod": 3, "place": 3, "server": 2}),
     release=Release(
@@ -62,8 +62,8 @@ PROMPT_DELETIONS = Hypothesis(
 )
 FIXED_BUDGET = Hypothesis(
     "fixed_budget",
-    "the budget stays, and always needs as many pods: its spec does not change, nor the replicas of the workloads from which it"
-    " computes maxUnavailable or a percentage",
+    "the budget is not deleted, and always requires the same number of pods: its spec does not change, nor do the replicas of"
+    " the workloads from which it computes maxUnavailable or a percentage",
 )
 FIXED_SELECTION = Hypothesis(
     "pods_stay_selected", "no pod loses a label that the budget selects; the controller does not notice that at once"
@@ -72,12 +72,14 @@ READY_RUN = Hypothesis(
     "ready_pods_run", "a pod that is ready has the phase Running; the eviction of a pending or ended one ignores the budget"
 )
 
-needed = disruption.relation("needed", Place, rigid=True, says="there are desiredHealthy of them")
-allowance = disruption.relation("allowance", Place, says="there are disruptionsAllowed of them")
-healthy = disruption.relation("healthy", Pod)
+needed = disruption.relation(
+    "needed", Place, rigid=True, says=("the budget requires a pod in this slot; their number is desiredHealthy")
+)
+allowance = disruption.relation("allowance", Place, says="the slot is an allowed disruption; their number is disruptionsAllowed")
+healthy = disruption.relation("healthy", Pod, says="the pod is healthy")
 cached_healthy = disruption.relation("cached_healthy", Pod, says="it is healthy in the controller's cache")
 disrupted = disruption.relation("disrupted", Pod, says="it is listed in disruptedPods, or was deleted after that")
-keeps = disruption.relation("keeps", Pod, Place)
+keeps = disruption.relation("keeps", Pod, Place, says="the pod is counted for this slot")
 excused = disruption.relation("excused", Place, says="its pod has failed by itself")
 opened = disruption.relation("opened", ghost=True, says="the controller has allowed a disruption, now or earlier")
 has_read = disruption.relation("has_read", Server, Place, says="the server has read a status with this allowance")
@@ -119,7 +121,7 @@ def fail(do: Action, p: Pod) -> None:
 
 @disruption.action
 def keep(do: Action, p: Pod, x: Place) -> None:
-    """Nothing happens, but a spare pod keeps a place from now on, instead of any other."""
+    """Bookkeeping only: a healthy pod without a slot takes over a slot from any other pod."""
     do.require(healthy(p), "is_healthy")
     give(do, p, x)
 
@@ -203,7 +205,7 @@ def one_keeper(p: Pod, q: Pod, x: Place) -> Formula:
 
 @disruption.invariant(source="PodDisruptionBudget, disruptionsAllowed")
 def pods_count_once(p: Pod, x: Place, y: Place) -> Formula:
-    """A pod counts for one needed pod or for one allowed disruption."""
+    """No pod is counted twice: it is at most one of the required healthy pods, or backs at most one allowed disruption."""
     return (keeps(p, x) & keeps(p, y)) >> (x == y)
 
 
@@ -212,8 +214,8 @@ def pods_count_once(p: Pod, x: Place, y: Place) -> Formula:
     assumes=(STATUS, PROMPT_DELETIONS, ONE_WRITER, FIXED_BUDGET, FIXED_SELECTION, READY_RUN, CONTROLLER_STATUS),
 )
 def budget_is_kept(x: Place) -> Formula:
-    """Once a disruption was allowed, each needed pod and each allowed disruption has a healthy pod, but for those that have
-    failed by themselves, or were deleted without an eviction."""
+    """Once a disruption was allowed, a healthy pod stands for each of the desiredHealthy required pods and for each allowed
+    disruption, except where that pod has failed by itself or was deleted without an eviction."""
     return counts(x) >> exists(Pod, lambda p: healthy(p) & keeps(p, x))
 
 

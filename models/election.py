@@ -65,7 +65,7 @@ class Version(Element, ordered=True):
 
 election = Specification(
     "election",
-    "At most one candidate acts as leader, if clock rates and response times are bounded.",
+    "In leader election with a Lease, at most one candidate acts as leader, if clock rates and response times are bounded.",
     (Candidate, Request, Passage, Version, Real),
     universes=(
         {"candidate": 2, "request": 1, "passage": 1, "version": 2},
@@ -75,16 +75,21 @@ election = Specification(
     release=Release(
         "client-go",
         differs=(
-            "A candidate releases the Lease only after its work has returned; client-go does not wait for that.",
-            "Writes carry a fencing token, which client-go does not provide.",
+            "In the model, a candidate releases the Lease only after its work has stopped; client-go does not wait for that.",
+            "In the model, writes carry a fencing token, which client-go does not provide.",
         ),
-        unmet=("The default durations of the control plane do not satisfy the timing if a response takes 3 seconds.",),
+        unmet=(
+            "With the control plane's default durations, the assumption `election_timing` fails if a response takes 3 seconds.",
+        ),
     ),
     hypotheses=(UNIQUE_IDENTITIES,),
 )
 
 CLIENT_GO = "client-go leaderelection.go"
-CLOCKS = Hypothesis("candidate_clocks", "no reading of a clock advances more than clock_ratio times as far as another clock")
+CLOCKS = Hypothesis(
+    "candidate_clocks",
+    "no candidate's clock, as the candidate reads it, runs more than clock_ratio times as fast as another clock",
+)
 ANSWERS = Hypothesis(
     "prompt_responses",
     "a leader receives the response to a renewal within response_delay after the renewal is applied",
@@ -92,7 +97,8 @@ ANSWERS = Hypothesis(
 )
 TIMING = Hypothesis(
     "election_timing",
-    "lease_duration > clock_ratio * (response_delay + retry_period + renew_deadline + release_time + rounding)",
+    "the lease lasts longer than a leader can keep working after its last renewal, even on the slowest clock: lease_duration >"
+    " clock_ratio * (response_delay + retry_period + renew_deadline + release_time + rounding)",
     unmet=True,
 )
 After = Callable[[Any], Any]
@@ -102,16 +108,20 @@ Duration = Callable[[Any], Any]
 # ---- configuration
 
 lease_duration = election.function(
-    "lease_duration", Candidate, to=Real, rigid=True, says="how long others wait for its next renewal, by their clocks"
+    "lease_duration",
+    Candidate,
+    to=Real,
+    rigid=True,
+    says=("how long the other candidates wait for the leader's next renewal, by their clocks"),
 )
-renew_deadline = election.function("renew_deadline", Candidate, to=Real, rigid=True, says="how long it tries to renew")
-retry_period = election.function("retry_period", Candidate, to=Real, rigid=True, says="how long it waits after a renewal")
+renew_deadline = election.function("renew_deadline", Candidate, to=Real, rigid=True, says="how long the leader tries to renew")
+retry_period = election.function("retry_period", Candidate, to=Real, rigid=True, says="how long the leader waits after a renewal")
 release_time = election.function(
     "release_time",
     Candidate,
     to=Real,
     rigid=True,
-    says="how long the context of its work lasts after it has stepped down; 0 if it ends before the release",
+    says="how long the Go context of a leader's work lasts after it has stepped down; 0 if it ends before the release",
 )
 response_delay = election.constant("response_delay", Real, "the maximal delay of a response, by the leader's clock")
 clock_ratio = election.constant("clock_ratio", Real, "the rate of the fastest clock, divided by that of the slowest")
@@ -160,10 +170,10 @@ empty = election.relation("empty", Version, says="the record of this version nam
 
 # ---- requests and responses
 
-sender = election.function("sender", Request, to=Candidate, rigid=True)
+sender = election.function("sender", Request, to=Candidate, rigid=True, says="the candidate that sends it")
 over = election.function("over", Request, to=Version, rigid=True, says="the version that it overwrites, if still current")
 empties = election.relation("empties", Request, rigid=True, says="the new record names no holder; otherwise it names the sender")
-sent = election.relation("sent", Request)
+sent = election.relation("sent", Request, says="the request was sent")
 accepted = election.relation("accepted", Request, Version, says="the request was applied, and created this version")
 
 # ---- candidates
@@ -177,7 +187,11 @@ renew = election.relation("renew", Candidate, says="it is leader, and tries to r
 release = election.relation("release", Candidate, says="it has stepped down, but the context of its work has not ended")
 timer = election.function("timer", Candidate, to=Real, says="the time since it started to wait or renew, or stepped down")
 lag = election.function("lag", Candidate, to=Real, says="how far its clock is ahead of its reading")
-working = election.relation("working", Candidate, says="its guarded work has not returned, even if its context has ended")
+working = election.relation(
+    "working",
+    Candidate,
+    says=("the work that it does as leader (its guarded work) has not stopped, even if its context has ended"),
+)
 was_paused = election.relation("was_paused", Candidate, says="its process was paused since Run was called: timers may be overdue")
 fencing_token = election.function("fencing_token", Candidate, to=Version, says="the version with which it acquired the Lease")
 
@@ -582,7 +596,7 @@ def guarded_leader_holds(n: Candidate) -> Formula:
 
 @election.invariant(source="client-go#728, KEP-5366", assumes=(ORDERLY_RELEASE,))
 def who_works_has_not_released(n: Candidate, r: Request) -> Formula:
-    """While the guarded work of a candidate runs, none of its releases can be applied."""
+    """While a candidate still does the work of a leader, none of its requests to release the Lease can be applied."""
     return (working(n) & sent(r) & empties(r) & (sender(r) == n)) >> (over(r) < lease_version())
 
 
@@ -690,7 +704,7 @@ is_current = observed_version(me) == now
 may_try = is_current & (free(now) | holder(now, me) | expired(me))
 live.leads_to(
     "a_candidate_leads",
-    "While a candidate keeps running, a running candidate is leader again and again.",
+    "As long as some candidate keeps running, a running candidate is always leader again eventually.",
     TRUE,
     exists(Candidate, lambda n: runs(n) & guarded(n)),
     rank=[
@@ -796,7 +810,8 @@ election.sometimes(
 # that such a run meets the assumptions.
 election.admits(
     "survivor_takes_the_lease",
-    "A candidate acquires the Lease. The run ends in its first renewal, since a cycle would need ever new versions.",
+    "A candidate acquires the Lease. The example ends during its first renewal, since an endless one would need endless"
+    " versions.",
     Script((*takes(0, 0), "elector_try", "lease_update", "lease_get"), pair | {"candidate": 1, "passage": 1}),
     "a_candidate_leads",
 )
@@ -830,7 +845,8 @@ election.mutant(
 )
 election.mutant(
     "validation_of_client_go",
-    "The durations satisfy only the checks of NewLeaderElector: 5 > 4.9 > 1.2 * 4.",
+    "The durations only pass the checks of NewLeaderElector: a lease of 5 s, a renew deadline of 4.9 s, and a retry period of"
+    " 4 s.",
     breaks="one_guarded_leader",
     axioms=[
         timing(
@@ -848,7 +864,8 @@ election.mutant(
 )
 election.mutant(
     "default_timing_with_slow_answers",
-    "The control plane's 15, 10 and 2 seconds, and a response that takes the client timeout of 5: 17 seconds of work.",
+    "With the default lease of 15 s, renew deadline of 10 s and retry period of 2 s, a response takes 5 s: the leader works"
+    " for 17 s.",
     breaks="one_guarded_leader",
     axioms=[
         timing(

@@ -63,19 +63,20 @@ class Node(Element):
 
 
 UNIQUE_UIDS = Hypothesis(
-    "unique_uids", "the random UIDs of two creations differ", guards=("end_to_end.send_creation.unique_uids",)
+    "unique_uids", "no two objects get the same random UID", guards=("end_to_end.send_creation.unique_uids",)
 )
 ONLY_API_SERVERS = Hypothesis(
     "only_api_servers_write",
-    "only API servers write the keys of objects, by their generic registry; Events, which expire, are excluded",
+    "only API servers write objects to etcd, through their generic registry; Events are not covered, because etcd lets them"
+    " expire",
 )
 
 end_to_end = Specification(
     "end_to_end",
-    "With any number of members, which may join, leave and start from snapshots, and any API servers, crashes, partitions and"
-    " leaders, also several at once: no acknowledged write is lost, a linearizable read returns it or a later one, and a pod is"
-    " bound at most once. With four exceptions, a write with an outdated resourceVersion changes nothing, and a finalizer keeps"
-    " its object.",
+    "With any number of members of etcd, which may join, leave and start from snapshots, and any API servers, crashes,"
+    " partitions and leaders, also several at once: no acknowledged write is lost, a linearizable read returns it or a later"
+    " one, and a pod is bound at most once. With four exceptions, a write with an outdated resourceVersion changes nothing, and"
+    " a finalizer keeps its object.",
     (Member, Server, Request, Read, Key, Content, Uid, Node, Index, Revision),
     universes=(
         {
@@ -115,13 +116,15 @@ no_node = end_to_end.constant("no_node", Node, "an empty spec.nodeName")
 no_op = end_to_end.constant("no_op", Request, "an entry that writes no object, such as the first one of a leader")
 successor = end_to_end.relation("successor", Index, Index, rigid=True, says="the second index directly follows the first")
 
-key = end_to_end.function("key", Request, to=Key, rigid=True)
+key = end_to_end.function("key", Request, to=Key, rigid=True, says="the key that it writes")
 content = end_to_end.function("content", Request, to=Content, rigid=True, says="what it stores, or removes")
 version = end_to_end.function("version", Request, to=Revision, rigid=True, says="the resourceVersion that the client names")
 base = end_to_end.function("base", Request, to=Revision, rigid=True, says="the mod revision with which the transaction compares")
 deletes = end_to_end.relation("deletes", Request, rigid=True, says="the transaction deletes the key")
 binds = end_to_end.relation("binds", Request, rigid=True, says="the request is a binding")
-finalizes = end_to_end.relation("finalizes", Request, rigid=True, says="it is no DELETE, but an update that leaves no finalizer")
+finalizes = end_to_end.relation(
+    "finalizes", Request, rigid=True, says=("the request is not a DELETE, but an update that leaves no finalizer")
+)
 in_background = end_to_end.relation(
     "in_background",
     Request,
@@ -129,22 +132,26 @@ in_background = end_to_end.relation(
     says="it has the propagationPolicy Background, or orphanDependents false, or deletes an Event, which ignores the policy",
 )
 decided_on = end_to_end.function(
-    "decided_on", Request, to=Revision, rigid=True, says="the version on which an overtaken removal was decided"
+    "decided_on",
+    Request,
+    to=Revision,
+    rigid=True,
+    says=("the version that the server checked before a removal, if another write came in between"),
 )
-read_key = end_to_end.function("read_key", Read, to=Key, rigid=True)
+read_key = end_to_end.function("read_key", Read, to=Key, rigid=True, says="the key that it reads")
 finalized = end_to_end.relation("finalized", Content, rigid=True, says="the object has a finalizer")
 awaits_collector = end_to_end.relation(
     "awaits_collector", Content, rigid=True, says="it has no other finalizers than orphan and foregroundDeletion"
 )
 terminating = end_to_end.relation("terminating", Content, rigid=True, says="the object has a deletionTimestamp")
-uid = end_to_end.function("uid", Content, to=Uid, rigid=True)
+uid = end_to_end.function("uid", Content, to=Uid, rigid=True, says="the object's UID")
 node = end_to_end.function("node", Content, to=Node, rigid=True, says="spec.nodeName")
 creates_on_update = end_to_end.relation(
     "creates_on_update", Request, rigid=True, says="it is a server-side apply, or an update of a type with AllowCreateOnUpdate"
 )
 
-end_to_end.axiom("index_0_is_first", forall(Index, lambda i: index_0 <= i), "it names the least index")
-end_to_end.axiom("revision_0_is_first", forall(Revision, lambda r: revision_0 <= r), "it names the least revision")
+end_to_end.axiom("index_0_is_first", forall(Index, lambda i: index_0 <= i), "index_0 is the lowest index")
+end_to_end.axiom("revision_0_is_first", forall(Revision, lambda r: revision_0 <= r), "revision_0 is the lowest revision")
 end_to_end.axiom("successor_is_next", forall(Index, lambda i, j: successor(i, j) >> next_to(i, j)), "indexes are whole numbers")
 
 # ---- API servers
@@ -157,7 +164,9 @@ sent = end_to_end.relation("sent", Request, says="a server has sent the transact
 delivered = end_to_end.relation("delivered", Member, Index, Request, says="Raft has handed over the entry as committed")
 applied = end_to_end.function("applied", Member, to=Index, says="the last entry that the member has applied")
 revision = end_to_end.function("revision", Member, to=Revision, says="the revision of its store")
-mod_revision = end_to_end.relation("mod_revision", Member, Key, Revision, says="that of the key; revision_0 if it is absent")
+mod_revision = end_to_end.relation(
+    "mod_revision", Member, Key, Revision, says=("the key's mod revision; revision_0 if the key is absent")
+)
 contains = end_to_end.relation("contains", Member, Revision, Key, Content, says="the revision has put this value")
 stored = end_to_end.relation("stored", Member, Revision, Request, says="the transaction has succeeded there, with this revision")
 
@@ -176,7 +185,7 @@ acknowledged = end_to_end.relation(
 )
 overtaken = end_to_end.relation("overtaken", Request, ghost=True, says="a write came between the two steps of this removal")
 decided = end_to_end.relation("decided", Index, ghost=True, says="some member has got the entry of this index")
-entry = end_to_end.function("entry", Index, to=Request, ghost=True, says="that entry")
+entry = end_to_end.function("entry", Index, to=Request, ghost=True, says="the entry at this index")
 front = end_to_end.function("front", to=Index, ghost=True, says="the last entry that any member has applied")
 revision_at = end_to_end.function("revision_at", Index, to=Revision, ghost=True, says="the revision after the entry")
 mod_at = end_to_end.relation("mod_at", Index, Key, Revision, ghost=True, says="the key's mod revision after the entry")
@@ -318,7 +327,7 @@ def send_delete(do: Action, s: Server, q: Request, c: Content) -> None:
 
 @end_to_end.action
 def send_removal(do: Action, s: Server, q: Request, c: Content) -> None:
-    """A server removes the version of an object on which it has decided to."""
+    """A server decides to remove an object, and removes the version that it has checked."""
     do.require(names_base(q), "resource_version")
     do.require(may_remove(q, c), "no_finalizer_remains")
     send_delete(do, s, q, c)
@@ -326,8 +335,8 @@ def send_removal(do: Action, s: Server, q: Request, c: Content) -> None:
 
 @end_to_end.action
 def send_overtaken_removal(do: Action, s: Server, q: Request, c: Content, old: Content) -> None:
-    """A server has decided on one version to remove an object. It then reads a later one, and removes that. It checks the
-    precondition of a DELETE again, but neither the finalizers nor the resourceVersion of an update."""
+    """A server has checked one version of an object and decided to remove it. It then reads a later version, and removes that. It
+    checks the precondition of a DELETE again, but neither the finalizers nor the resourceVersion of an update."""
     do.require(cached(s, decided_on(q), key(q), old) & (decided_on(q) < base(q)), "was_decided")
     do.require((version(q) == revision_0) | (finalizes(q) & (version(q) == decided_on(q))), "resource_version")
     do.require(may_remove(q, old), "no_finalizer_remains")
@@ -595,12 +604,14 @@ def every_revision_has_a_write(r: Revision) -> Formula:
     return is_written(r) >> exists(Request, lambda q: wrote(r, q))
 
 
-end_to_end.leaves_epr("every_revision_has_a_write", "a revision has a request, which names a revision; the step provides it")
+end_to_end.leaves_epr(
+    "every_revision_has_a_write", "its quantifiers form a cycle: each revision has a request, and each request names a revision"
+)
 
 
 @end_to_end.lemma(apply, using=ONE_HISTORY)
 def success_is_first_or_repeated(m: Member, i: Index, q: Request, r: Revision) -> Formula:
-    """The member is the first to apply the entry, or gets the result of the first."""
+    """The member is the first to apply the entry, or gets the same result as the member that was first."""
     same = forall(Key, Revision, lambda k, x: iff(mod_at(i, k, x), has_mod_after(q, r, k, x, mod_revision(m, k, x))))
     return ite(front() < i, applied(m) == front(), wrote(r, q) & (revision_at(i) == r) & same)
 
@@ -617,8 +628,8 @@ def failure_is_first_or_repeated(m: Member, i: Index) -> Formula:
 
 @end_to_end.corollary(using=(*ONE_HISTORY, "store_is_prefix", "acknowledged_is_written"), source=f"{GUARANTEES}, durability")
 def no_acknowledged_write_is_lost(m: Member, i: Index, r: Revision, q: Request, p: Request) -> Formula:
-    """Every member that has applied the log as far as an acknowledged write has that write, and no other, at its revision. A dry
-    run is no write."""
+    """Once a write is acknowledged, every etcd member that has applied the log that far has that write, and no other, at its
+    revision. A dry run does not count as a write."""
     has_caught_up = (i <= applied(m)) | (r <= revision(m))
     return (acknowledged(i, r, q) & has_caught_up) >> iff(stored(m, r, p), p == q)
 
@@ -628,8 +639,8 @@ def no_acknowledged_write_is_lost(m: Member, i: Index, r: Revision, q: Request, 
     source=f"{GUARANTEES}, linearizability",
 )
 def read_returns_acknowledged_write(g: Read, r: Revision, q: Request) -> Formula:
-    """A linearizable read returns the result of each write of its key that was acknowledged before it was requested, or that of
-    a later write of the key. The result of a removal is NotFound."""
+    """If a write of a key was acknowledged before a linearizable read was requested, the read returns the result of that write or
+    of a later one. After a removal, that result is NotFound."""
 
     def is_returned(x: Revision, p: Request) -> Formula:
         return (r <= x) & wrote(x, p) & (key(p) == key(q)) & has_result(p, x, got_revision(g), got_content(g))
@@ -642,9 +653,9 @@ def read_returns_acknowledged_write(g: Read, r: Revision, q: Request) -> Formula
     source=f"{CONCEPTS}, resource versions",
 )
 def outdated_write_changes_nothing(m: Member, n: Member, r: Revision, q: Request, x: Revision, p: Request) -> Formula:
-    """No member applies a write to an object that was written since the resourceVersion that the write names. The exceptions
-    are `last_finalizer_removes_successor` and `update_creates_deleted_object`; a DELETE has none. The resourceVersion "0" names
-    no version."""
+    """No etcd member applies a write if the object was written since the resourceVersion that the write names. The exceptions are
+    `last_finalizer_removes_successor` and `update_creates_deleted_object`; neither applies to a DELETE. The resourceVersion "0"
+    counts as none."""
     is_outdated = stored(n, x, p) & (key(p) == key(q)) & (revision_0 < version(q)) & (version(q) < x) & (x < r)
     return (stored(m, r, q) & is_outdated) >> is_exception(q)
 
@@ -653,10 +664,10 @@ def outdated_write_changes_nothing(m: Member, n: Member, r: Revision, q: Request
     using=("store_is_prefix", "one_write_per_revision", "removal_was_checked"), source=f"{CONCEPTS}, resource deletion"
 )
 def finalizer_keeps_its_object(m: Member, r: Revision, q: Request) -> Formula:
-    """A member removes an object only if it has no finalizer, or has a deletionTimestamp and the request drops its finalizers.
-    In the exceptions `last_finalizer_removes_successor` and `deletion_ignores_new_finalizer`, an earlier version was like that.
-    In `background_deletion_drops_finalizer`, a DELETE drops `orphan` and `foregroundDeletion`, if it has the propagationPolicy
-    Background or orphanDependents false, or deletes an Event."""
+    """An object is removed only if it has no finalizer, or if it has a deletionTimestamp and the request drops its finalizers. In
+    the exceptions `last_finalizer_removes_successor` and `deletion_ignores_new_finalizer`, that was only true of an earlier
+    version. In `background_deletion_drops_finalizer`, a DELETE drops `orphan` and `foregroundDeletion`, if it has the
+    propagationPolicy Background or orphanDependents false, or deletes an Event."""
     checked = ite(overtaken(q), decided_on(q), base(q))
     return (stored(m, r, q) & deletes(q)) >> may_remove(q, content_at(checked))
 
@@ -665,7 +676,8 @@ def finalizer_keeps_its_object(m: Member, r: Revision, q: Request) -> Formula:
     using=("store_is_prefix", "one_write_per_revision", "one_binding_in_history"), source="BindingREST, assignPod"
 )
 def pod_is_bound_at_most_once(m: Member, n: Member, r: Revision, q: Request, x: Revision, p: Request) -> Formula:
-    """Of all bindings of a pod, by any schedulers through any servers, at most one succeeds, and the same at all members."""
+    """Of all bindings of a pod, by any schedulers through any API servers, at most one succeeds, and all etcd members agree on
+    which."""
     both = stored(m, r, q) & stored(n, x, p) & binds(q) & binds(p)
     return (both & (uid(content(q)) == uid(content(p)))) >> ((r == x) & (q == p))
 

@@ -44,7 +44,7 @@ class Slice(Element):
 
 
 class Revision(Element, ordered=True):
-    """A state of all pods of the Service's namespace."""
+    """The state of all pods in the Service's namespace at one time."""
 
 
 class Version(Element, ordered=True):
@@ -75,14 +75,16 @@ RETRIES = Hypothesis(
 )
 SUCCESSORS = Hypothesis(
     "replacements_delivered",
-    "no new list hides that a pod is replaced by one with its name, labels, address and readiness",
+    "the informer does not miss, by listing again, that a pod was replaced by one with the same name, labels, address and"
+    " readiness",
     unmet=True,
 )
 SERVICE_STAYS = Hypothesis("service_stays", "neither the Service nor its namespace is being deleted, so slices can be created")
 
 endpoints = Specification(
     "endpoints",
-    "The EndpointSlices of a Service list only pods that it has selected, and in the end all that run, with their readiness.",
+    "The EndpointSlices of a Service list only pods that it has selected, and eventually all such pods that run, with their"
+    " readiness.",
     (Pod, Slice, Revision, Version),
     universes=({"pod": 1, "slice": 2, "revision": 3, "version": 2}, {"pod": 2, "slice": 2, "revision": 4, "version": 3}),
     hypotheses=(ATOMIC_WRITES, ONE_WRITER, LISTS, OWN_SLICES, NO_OTHER_SLICES, SLICES, FINAL_PHASES),
@@ -93,7 +95,8 @@ endpoints = Specification(
             "A new leader may list from an API server that lags, and publish a past state of a pod again.",
             "After a write whose response is lost, the next sync may start from outdated slices.",
             "A pod whose node is missing from the controller's cache is withdrawn, although it may be ready.",
-            "If a new list hides the replacement of a pod, its endpoint keeps the former UID until the next sync.",
+            "If the informer lists again and so misses that a pod was replaced, its endpoint keeps the former UID until the"
+            " next sync.",
             "After 15 failed retries the slices stay wrong until the next sync.",
         ),
     ),
@@ -118,21 +121,21 @@ publishes_all = endpoints.relation("publishes_all", Version, rigid=True, says="s
 endpoints.axiom(
     "ended_pods_stay_ended",
     forall(Revision, Revision, Pod, lambda r, q, p: ((r <= q) & ended(r, p)) >> ended(q, p)),
-    "the hypothesis final_phases",
+    "a pod that has ended stays ended (the assumption final_phases)",
 )
 
 # ---- the store
 
-pods = endpoints.function("pods", to=Revision)
-service = endpoints.function("service", to=Version)
-listed = endpoints.relation("listed", Slice, Pod)
+pods = endpoints.function("pods", to=Revision, says="the stored state of the pods")
+service = endpoints.function("service", to=Version, says="the stored state of the Service")
+listed = endpoints.relation("listed", Slice, Pod, says="the slice has an endpoint for the pod")
 listed_ready = endpoints.relation("listed_ready", Slice, Pod, says="conditions.ready of the endpoint")
 
 # ---- the controller
 
-cached_pods = endpoints.function("cached_pods", to=Revision)
-cached_service = endpoints.function("cached_service", to=Version)
-queued = endpoints.relation("queued")
+cached_pods = endpoints.function("cached_pods", to=Revision, says="the state of the pods in the controller's cache")
+cached_service = endpoints.function("cached_service", to=Version, says="the state of the Service in the controller's cache")
+queued = endpoints.relation("queued", says="the Service is in the controller's work queue")
 read_pods = endpoints.function("read_pods", to=Revision, says="what the latest sync has read")
 read_service = endpoints.function("read_service", to=Version, says="what the latest sync has read")
 
@@ -268,7 +271,8 @@ def has_belonged(v: Any, r: Any, p: Any) -> Formula:
 
 @endpoints.invariant(source=f"{SOURCE}; kubernetes#109414")
 def endpoints_were_selected(e: Slice, p: Pod) -> Formula:
-    """An endpoint is a pod that, before it ended, has had that address and labels that some version of the Service selects."""
+    """Each endpoint is a pod that, at some time before it ended, had that address and matched the selector of some version of the
+    Service."""
     return listed(e, p) >> exists(Version, Revision, lambda v, r: has_belonged(v, r, p))
 
 
@@ -290,7 +294,7 @@ def ended_pods_do_not_return(e: Slice, p: Pod, after: After) -> Formula:
     return (known_ended(p) & after(listed(e, p))) >> listed(e, p)
 
 
-endpoints.needs_not("withdraw.has_selector", "it is the flaw that leaves slices behind (kubernetes#118376)")
+endpoints.needs_not("withdraw.has_selector", "it only causes the flaw that slices are left behind (kubernetes#118376)")
 
 # ---- liveness
 
@@ -334,9 +338,9 @@ live.settles(
 )
 live.settles(
     "slices_converge",
-    "In the end the slices of a Service with a selector, unless it is an ExternalName, list only selected pods, all that have an"
-    " address and have not ended, and as ready those that are ready and not terminating, or all with publishNotReadyAddresses."
-    " A pod that has ended may stay listed.",
+    "Eventually the slices list only selected pods, and all of them that have an address and have not ended; a pod that has"
+    " ended may stay listed. An endpoint is then ready if its pod is ready and not terminating, or always with"
+    " publishNotReadyAddresses. This covers Services with a selector, except those of type ExternalName.",
     managed(service()) >> forall(Pod, is_described),
     rank=[
         those(queued()),

@@ -17,7 +17,7 @@ class Pod(Element):
 
 
 class Node(Element):
-    """A node with its labels and taints. After a change of them it is another one."""
+    """A node with its labels and taints. After they change, it counts as another node."""
 
 
 class Taint(Element):
@@ -30,7 +30,8 @@ class Key(Element):
 
 filters = Specification(
     "filters",
-    "Pods are bound to nodes that they select and tolerate, apart from pods with which they conflict.",
+    "The scheduler binds a pod only to a node that it selects and whose taints it tolerates, and away from pods that conflict"
+    " with its host ports or anti-affinity.",
     (Pod, Node, Taint, Key),
     universes=({"pod": 2, "node": 1, "taint": 1, "key": 1}, {"pod": 2, "node": 2, "taint": 1, "key": 1}),
     release=Release(
@@ -41,10 +42,10 @@ filters = Specification(
                 "counts as failed, and a list can come from an API server that lags."
             ),
             (
-                "The scheduler decides by its cached node. A label or a taint can change before the binding, and a pod that "
-                "names its node passes no filter."
+                "The scheduler decides by its cached node. A label or a taint can change before the binding, and a pod that"
+                " sets its own nodeName skips all filters."
             ),
-            "If two pods of a node have the same host port, it counts as free when one of them is deleted.",
+            "If two pods of a node have the same host port, the scheduler considers the port free when one of them is deleted.",
         ),
     ),
     hypotheses=(SCHEDULED_PODS, DEFAULT_FILTERS),
@@ -52,14 +53,16 @@ filters = Specification(
 
 COUNTED = Hypothesis(
     "all_pods_counted",
-    "one scheduler at a time, which counts all pods that are bound",
+    "only one scheduler is active at a time, and it counts all pods that are bound",
     unmet=True,
     like=("scheduling.all_are_counted",),
 )
 
-selects = filters.relation("selects", Pod, Node, rigid=True, says="by its node selector and its required node affinity")
-tainted = filters.relation("tainted", Node, Taint, rigid=True)
-tolerates = filters.relation("tolerates", Pod, Taint, rigid=True)
+selects = filters.relation(
+    "selects", Pod, Node, rigid=True, says=("the pod's node selector and required node affinity match the node")
+)
+tainted = filters.relation("tainted", Node, Taint, rigid=True, says="the node has the taint")
+tolerates = filters.relation("tolerates", Pod, Taint, rigid=True, says="the pod tolerates the taint")
 same_port = filters.relation(
     "same_port", Pod, Pod, rigid=True, says="their containers or sidecars want the same host port, protocol and address"
 )
@@ -71,10 +74,12 @@ same_machine = filters.relation(
 filters.axiom(
     "machines",
     forall(Node, Node, lambda n, m: same_machine(n, n) & (same_machine(n, m) >> same_machine(m, n))),
-    "equality is reflexive and symmetric",
+    "a node is the same machine as itself, and the relation holds both ways",
 )
-filters.axiom("ports_are_mutual", forall(Pod, lambda p, q: same_port(p, q) >> same_port(q, p)), "equality is symmetric")
-filters.axiom("near_both", forall(Node, Node, Key, lambda n, m, k: near(n, m, k) >> near(m, n, k)), "equality is symmetric")
+filters.axiom("ports_are_mutual", forall(Pod, lambda p, q: same_port(p, q) >> same_port(q, p)), "the relation holds both ways")
+filters.axiom(
+    "near_both", forall(Node, Node, Key, lambda n, m, k: near(n, m, k) >> near(m, n, k)), "the relation holds both ways"
+)
 
 counts = filters.relation("counts", Pod, Node, says="the scheduler's cache has the pod on the node, assumed or bound")
 bound = filters.relation("bound", Pod, Node, says="the pod occupies the node")
@@ -132,8 +137,8 @@ def counted_are_apart(p: Pod, q: Pod, n: Node, m: Node, k: Key) -> Formula:
 
 @filters.corollary(using=("bound_are_counted", "counted_are_accepted"), source="NodeAffinity, TaintToleration, NodeUnschedulable")
 def nodes_are_acceptable(p: Pod, n: Node, t: Taint) -> Formula:
-    """A pod is on a node that it selects and whose taints NoSchedule and NoExecute it tolerates, as the scheduler has observed
-    them before the binding."""
+    """A pod is bound only to a node that it selects, and whose NoSchedule and NoExecute taints it tolerates. The labels and
+    taints are those that the scheduler observed before the binding."""
     return bound(p, n) >> (selects(p, n) & (tainted(n, t) >> tolerates(p, t)))
 
 
@@ -150,7 +155,7 @@ def ports_are_exclusive(p: Pod, q: Pod, n: Node, m: Node) -> Formula:
     assumes=(COUNTED, FINAL_PHASES, FIXED_LABELS, NAMESPACES_CACHED),
 )
 def domains_are_exclusive(p: Pod, q: Pod, n: Node, m: Node, k: Key) -> Formula:
-    """No pod is in the topology domain of one that its required anti-affinity names, whichever came first. Pods that
+    """No pod shares a topology domain with a pod that its required anti-affinity matches, whichever of them came first. Pods that
     have ended do not count."""
     return (bound(p, n) & bound(q, m) & (p != q) & near(n, m, k)) >> ~repels(p, q, k)
 

@@ -4,32 +4,37 @@ from kubeproof.models.logic import Hypothesis
 
 DURABLE_LOG = Hypothesis(
     "durable_log",
-    "a member stores its vote and its entries before it acts on them, and no disk failure or restore takes them away",
+    "each etcd member writes its Raft vote and log entries to disk before it acts on them, and no disk failure or restore from"
+    " a backup loses them",
 )
-FIXED_MEMBERSHIP = Hypothesis("fixed_membership", "no member is added or removed")
+FIXED_MEMBERSHIP = Hypothesis("fixed_membership", "no etcd member is added or removed")
 ETCD_REORDERS_CHANGES = (
-    "etcd 3.4.23 and 3.6.14 can break `ordered_changes` if you add or remove members while one of them is slow to apply its "
-    "entries. That member then has wrong voters, and nothing is guaranteed. Without changes of members, this cannot happen."
+    "etcd 3.4.23 and 3.6.14 can break `ordered_changes` if you add or remove members while one of them is slow to apply its"
+    " entries. That member then has a wrong list of voters, and nothing is guaranteed. Without membership changes, this cannot"
+    " happen."
 )
 """A caveat of `membership`, of the theorem, and of `api`, on which the other specifications of Kubernetes rest."""
-NO_REPEATED_TRANSACTIONS = Hypothesis(
-    "no_repeated_transactions", "no proxy and no network repeats a transaction, so at most one leader gets it, once"
-)
+NO_REPEATED_TRANSACTIONS = Hypothesis("no_repeated_transactions", "no proxy or network sends a transaction to etcd twice")
 ATOMIC_WRITES = Hypothesis(
     "atomic_writes",
-    "the objects are in one store that loses nothing, and checks the preconditions of a write as it applies it",
+    "the API server and etcd act as one store that loses nothing, and that checks the preconditions of a write atomically with"
+    " the write",
     like=("api.no_lost_update", "api.deletion_hits_uid"),
 )
 FENCING_TOKENS = Hypothesis(
     "fencing_tokens",
-    "each write carries the token of its leader, and the store rejects older tokens",
+    "each write carries a fencing token, a number that grows with each new leader, and the store rejects writes with an older"
+    " one",
     unmet=True,
     guards=("election.resource_write.token_is_not_older", "control_plane.write.fencing_token"),
 )
 LISTS = Hypothesis(
-    "consistent_lists", "the informer never goes back: its lists are consistent", unmet=True, like=("api.view_never_goes_back",)
+    "consistent_lists",
+    "an informer's cache never goes back to an older state, because its lists are consistent reads",
+    unmet=True,
+    like=("api.view_never_goes_back",),
 )
-CURRENT_CACHES = Hypothesis("caches_become_current", "in the end the controller's caches have the stored objects")
+CURRENT_CACHES = Hypothesis("caches_become_current", "the controller's caches eventually catch up with the stored objects")
 
 # ---- workloads
 
@@ -39,16 +44,19 @@ OWN_PODS = Hypothesis(
     " ownerReferences or finalizers that the controller has set",
 )
 OWN_SETS = Hypothesis(
-    "own_replica_sets", "only the Deployment creates, scales and relabels its ReplicaSets: it adopts none, and no user does that"
+    "own_replica_sets",
+    "only the Deployment controller creates, scales and relabels the Deployment's ReplicaSets, and it adopts none",
 )
 OWN_SIZES = Hypothesis(
     "own_sizes_observed",
-    "the Deployment controller has observed the sizes that it has written, before it adds them up",
+    "before the Deployment controller adds up the sizes of its ReplicaSets, its cache has its own changes to them",
     unmet=True,
 )
 ROLLING = Hypothesis("rolling_strategy", "the Deployment's strategy is RollingUpdate; Recreate removes all old pods first")
 CONTROLLER_STATUS = Hypothesis("status_of_controller", "no user writes the status that a controller maintains")
-FINAL_PHASES = Hypothesis("final_phases", "no client takes a pod out of the phase Succeeded or Failed, as no kubelet does")
+FINAL_PHASES = Hypothesis(
+    "final_phases", "a pod in the phase Succeeded or Failed stays in it; kubelets respect that, and other clients must too"
+)
 WORKLOAD_STAYS = Hypothesis("workload_stays", "neither the workload nor its namespace is being deleted")
 
 # ---- scheduling
@@ -64,17 +72,19 @@ FIXED_RESOURCES = Hypothesis(
     "no pod is resized in place, and no node with pods loses allocatable resources or is replaced by a smaller one",
 )
 FIXED_LABELS = Hypothesis(
-    "fixed_labels", "pods and namespaces keep their labels, and each node has the topology keys of all terms, with fixed values"
+    "fixed_labels",
+    "pods and namespaces keep their labels, and each node has the topology keys of all affinity terms, with fixed values",
 )
 NAMESPACES_CACHED = Hypothesis(
     "namespaces_cached",
-    "the scheduler has cached each namespace that a namespaceSelector selects; it takes others for having no labels",
+    "the scheduler has cached each namespace that a namespaceSelector selects; it treats an uncached namespace as one without"
+    " labels",
     unmet=True,
 )
 
 # ---- elections
 
 ORDERLY_RELEASE = Hypothesis(
-    "orderly_release", "a candidate releases only a Lease that it holds, and only after its work has returned", unmet=True
+    "orderly_release", "a candidate releases only a Lease that it holds, and only after its work has stopped", unmet=True
 )
 UNIQUE_IDENTITIES = Hypothesis("unique_identities", "no two processes have the same holderIdentity")

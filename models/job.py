@@ -22,22 +22,22 @@ class Pod(Element):
 
 
 class Task(Element):
-    """One of the completions."""
+    """One of the Job's completions. There are `completions` of them."""
 
 
 class Lane(Element):
-    """One unit of the parallelism."""
+    """A slot for one active pod. There are `parallelism` of them."""
 
 
 BUILT_IN = Hypothesis("built_in_job_controller", "the Job has no managedBy that names another controller")
 FIXED_COUNTS = Hypothesis(
-    "fixed_job_counts", "the Job has `completions`, unlike a work queue, and neither they nor its `parallelism` change"
+    "fixed_job_counts", "the Job sets `completions` (it is no work queue), and neither that nor its `parallelism` changes"
 )
 NOT_INDEXED = Hypothesis("no_indexes", "the Job's completionMode is NonIndexed; an Indexed one counts indexes, and not pods")
 
 job = Specification(
     "job",
-    "A Job keeps to its parallelism and its completions, and counts each success once.",
+    "A Job exceeds neither its parallelism nor its completions, and counts each successful pod once.",
     (Pod, Task, Lane),
     universes=({"pod": 2, "task": 1, "lane": 2}, {"pod": 2, "task": 2, "lane": 1}, {"pod": 3, "task": 2, "lane": 2}),
     release=Release(
@@ -48,7 +48,7 @@ job = Specification(
                 "In 1.34 the controller does not wait until its cache has its own writes, so a Job can run a pod after its "
                 "last completion (kubernetes#130103). 1.36 waits."
             ),
-            "A pod that is being deleted can still succeed. Here it counts as failed.",
+            "A real pod that is being deleted can still succeed. In the model it counts as failed.",
         ),
     ),
     hypotheses=(BUILT_IN, FIXED_COUNTS, NOT_INDEXED, OWN_PODS, CONTROLLER_STATUS, FINAL_PHASES),
@@ -68,12 +68,12 @@ OWN_STATUS = Hypothesis(
     guards=("job.create.status_is_observed",),
 )
 NO_SUCCESS_POLICY = Hypothesis(
-    "no_success_policy", "the Job has no successPolicy, by which it is complete after fewer successes than `completions`"
+    "no_success_policy", "the Job has no successPolicy, which could complete it after fewer successes than `completions`"
 )
 UNINTERRUPTED = Hypothesis(
     "uninterrupted_job",
-    "the Job is not suspended or deleted, and does not fail by its backoffLimit, activeDeadlineSeconds or podFailurePolicy;"
-    " then the controller stops counting the pods that are active",
+    "the Job is not suspended or deleted, and does not fail by its backoffLimit, activeDeadlineSeconds or podFailurePolicy; in"
+    " those cases the controller stops counting active pods",
 )
 DELETED_FAIL = Hypothesis(
     "deleted_pods_fail",
@@ -82,11 +82,11 @@ DELETED_FAIL = Hypothesis(
     unmet=True,
 )
 
-created = job.relation("created", Pod)
+created = job.relation("created", Pod, says="the pod was created")
 works_on = job.relation("works_on", Pod, Task, says="the pod was created for the task")
-runs_in = job.relation("runs_in", Pod, Lane)
+runs_in = job.relation("runs_in", Pod, Lane, says="the pod was created in this slot")
 active = job.relation("active", Pod, says="it has not finished, and is not being deleted")
-succeeded = job.relation("succeeded", Pod)
+succeeded = job.relation("succeeded", Pod, says="the pod has succeeded")
 tracked = job.relation("tracked", Pod, says="it has the finalizer batch.kubernetes.io/job-tracking")
 listed = job.relation("listed", Pod, says="it is in status.uncountedTerminatedPods.succeeded")
 counted = job.relation("counted", Pod, says="status.succeeded includes it")
@@ -132,7 +132,8 @@ def observe_status(do: Action) -> None:
 
 @job.action
 def create(do: Action, p: Pod, t: Task, x: Lane) -> None:
-    """The controller counts fewer active pods than the parallelism and than the missing successes, and creates one."""
+    """The controller creates a pod, because its active pods are fewer than both the parallelism and the successes still
+    missing."""
     do.require(~created(p), "new_pod")
     do.require(forall(Pod, lambda q: cached_active(q) >> ~runs_in(q, x)), "below_parallelism")
     do.require(forall(Pod, lambda q: cached_active(q) >> ~works_on(q, t)), "active_pods_are_counted")
@@ -203,7 +204,7 @@ job.assume_guards("succeed.is_active", "count.is_listed")
 
 @job.invariant(source="Job, completions")
 def one_task(p: Pod, t: Task, u: Task) -> Formula:
-    """A pod does one of the completions."""
+    """A pod counts towards at most one of the Job's completions."""
     return (works_on(p, t) & works_on(p, u)) >> (t == u)
 
 
@@ -218,7 +219,7 @@ def states_of_a_pod(p: Pod) -> Formula:
 
 @job.invariant
 def caches_show_the_past(p: Pod) -> Formula:
-    """What cannot be undone is true, however old the cache that shows it."""
+    """If the cache shows a fact that cannot be undone, that fact is true, however stale the cache is."""
     has_ended = created(p) & ~active(p) & ((succeeded(p) & tracked(p)) >> cached_success(p))
     of_job = (cached_status(p) | confirmed(p)) >> (listed(p) | counted(p))
     return (cached_end(p) >> has_ended) & (cached_success(p) >> succeeded(p)) & of_job

@@ -29,7 +29,7 @@ class Kubelet(Element):
 
 kubelets = Specification(
     "kubelets",
-    "At most one pod of an identity runs, if deletions wait for the kubelet.",
+    "At most one pod with a given name, such as db-0 of a StatefulSet, runs at a time, if deletions wait for the kubelet.",
     (Pod, Identity, Kubelet),
     universes=({"pod": 2, "identity": 1, "kubelet": 2}, {"pod": 3, "identity": 2, "kubelet": 2}),
     release=Release(
@@ -50,17 +50,18 @@ kubelets = Specification(
 
 FORCE = Hypothesis(
     "no_forced_deletion",
-    "no pod is deleted with a grace period of 0, its own or that of the request, before its containers have stopped",
+    "no pod is deleted with a grace period of 0, whether set in the pod or in the request, before its containers have stopped",
     unmet=True,
 )
 PHASES = Hypothesis(
     "phases_of_kubelets",
-    "a pod gets the phase Succeeded or Failed only when its containers have stopped; its deletion then waits for no kubelet",
+    "a pod gets the phase Succeeded or Failed only when its containers have stopped; the deletion of such a pod does not wait"
+    " for the kubelet",
     unmet=True,
 )
 CURRENT_LISTS = Hypothesis(
     "kubelet_lists_are_current",
-    "a kubelet's list has no pod that is removed",
+    "when a kubelet lists its pods, it gets none that is already removed",
     unmet=True,
     guards=("kubelets.observe.exists",),
 )
@@ -69,10 +70,10 @@ NODE_NAMES = Hypothesis("unique_node_names", "no two machines run a kubelet unde
 
 # ---- the store
 
-identity = kubelets.function("identity", Pod, to=Identity, rigid=True)
-created = kubelets.relation("created", Pod)
-removed = kubelets.relation("removed", Pod)
-bound = kubelets.relation("bound", Pod, Kubelet)
+identity = kubelets.function("identity", Pod, to=Identity, rigid=True, says="the pod's name")
+created = kubelets.relation("created", Pod, says="the pod was created, and may have been removed since")
+removed = kubelets.relation("removed", Pod, says="the pod was removed")
+bound = kubelets.relation("bound", Pod, Kubelet, says="the pod was bound to the kubelet's node")
 deleting = kubelets.relation("deleting", Pod, says="the pod has a deletionTimestamp")
 
 # ---- kubelets
@@ -210,7 +211,7 @@ def removed_never_run(k: Kubelet, p: Pod) -> Formula:
     assumes=(FORCE, PHASES, CURRENT_LISTS, NODE_NAMES, NO_MIRRORS),
 )
 def one_running_pod_per_identity(k: Kubelet, j: Kubelet, p: Pod, q: Pod) -> Formula:
-    """At most one pod of an identity runs, on one node."""
+    """At most one pod with a given name (its identity) runs at a time, and only on one node."""
     return (runs(k, p) & runs(j, q) & (identity(p) == identity(q))) >> ((p == q) & (k == j))
 
 

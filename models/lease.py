@@ -48,7 +48,7 @@ from kubeproof.models.logic.specification import Script
 
 
 class Member(Element):
-    """A member with its lessor."""
+    """An etcd member with its lessor, the component that keeps the time of leases."""
 
 
 class Term(Element, ordered=True):
@@ -69,7 +69,8 @@ class Passage(Element):
 
 lease = Specification(
     "lease",
-    "Leases end only when they have expired at the current leader, and responses to keepalives are honest.",
+    "An etcd lease that no client revokes ends only when it has expired at the current leader, and responses to keepalives"
+    " tell the truth.",
     (Member, Term, Lease, Keepalive, Passage, Real),
     universes=(
         {"member": 1, "term": 1, "lease": 1, "keepalive": 1, "passage": 1},
@@ -79,16 +80,16 @@ lease = Specification(
         "etcd",
         differs=(
             (
-                "A revocation counts only in the term in which the lease was found expired. etcd forwards the proposal of a "
-                "deposed leader, so a lease that was just renewed can end."
+                "In the model, an expired lease is revoked only in the term in which it was found expired. etcd forwards the"
+                " proposal of a deposed leader, so a lease that was just renewed can end."
             ),
             (
-                "A keepalive always needs a quorum, and waits for the committed entries. etcd can skip both, and then renews "
-                "a lease that is revoked."
+                "In the model, a keepalive always needs a quorum, and waits for the committed entries. etcd can skip both, and"
+                " then renews a lease that is revoked."
             ),
             (
-                "A renewal does not count if a checkpoint comes between. In etcd it does, and the lease keeps only the time "
-                "that was left."
+                "In the model, a renewal fails if a checkpoint of the lease is written during it. In etcd it succeeds, and the"
+                " lease keeps only the time that was left."
             ),
         ),
     ),
@@ -98,19 +99,21 @@ LEASE_API = "etcd.io, API guarantees, Lease"
 CLOCKS = Hypothesis("lessor_clocks", "no member's clock runs more than clock_ratio times as fast as real time")
 CONSENSUS = Hypothesis(
     "no_stale_proposals",
-    "what a leader proposes after a newer term has started is never committed",
+    "what an etcd leader proposes after a newer Raft term has started is never committed",
     unmet=True,
     like=("raft.leader_completeness",),
 )
 READ_INDEX = Hypothesis(
-    "confirmed_leader", "a leader that a quorum confirms was leader when it sent the request", like=("reads.linearizable_reads",)
+    "confirmed_leader",
+    "if a quorum confirms an etcd leader, it was still the leader when it asked for that confirmation",
+    like=("reads.linearizable_reads",),
 )
 After = Callable[[Any], Any]
 
 # ---- rigid symbols
 
 ttl = lease.function("ttl", Lease, to=Real, rigid=True, says="the time to live")
-lease_of = lease.function("lease_of", Keepalive, to=Lease, rigid=True)
+lease_of = lease.function("lease_of", Keepalive, to=Lease, rigid=True, says="the lease that it renews")
 extend = lease.constant("extend", Real, "what a new leader adds to all leases (etcd's is an election timeout)")
 clock_ratio = lease.constant("clock_ratio", Real, "the rate of the fastest member's clock relative to real time")
 passes = lease.function("passes", Passage, to=Real, rigid=True, says="its real duration")
@@ -150,7 +153,7 @@ remaining = lease.function("remaining", Member, Lease, to=Real, says="the time u
 # ---- messages
 
 revoke_proposed = lease.relation("revoke_proposed", Term, Lease, says="the leader of the term has found the lease expired")
-asked = lease.relation("asked", Keepalive)
+asked = lease.relation("asked", Keepalive, says="a client has requested the keepalive")
 ensured = lease.relation(
     "ensured", Member, Term, Keepalive, says="a quorum has confirmed the member's leadership for the keepalive"
 )
@@ -175,7 +178,9 @@ working = lease.relation("working", Lease, says="its client does the work that t
 
 elected = lease.relation("elected", Member, Term, ghost=True, says="the member was elected in the term")
 expired_in = lease.relation("expired_in", Lease, Term, ghost=True, says="the lease was revoked as expired")
-revoked_when_asked = lease.relation("revoked_when_asked", Keepalive, ghost=True)
+revoked_when_asked = lease.relation(
+    "revoked_when_asked", Keepalive, ghost=True, says="the lease was already revoked at that request"
+)
 since_granted = lease.function("since_granted", Lease, to=Real, ghost=True, says="the time since the grant was proposed")
 since_ensured = lease.function("since_ensured", Keepalive, to=Real, ghost=True, says="the time since the leader was confirmed")
 
@@ -246,7 +251,8 @@ def become_leader(do: Action, m: Member, t: Term) -> None:
 
 @lease.action
 def promote(do: Action, m: Member, t: Term) -> None:
-    """The leader has applied all entries of earlier terms: each lease gets its last checkpoint or time to live, and `extend`."""
+    """The leader has applied all entries of earlier terms, and starts to keep time: each lease gets the time of its last
+    checkpoint, or else its time to live, plus `extend`."""
     do.require(leader(m, t), "is_leader")
     do.require(~primary(m, t), "not_primary")
     do.require(forall(Lease, Term, lambda x, u: ((u < t) & granted_in(x, u)) >> known(m, x)), "applied_grants")
@@ -539,13 +545,14 @@ def revoked_only_if_expired(x: Lease, t: Term, after: After) -> Formula:
 
 @lease.invariant(source=LEASE_API, assumes=(CLOCKS, CONSENSUS))
 def granted_lives_for_ttl(x: Lease, t: Term) -> Formula:
-    """A lease that is revoked as expired has lived for its time to live since it was granted, by the fastest clock."""
+    """A lease does not expire before its time to live has passed on the fastest clock, counted from its grant."""
     return expired_in(x, t) >> outlived(x, since_granted(x))
 
 
 @lease.invariant(source="etcd#15247, etcd#12528, etcd#7029", assumes=(CLOCKS, CONSENSUS, READ_INDEX))
 def keepalive_is_honest(m: Member, t: Term, a: Keepalive, u: Term) -> Formula:
-    """A client that receives a time to live has it by the fastest clock, from the moment at which the leader was confirmed."""
+    """If a keepalive returns a time to live, the lease does not expire before that time has passed on the fastest clock, counted
+    from when the leader confirmed its leadership for the keepalive."""
     return (renewed(m, t, a) & expired_in(lease_of(a), u)) >> outlived(lease_of(a), since_ensured(a))
 
 
@@ -557,13 +564,14 @@ def no_renew_after_revoke(m: Member, t: Term, a: Keepalive) -> Formula:
 
 @lease.invariant(source="etcd server/lease, ErrLeaseNotFound", assumes=(CONSENSUS, READ_INDEX))
 def not_found_is_honest(m: Member, t: Term, a: Keepalive) -> Formula:
-    """A lease that is not found was revoked, or not granted when the leader was confirmed."""
+    """If a keepalive does not find a lease, the lease was revoked, or was not yet granted when the leader confirmed its
+    leadership."""
     return (not_found(m, t, a) & granted_when_ensured(a)) >> revoked(lease_of(a))
 
 
 @lease.invariant(source="etcd server/etcdserver/api/v3lock")
 def one_living_owner(x: Lease, y: Lease) -> Formula:
-    """At most one living lease has the lock."""
+    """At most one lease that is not revoked holds a lock."""
     return (owns_lock(x) & owns_lock(y) & ~revoked(x) & ~revoked(y)) >> (x == y)
 
 

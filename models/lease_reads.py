@@ -52,7 +52,7 @@ class Passage(Element):
 
 lease_reads = Specification(
     "lease_reads",
-    "While a leader's lease holds by its clock, no newer term has a leader.",
+    "While a Raft leader's read lease is valid by its own clock, no newer term has a leader.",
     (Node, Quorum, Term, Heartbeat, Passage, Real),
     universes=(
         {"node": 2, "quorum": 2, "term": 2, "heartbeat": 1, "passage": 1},
@@ -62,23 +62,30 @@ lease_reads = Specification(
         "etcd-io/raft",
         differs=(
             (
-                "A leader counts its lease from the sending of a heartbeat, for less than an election timeout. The release "
-                "counts from the response, for nearly two, so its lease-based reads can be stale."
+                "In the model, a leader's lease starts when it sends a heartbeat, and is shorter than an election timeout. In"
+                " the release it starts with the response and lasts for nearly two, so lease-based reads can be stale."
             ),
-            "A member does not vote for an election timeout after a restart or a newer term. The release does not wait.",
+            "In the model, a member waits for an election timeout after a restart or a newer term before it votes. The release"
+            " does not wait.",
         ),
-        unmet=("Nothing bounds the rates of clocks: that of a paused leader stops.",),
+        unmet=("The proofs assume that clocks run at similar rates, but the clock of a paused leader stops.",),
     ),
 )
 
 THESIS = "Raft thesis, section 6.4.1"
 CLOCKS = Hypothesis("member_clocks", "no clock runs more than clock_ratio times as fast as another", unmet=True)
-TIMING = Hypothesis("read_lease_timing", "clock_ratio * lease_timeout <= election_timeout", unmet=True)
+TIMING = Hypothesis(
+    "read_lease_timing",
+    "a lease is no longer than an election timeout, even on the slowest clock (clock_ratio * lease_timeout <= election_timeout)",
+    unmet=True,
+)
 
 # ---- rigid symbols
 
 member = lease_reads.quorums("member", Node, Quorum, says="the member belongs to the quorum")
-election_timeout = lease_reads.constant("election_timeout", Real, "the time without votes after a message from a leader")
+election_timeout = lease_reads.constant(
+    "election_timeout", Real, "how long a member refuses to vote after a message from a leader"
+)
 lease_timeout = lease_reads.constant(
     "lease_timeout", Real, "the time for which a leader trusts a response, since it sent the heartbeat"
 )
@@ -98,8 +105,8 @@ lease_reads.examples[clock_ratio.symbol] = Fraction(2)
 
 # ---- persistent state of members
 
-left = lease_reads.relation("left", Node, Term, says="the member's term is beyond this one")
-voted = lease_reads.relation("voted", Node, Term, says="the member has voted for the later leader of the term")
+left = lease_reads.relation("left", Node, Term, says="the member is in a later term than this one")
+voted = lease_reads.relation("voted", Node, Term, says="the member has voted for the candidate that becomes leader of the term")
 
 # ---- volatile state of members
 
@@ -118,16 +125,16 @@ since_contact = lease_reads.function(
 
 # ---- messages
 
-heartbeat_sent = lease_reads.relation("heartbeat_sent", Heartbeat)
-heartbeat_from = lease_reads.function("heartbeat_from", Heartbeat, to=Node, rigid=True)
-heartbeat_term = lease_reads.function("heartbeat_term", Heartbeat, to=Term, rigid=True)
+heartbeat_sent = lease_reads.relation("heartbeat_sent", Heartbeat, says="the heartbeat was sent")
+heartbeat_from = lease_reads.function("heartbeat_from", Heartbeat, to=Node, rigid=True, says="its sender")
+heartbeat_term = lease_reads.function("heartbeat_term", Heartbeat, to=Term, rigid=True, says="its sender's term")
 heartbeat_acked = lease_reads.relation("heartbeat_acked", Node, Heartbeat, says="MsgHeartbeatResp of the member")
 since_sent = lease_reads.function("since_sent", Heartbeat, to=Real, says="the time since it was sent, by its sender's clock")
 
 # ---- history
 
 started = lease_reads.relation("started", Term, ghost=True, says="the term has had a leader")
-voters_of = lease_reads.function("voters_of", Term, to=Quorum, ghost=True, says="the quorum that elected it")
+voters_of = lease_reads.function("voters_of", Term, to=Quorum, ghost=True, says="the quorum that elected the term's leader")
 
 # ---- definitions
 
@@ -197,7 +204,7 @@ def update_term(do: Action, n: Node, t: Term) -> None:
 
 @lease_reads.action
 def grant_vote(do: Action, n: Node, t: Term) -> None:
-    """A member without a message from a leader for an election timeout votes, possibly for itself."""
+    """A member that has not heard from a leader for an election timeout votes, possibly for itself."""
     do.require(~left(n, t), "not_beyond")
     do.require(~protected(n), "not_protected")
     enter(do, n, t)
@@ -312,7 +319,8 @@ def no_vote_after_answer(k: Node, m: Heartbeat, u: Term) -> Formula:
 
 @lease_reads.invariant
 def heard_after_contact(n: Node, k: Node, t: Term) -> Formula:
-    """The same, as measured by the leader."""
+    """A member that has responded to the leader got a message from a leader after the heartbeat was sent, as the leader measures
+    it."""
     return (contacted(n, k) & leader(n, t) & ~left(n, t)) >> (since_heard(k) <= clock_ratio * since_contact(n, k))
 
 
@@ -532,7 +540,9 @@ lease_reads.never(
 WHATEVER = "a member that gets a heartbeat does not vote, whoever has sent it; and a leader counts only responses of its own term"
 WHILE_LEADING = "responses counted at other times are cleared before they could extend a lease"
 for guard, because in {
-    "grant_vote.not_beyond": "raft.py prevents a return to an earlier term; a lease depends only on when a member votes",
+    "grant_vote.not_beyond": (
+        "the specification raft prevents a return to an earlier term, and a lease depends only on when a member votes"
+    ),
     "send_heartbeat.is_leader": WHATEVER,
     "send_heartbeat.in_term": WHATEVER,
     "send_heartbeat.own_message": WHATEVER,

@@ -42,15 +42,17 @@ class Nodes(Element):
 
 load_balancers = Specification(
     "load_balancers",
-    "Load balancers and their backends converge, if the cloud applies the calls for a Service one by one and in time.",
+    "Cloud load balancers and their backends eventually match the Services and nodes, if the cloud applies the calls for a"
+    " Service one by one and in time.",
     (Service, Nodes),
     universes=({"service": 1, "nodes": 2}, {"service": 2, "nodes": 3}),
     release=Release(
         "Kubernetes",
         unmet=(
-            "The two workers share no lock. A node that joins while a load balancer is created is no backend (kubernetes#53462).",
+            "The controller's two workers, for Services and for nodes, share no lock. A node that joins while a load balancer"
+            " is created does not become a backend (kubernetes#53462).",
             "A call that the cloud applies after its timeout leaks a load balancer, or leaves wrong backends.",
-            "A Service can lose its finalizer if its type changes twice. Its removal is then not synced.",
+            "A Service can lose its finalizer if its type changes twice. The controller then does not act on its removal.",
             "A node that gets a deletionTimestamp or the autoscaler's taint stays a backend until another change starts a sync.",
             NO_FENCING,
         ),
@@ -77,7 +79,7 @@ HANDLED = Hypothesis(
 wants = spec.relation("wants", Service, says="it has the type LoadBalancer and no class, and is not being deleted")
 eligible = spec.function("eligible", to=Nodes, says="the nodes that are not excluded from load balancers")
 balancer = spec.relation("balancer", Service, says="the cloud has a load balancer for the Service")
-backends = spec.function("backends", Service, to=Nodes)
+backends = spec.function("backends", Service, to=Nodes, says="the nodes behind the Service's load balancer")
 
 # ---- the controller
 
@@ -221,7 +223,7 @@ is_right = iff(balancer(it), wants(it)) & (wants(it) >> (backends(it) == eligibl
 is_outdated = ensuring(it) & (queued(it) | (requested(it) != eligible()))
 live.settles(
     "balancers_converge",
-    "In the end exactly the Services that want a load balancer have one, and its backends are the eligible nodes.",
+    "Eventually exactly the Services that want a load balancer have one, and its backends are the eligible nodes.",
     is_right,
     rank=[those(queued(it)), those(is_outdated), those(~is_right), those(~is_right & ~ensuring(it))],
     helpful={

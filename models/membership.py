@@ -51,7 +51,7 @@ from kubeproof.models.logic.specification import Script
 
 
 class Node(Element):
-    """A member."""
+    """A member of the Raft cluster."""
 
 
 class Quorum(Element):
@@ -59,15 +59,15 @@ class Quorum(Element):
 
 
 class Voters(Element):
-    """The voters of half a configuration."""
+    """A set of voters. A joint configuration has two."""
 
 
 class Config(Element):
-    """A configuration: an incoming half, and an outgoing half while it is joint."""
+    """A membership configuration: its incoming (new) voters and, while it is joint, its outgoing (old) voters."""
 
 
 class Entry(Element):
-    """An entry with all entries before it: the log that ends with it."""
+    """A log entry. It also stands for the log that ends with it."""
 
 
 class Append(Element):
@@ -75,7 +75,7 @@ class Append(Element):
 
 
 class Term(Element, ordered=True):
-    """A term."""
+    """A Raft term."""
 
 
 class Index(Element, ordered=True):
@@ -83,17 +83,19 @@ class Index(Element, ordered=True):
 
 
 class Version(Element, ordered=True):
-    """A number of changes."""
+    """The number of membership changes in a log."""
 
 
 ORDERED_CHANGES = Hypothesis(
     "ordered_changes",
-    "no member applies a change of members after a snapshot that covers it, as etcd can if you change them while one is stalled",
+    "no etcd member applies a membership change after a snapshot that already includes it; etcd can do so if you add or remove"
+    " members while one is stalled",
 )
 
 membership = Specification(
     "membership",
-    "Raft stays safe during membership changes, made one at a time, which take effect at each member when it applies them.",
+    "Raft stays safe during membership changes, if they are made one at a time and take effect at each member when it applies"
+    " them.",
     (Node, Quorum, Voters, Config, Entry, Append, Term, Index, Version),
     universes=(
         {"node": 2, "quorum": 2, "voters": 1, "config": 1, "entry": 2, "append": 1, "term": 2, "index": 2, "version": 2},
@@ -108,8 +110,8 @@ membership = Specification(
                 " stores its state, and a leader can lack a committed entry."
             ),
             (
-                "v3.7.0 leaves `ordered_changes` to the application, which has to skip the entries that a snapshot covers. "
-                "Otherwise a member can panic, or get wrong voters."
+                "v3.7.0 leaves `ordered_changes` to the application, which has to skip the entries that a snapshot covers."
+                " Otherwise a member can panic, or get a wrong list of voters."
             ),
             ETCD_REORDERS_CHANGES,
         ),
@@ -120,23 +122,23 @@ membership = Specification(
 # ---- rigid symbols
 
 term_0 = membership.constant("term_0", Term, "before all terms")
-entry_0 = membership.constant("entry_0", Entry, "is in every log")
+entry_0 = membership.constant("entry_0", Entry, "the initial entry, with which every log starts")
 member = membership.relation("member", Node, Quorum, rigid=True, says="the member belongs to the set")
 majority = membership.relation("majority", Quorum, Voters, rigid=True, says="the set has a majority of these voters")
-one_apart = membership.relation("one_apart", Voters, Voters, rigid=True, says="one has the voters of the other and one more")
-joint = membership.relation("joint", Config, rigid=True, says="both halves count")
-incoming = membership.function("incoming", Config, to=Voters, rigid=True)
-outgoing = membership.function("outgoing", Config, to=Voters, rigid=True)
-prefix = membership.relation("prefix", Entry, Entry, rigid=True, says="the first is in the log that ends with the second")
+one_apart = membership.relation("one_apart", Voters, Voters, rigid=True, says="the two sets differ by one voter")
+joint = membership.relation("joint", Config, rigid=True, says="both the incoming and the outgoing voters must have a majority")
+incoming = membership.function("incoming", Config, to=Voters, rigid=True, says="its new voters")
+outgoing = membership.function("outgoing", Config, to=Voters, rigid=True, says="its old voters, which count while it is joint")
+prefix = membership.relation("prefix", Entry, Entry, rigid=True, says="the first entry is in the log that ends with the second")
 term = membership.function("term", Entry, to=Term, rigid=True, says="the term of the leader that has proposed it")
-index = membership.function("index", Entry, to=Index, rigid=True)
-version = membership.function("version", Entry, to=Version, rigid=True, says="the number of changes up to it")
-config = membership.function("config", Entry, to=Config, rigid=True, says="the configuration after it")
+index = membership.function("index", Entry, to=Index, rigid=True, says="the entry's position in the log")
+version = membership.function("version", Entry, to=Version, rigid=True, says="the number of membership changes up to the entry")
+config = membership.function("config", Entry, to=Config, rigid=True, says="the configuration after the entry")
 
 # ---- volatile state of members
 
 current = membership.relation("current", Node, Term, says="the member's current term")
-left = membership.relation("left", Node, Term, says="the member's term is beyond this one")
+left = membership.relation("left", Node, Term, says="the member is in a later term than this one")
 voted = membership.relation("voted", Node, Term, Node, says="the member has voted for the candidate in the term")
 last = membership.relation("last", Node, Entry, says="the last entry of the member's log")
 committed = membership.relation("committed", Node, Entry, says="the last entry that the member knows to be committed")
@@ -146,16 +148,17 @@ leader = membership.relation("leader", Node, Term, says="the member acts as lead
 
 # ---- persistent state of members
 
-stored_current = membership.relation("stored_current", Node, Term)
-stored_left = membership.relation("stored_left", Node, Term)
-stored_voted = membership.relation("stored_voted", Node, Term, Node)
-stored_last = membership.relation("stored_last", Node, Entry)
-stored_committed = membership.relation("stored_committed", Node, Entry)
+stored_current = membership.relation("stored_current", Node, Term, says="`current`, as it is on disk")
+stored_left = membership.relation("stored_left", Node, Term, says="`left`, as it is on disk")
+stored_voted = membership.relation("stored_voted", Node, Term, Node, says="`voted`, as it is on disk")
+stored_last = membership.relation("stored_last", Node, Entry, says="`last`, as it is on disk")
+stored_committed = membership.relation("stored_committed", Node, Entry, says="`committed`, as it is on disk")
 
 # ---- writes in progress, and campaigns
 
 in_hand = membership.relation(
-    *("in_hand", Node, Term, Entry, Entry), says="a write of this term, last entry and last committed entry may complete"
+    *("in_hand", Node, Term, Entry, Entry),
+    says=("a disk write is in progress, with this term, last entry and last committed entry"),
 )
 campaigned = membership.relation("campaigned", Node, Term, Entry, says="the last entry of the member's log when it campaigned")
 
@@ -165,7 +168,7 @@ vote_requested = membership.relation("vote_requested", Node, Term, Entry, says="
 vote_granted = membership.relation("vote_granted", Node, Term, Node, says="MsgVoteResp: voter, term, candidate")
 acked = membership.relation("acked", Node, Entry, says="MsgAppResp to the leader of the entry's term: the entry is in the log")
 
-append_sent = membership.relation("append_sent", Append)
+append_sent = membership.relation("append_sent", Append, says="the MsgApp was sent")
 append_term = membership.function("append_term", Append, to=Term, rigid=True, says="the leader's term")
 append_last = membership.function("append_last", Append, to=Entry, rigid=True, says="the last entry that it carries")
 append_commit = membership.function("append_commit", Append, to=Entry, rigid=True, says="the leader's last committed entry")
@@ -174,35 +177,53 @@ append_commit = membership.function("append_commit", Append, to=Entry, rigid=Tru
 
 started = membership.relation("started", Term, ghost=True, says="the term has had a leader")
 elected = membership.relation("elected", Node, Term, ghost=True, says="the member was elected in the term")
-leader_of = membership.function("leader_of", Term, to=Node, ghost=True)
-voters_of = membership.function("voters_of", Term, to=Quorum, ghost=True, says="the quorum that elected it")
+leader_of = membership.function("leader_of", Term, to=Node, ghost=True, says="the term's leader")
+voters_of = membership.function("voters_of", Term, to=Quorum, ghost=True, says="the quorum that elected the term's leader")
 elected_version = membership.function(
     "elected_version", Term, to=Version, ghost=True, says="the version of the configuration that elected it"
 )
 history = membership.relation(
-    "history", Term, Entry, ghost=True, says="the entry is in the log of the term's leader, at any time of its reign"
+    "history", Term, Entry, ghost=True, says="the entry has been in the log of the term's leader while it was leader"
 )
 missed = membership.relation(
     "missed", Term, Term, Entry, ghost=True, says="some leader after the first term, up to the second, started without the entry"
 )
-chosen = membership.relation("chosen", Entry, ghost=True, says="the leader of its term has counted a quorum for it")
-chosen_by = membership.function("chosen_by", Entry, to=Quorum, ghost=True, says="that quorum")
+chosen = membership.relation(
+    "chosen",
+    Entry,
+    ghost=True,
+    says=("the leader of the entry's term has counted a quorum for it, and so committed it; this is called a choice"),
+)
+chosen_by = membership.function("chosen_by", Entry, to=Quorum, ghost=True, says="the quorum that was counted for the entry")
 chosen_version = membership.function(
-    "chosen_version", Entry, to=Version, ghost=True, says="the version of the configuration that it used to count"
+    "chosen_version", Entry, to=Version, ghost=True, says="the version of the configuration with which that quorum was counted"
 )
 outrun = membership.relation(
-    "outrun", Term, Entry, ghost=True, says="an entry that is two changes ahead was chosen in an earlier term"
+    "outrun",
+    Term,
+    Entry,
+    ghost=True,
+    says=("an entry at least two membership changes after this one was chosen in an earlier term"),
 )
-grown = membership.relation("grown", Term, Entry, ghost=True, says="the leader of the term has a log that is two changes ahead")
+grown = membership.relation(
+    "grown", Term, Entry, ghost=True, says=("the log of the term's leader has at least two membership changes after this entry")
+)
 promised = membership.relation(
     "promised", Node, Entry, ghost=True, says="the member has acknowledged the entry, or may do so when a write has completed"
 )
-justified = membership.relation("justified", Node, Entry, ghost=True, says="this choice justifies the member's commit index")
+justified = membership.relation(
+    "justified", Node, Entry, ghost=True, says=("the member's commit index goes back to this choice (see `chosen`)")
+)
 stored_justified = membership.relation(
-    "stored_justified", Node, Entry, ghost=True, says="this choice justifies the stored commit index"
+    "stored_justified", Node, Entry, ghost=True, says="the stored commit index goes back to this choice"
 )
 append_by = membership.function(
-    "append_by", Append, to=Entry, rigid=True, ghost=True, says="the choice that justifies its commit index"
+    "append_by",
+    Append,
+    to=Entry,
+    rigid=True,
+    ghost=True,
+    says=("the choice (see `chosen`) to which the commit index in the message goes back"),
 )
 
 # ---- definitions
@@ -290,14 +311,14 @@ def justifies(by: Entry, t: Term, y: Entry) -> Formula:
 
 # ---- axioms
 
-membership.axiom("term_0_is_first", forall(Term, lambda t: term_0 <= t), "it names the least term")
+membership.axiom("term_0_is_first", forall(Term, lambda t: term_0 <= t), "term_0 is the lowest term")
 membership.axiom(
     "prefix_order",
     forall(Entry, lambda d: prefix(d, d) & prefix(entry_0, d))
     & forall(Entry, lambda d, e, f: (prefix(d, e) & prefix(e, f)) >> prefix(d, f))
     & forall(Entry, lambda d, e: (prefix(d, e) & prefix(e, d)) >> (d == e))
     & forall(Entry, lambda d, e, f: (prefix(d, f) & prefix(e, f)) >> comparable(d, e)),
-    "sequences are a tree by their prefixes",
+    "logs form a tree, in which each log descends from its prefixes",
 )
 membership.axiom(
     "index_counts",
@@ -333,7 +354,7 @@ membership.axiom(
 membership.axiom(
     "one_apart_both_ways",
     forall(Voters, lambda v, w: one_apart(v, w) >> one_apart(w, v)),
-    "the relation does not determine which has one more",
+    "it does not matter which of the two sets has the additional voter",
 )
 
 # ---- initially
@@ -541,7 +562,7 @@ def propose_simple(do: Action, n: Node, t: Term, z: Entry, e: Entry, d: Entry) -
 
 @membership.action
 def propose_joint(do: Action, n: Node, t: Term, z: Entry, e: Entry, d: Entry) -> None:
-    """The leader proposes any other voters; the present ones become the outgoing half."""
+    """The leader proposes a joint configuration with any new voters; the present ones become its outgoing half."""
     append_change(do, n, t, z, e, d)
     do.require(~joint(config(z)), "from_simple")
     do.require(joint(config(e)), "to_joint")
@@ -967,21 +988,22 @@ def promise_kept_in_term(k: Node, e: Entry, z: Entry) -> Formula:
 
 @membership.invariant
 def promise_kept_while_choosable(k: Node, t: Term, e: Entry, a: Entry, q: Quorum, z: Entry) -> Formula:
-    """It keeps them in later terms too, as long as all leaders have had the configuration."""
+    """A member keeps its acknowledged entries in later terms too, as long as all leaders have had the configuration."""
     kept = promised(k, e) & (term(e) < t) & ~missed(term(e), t, a)
     return (choosable(e, q, a) & kept & here(k, t, z)) >> prefix(e, z)
 
 
 @membership.invariant
 def write_keeps_choosable(k: Node, t: Term, e: Entry, a: Entry, q: Quorum, z: Entry, x: Entry) -> Formula:
-    """Every write in progress keeps them too."""
+    """Every disk write in progress keeps the acknowledged entries too."""
     kept = promised(k, e) & (term(e) < t) & ~missed(term(e), t, a)
     return (choosable(e, q, a) & kept & in_hand(k, t, z, x)) >> prefix(e, z)
 
 
 @membership.invariant
 def candidate_has_choosable(k: Node, c: Node, t: Term, e: Entry, a: Entry, q: Quorum, z: Entry) -> Formula:
-    """A candidate has every choosable entry that one of its voters has acknowledged, or will."""
+    """A candidate has every entry that one of its voters has acknowledged or will, and that can still be committed in the entry's
+    term."""
     votes = voted(k, t, c) & asks(c, k, t, z) & (term(e) < t)
     return (choosable(e, q, a) & promised(k, e) & votes & ~missed(term(e), t, a)) >> prefix(e, z)
 
@@ -1101,7 +1123,7 @@ def election_safety(n: Node, k: Node, t: Term) -> Formula:
 
 @membership.invariant(source="Raft, figure 3")
 def leader_completeness(e: Entry, t: Term) -> Formula:
-    """A committed entry is in the log of the leader of every later term, whichever configurations counted."""
+    """A committed entry is in the log of the leader of every later term, however the membership has changed."""
     return (chosen(e) & started(t) & (term(e) <= t)) >> history(t, e)
 
 
@@ -1395,34 +1417,43 @@ def every_commitment_is_justified(n: Node) -> Formula:
 @membership.invariant(
     layer=1,
     using=("every_commitment_is_justified", "justified_by_choice"),
-    source="the guard `justification` of end_write prevents no write",
+    source="the need to show that the proof-only guard end_write.justification prevents no write",
 )
 def every_write_is_justified(n: Node, t: Term, z: Entry, x: Entry) -> Formula:
-    """For every write in progress there is a choice that justifies its commit index."""
+    """A member writes a commit index to disk only if a leader of its term or an earlier one has counted a quorum for that entry
+    or a later one."""
     return in_hand(n, t, z, x) >> exists(Entry, lambda e: justifies(e, t, x))
 
 
-@membership.invariant(layer=1, using=(), source="the guard `witness` of become_leader prevents no election")
+@membership.invariant(
+    layer=1, using=(), source=("the need to show that the proof-only guard become_leader.witness prevents no election")
+)
 def every_outrun_configuration_has_witness(t: Term, d: Entry) -> Formula:
-    """If some choice is two changes ahead, one was counted by a configuration at most one change from this one."""
+    """If an entry was committed at least two membership changes after a configuration, then some such entry was committed by a
+    quorum of a configuration that is at most one change away from it."""
     return outrun(t, d) >> exists(Entry, lambda w: is_witness(w, d, t))
 
 
-@membership.invariant(layer=1, using=(), source="the guard `top` of become_leader prevents no election")
+@membership.invariant(
+    layer=1, using=(), source=("the need to show that the proof-only guard become_leader.top prevents no election")
+)
 def every_term_has_top(t: Term) -> Formula:
-    """Before every term but the first there is a choice that is two changes ahead of every entry that some such choice is."""
+    """Among the entries that were committed before a term (other than the first), one is the furthest ahead: if any of them is at
+    least two membership changes after some entry, so is this one."""
     return (t != term_0) >> exists(Entry, lambda e: is_top(e, t))
 
 
 for name in ("every_write_is_justified", "every_outrun_configuration_has_witness", "every_term_has_top"):
-    membership.leaves_epr(name, "for every term or entry there is an entry, and entries have terms")
+    membership.leaves_epr(
+        name, "its quantifiers form a cycle: for each term or entry it asks for an entry, and each entry has a term"
+    )
 
 
 @membership.corollary(
     using=("every_commitment_is_justified", "justified_by_choice", "choices_are_one_log"), source="Raft, figure 3"
 )
 def state_machine_safety(n: Node, k: Node, d: Entry, e: Entry) -> Formula:
-    """The committed entries of two members are in one log, so they apply the same entries."""
+    """The committed log of one member is a prefix of the other's, for any two members, so they apply the same entries."""
     return (committed(n, d) & committed(k, e)) >> comparable(d, e)
 
 
@@ -1722,7 +1753,8 @@ def choose_at_random() -> Callable[..., None]:
 one_choice = {**fixed, "node": 1, "quorum": 1, "append": 1, "entry": 3, "version": 5}
 membership.never(
     "no_choice_is_a_witness",
-    "A configuration is outrun, and the only choice is too late, on another branch, too near, or counted by other voters.",
+    "A configuration is marked as `outrun`, but the only chosen entry is of too late a term, in another log, fewer than two"
+    " changes ahead, or counted by other voters.",
     breaks="every_outrun_configuration_has_witness",
     actions=[choose_at_random()],
     script=Script(
@@ -1733,7 +1765,8 @@ membership.never(
 )
 membership.never(
     "no_choice_is_the_top",
-    "A configuration is outrun, and the only choice is too late, on another branch, or too near.",
+    "A configuration is marked as `outrun`, but the only chosen entry is of too late a term, in another log, or fewer than two"
+    " changes ahead.",
     breaks="every_term_has_top",
     actions=[choose_at_random()],
     script=Script(

@@ -57,7 +57,7 @@ class Value(Element):
 
 
 class Revision(Element, ordered=True):
-    """A main revision."""
+    """A revision of the etcd store."""
 
 
 class Version(Element, ordered=True):
@@ -66,7 +66,8 @@ class Version(Element, ordered=True):
 
 SIMPLE_TRANSACTIONS = Hypothesis(
     "simple_transactions",
-    "a transaction changes each key at most once, and has the same result when it is replayed, like Kubernetes' own",
+    "an etcd transaction changes each key at most once, and has the same result when it is replayed after a crash; those of"
+    " Kubernetes are like that",
     provable=True,
 )
 # The API server sends only simple transactions. Other clients need not, so what etcd promises them needs the next two.
@@ -77,12 +78,15 @@ SAME_RESULTS = Hypothesis(
     unmet=True,
 )
 DELETIONS_KEPT = Hypothesis(
-    "deletions_kept", "a compaction keeps a deletion at its own revision, as it does since the fix of etcd#18089", unmet=True
+    "deletions_kept",
+    "a compaction to a revision keeps a deletion made at that revision, as it does since the fix of etcd#18089",
+    unmet=True,
 )
 
 mvcc = Specification(
     "mvcc",
-    "Revisions are one total order of changes; reads at a revision, compares and compaction agree with it.",
+    "etcd's revisions put all changes into one order, and reads at a revision, the comparisons of transactions, and compaction"
+    " agree with it.",
     (Key, Value, Revision, Version),
     universes=(
         {"key": 1, "value": 1, "revision": 3, "version": 2},
@@ -92,14 +96,15 @@ mvcc = Specification(
         "etcd",
         unmet=(
             (
-                "A transaction changes each key at most once. etcd 3.4 to 3.7 accept some that delete and put one key, and "
-                "since 3.5 a compaction can then lose the key (etcd#22376)."
+                "The proofs assume that a transaction changes each key at most once. etcd 3.4 to 3.7 accept some that delete"
+                " and put one key, and since 3.5 a compaction can then lose the key (etcd#22376)."
             ),
             (
-                "All members apply a transaction with the same result. In 3.4 to 3.6 they can diverge if it reads a compacted"
-                " revision (etcd#18667)."
+                "The proofs assume that all members apply a transaction with the same result. In 3.4 to 3.6 they can diverge"
+                " if it reads a compacted revision (etcd#18667)."
             ),
-            "A compaction keeps a deletion at its own revision. Releases without the fix of etcd#18089 remove it.",
+            "The proofs assume that a compaction to a revision keeps a deletion made at that revision. Releases without the"
+            " fix of etcd#18089 remove it.",
         ),
     ),
     hypotheses=(DURABLE_LOG, SIMPLE_TRANSACTIONS),
@@ -118,13 +123,13 @@ revision_0 = mvcc.constant(
 )
 version_1 = mvcc.constant("version_1", Version, "the version of a key that was just created")
 
-mvcc.axiom("revision_0_is_first", forall(Revision, lambda r: revision_0 <= r), "it names the least revision")
-mvcc.axiom("version_1_is_first", forall(Version, lambda w: version_1 <= w), "it names the least version")
+mvcc.axiom("revision_0_is_first", forall(Revision, lambda r: revision_0 <= r), "revision_0 is the lowest revision")
+mvcc.axiom("version_1_is_first", forall(Version, lambda w: version_1 <= w), "version_1 is the lowest version")
 
 # ---- the part of the log that was ever applied
 
-last_revision = mvcc.function("last_revision", to=Revision, says="the revision of its last transaction")
-changed = mvcc.relation("changed", Revision, Key, says="its transaction of this revision changes the key")
+last_revision = mvcc.function("last_revision", to=Revision, says="the revision of the last transaction in the log")
+changed = mvcc.relation("changed", Revision, Key, says="the log's transaction of this revision changes the key")
 
 # ---- the member
 
@@ -135,17 +140,21 @@ compact_revision = mvcc.function(
 applied_revision = mvcc.function("applied_revision", to=Revision, says="the revision of the log up to the consistent index")
 record = mvcc.relation("record", Revision, Key, says="there is a record of the revision's change of the key")
 tombstone = mvcc.relation("tombstone", Revision, Key, says="the record is a tombstone: the key was deleted")
-value = mvcc.function("value", Revision, Key, to=Value)
-version = mvcc.function("version", Revision, Key, to=Version)
+value = mvcc.function("value", Revision, Key, to=Value, says="the value in the record")
+version = mvcc.function("version", Revision, Key, to=Version, says="the key's version in the record")
 create_revision = mvcc.relation(
-    "create_revision", Revision, Key, Revision, says="the record's revision at which the key was created"
+    "create_revision",
+    Revision,
+    Key,
+    Revision,
+    says=("the record (first revision) says that the key was created at the second revision"),
 )
-keep = mvcc.relation("keep", Key, Revision, says="the record that the index found for the compaction to keep")
+keep = mvcc.relation("keep", Key, Revision, says="the compaction has to keep the key's record of this revision")
 writing = mvcc.relation("writing", Revision, says="the revision of the current transaction")
 
 # ---- the backend
 
-stored_record = mvcc.relation("stored_record", Revision, Key)
+stored_record = mvcc.relation("stored_record", Revision, Key, says="the record is on disk")
 stored_revision = mvcc.function("stored_revision", to=Revision, says="the revision of the log up to the stored consistent index")
 
 # ---- answers
@@ -157,8 +166,10 @@ told_revision = mvcc.relation("told_revision", Revision, says="a response to a c
 
 # ---- history
 
-floor = mvcc.function("floor", Key, to=Revision, ghost=True, says="the latest record that others were removed for")
-stored_floor = mvcc.function("stored_floor", Key, to=Revision, ghost=True, says="the same for the stored records")
+floor = mvcc.function(
+    "floor", Key, to=Revision, ghost=True, says=("the key's latest record in favor of which compaction has removed older ones")
+)
+stored_floor = mvcc.function("stored_floor", Key, to=Revision, ghost=True, says="like `floor`, for the records on disk")
 last_told = mvcc.function("last_told", to=Revision, ghost=True, says="the revision of the latest linearizable response")
 compared = mvcc.relation(
     "compared", Key, Revision, ghost=True, says="the latest change of the key that a compare of the transaction has read"
@@ -256,7 +267,7 @@ mvcc.init(
 
 @mvcc.action
 def txn_begin(do: Action, r: Revision) -> None:
-    """A write transaction gets the next revision. The log is replayed, so the revision is new."""
+    """A write transaction gets the next revision. The log has been replayed completely, so the revision is new."""
     do.require(no_transaction(), "one_at_a_time")
     do.require(applied_revision() == last_revision(), "log_is_replayed")
     do.require(next_to(current_revision(), r), "next_revision")
@@ -508,7 +519,7 @@ def newest_revision_is_seen() -> Formula:
 
 @mvcc.invariant(source="etcd#17780, etcd#13766")
 def current_is_applied() -> Formula:
-    """The current revision is that of the log up to the consistent index."""
+    """The store's current revision matches the last log entry that it has applied (etcd's consistent index)."""
     return current_revision() == applied_revision()
 
 
@@ -550,7 +561,7 @@ def one_is_kept(k: Key, p: Revision, q: Revision) -> Formula:
 
 @mvcc.invariant(source="etcd#18089, etcd#19179", assumes=(ONE_CHANGE, DELETIONS_KEPT))
 def compaction_keeps_watch_history(r: Revision, k: Key) -> Formula:
-    """All changes at the compact revision and later have their records, deletions too."""
+    """Compaction keeps all changes at the compact revision and later, including deletions."""
     applied = (changed(r, k) & (compact_revision() <= r) & (r <= applied_revision())) >> record(r, k)
     return applied & ((changed(r, k) & (compact_revision() <= r) & (r <= stored_revision())) >> stored_record(r, k))
 
@@ -560,7 +571,7 @@ def compaction_keeps_watch_history(r: Revision, k: Key) -> Formula:
 
 @mvcc.invariant(layer=1, using=("transaction_is_next", "changes_are_past", "records_are_changes"), source=GUARANTEES)
 def revisions_are_total(r: Revision) -> Formula:
-    """Every revision up to the last is one transaction that has changed something."""
+    """Every revision up to the latest belongs to one transaction that has changed something."""
     return ((revision_0 < r) & (r <= last_revision())) >> exists(Key, lambda k: changed(r, k))
 
 
@@ -580,7 +591,7 @@ def committed_changes_stay(r: Revision, k: Key, after: After) -> Formula:
 
 @mvcc.step(source=DATA_MODEL, assumes=(ONE_CHANGE,))
 def append_only(r: Revision, k: Key, after: After) -> Formula:
-    """A record is never replaced: a revision changes a key at most once."""
+    """The stored record of a change is never replaced: a revision changes a key at most once."""
     return (record(r, k) & after(record(r, k))) >> same_contents(r, k, after)
 
 
@@ -614,7 +625,7 @@ def one_create_revision(r: Revision, k: Key, c: Revision, d: Revision) -> Formul
 
 @mvcc.invariant(source=DATA_MODEL)
 def create_revision_began_this_life(r: Revision, k: Key, c: Revision, s: Revision) -> Formula:
-    """The create revision is that of a put of version 1, since which the key was not deleted or created again."""
+    """A key's create revision is that of a put with version 1, and the key has not been deleted or created again since."""
     begins = changed(c, k) & (version(c, k) == version_1) & (c <= r)
     lives = ((c <= s) & (s <= r) & changed(s, k)) >> (~tombstone(s, k) & create_revision(s, k, c))
     return (changed(r, k) & ~tombstone(r, k) & create_revision(r, k, c)) >> (begins & lives)
@@ -669,7 +680,7 @@ def compared_is_newest(k: Key, m: Revision, s: Revision, r: Revision) -> Formula
 
 @mvcc.invariant(source=GUARANTEES)
 def compare_and_swap(k: Key, m: Revision, r: Revision, s: Revision) -> Formula:
-    """No other change of the key lies between the one that a compare has read and the one that its transaction makes."""
+    """If a transaction compares a key and then changes it, no other change of the key comes in between."""
     return swapped(k, m, r) >> (changed(r, k) & (m < r) & (((m < s) & (s < r)) >> ~changed(s, k)))
 
 

@@ -52,7 +52,8 @@ LATER_RENEWALS = Hypothesis(
 
 nodes = Specification(
     "nodes",
-    "The node lifecycle controller declares no node unreachable that renews its Lease in time, if its watch has a bounded delay.",
+    "The node lifecycle controller does not declare a node unreachable if the node renews its Lease in time, and the"
+    " controller's watch has a bounded delay.",
     (Node, Renewal, Passage, Real),
     universes=({"node": 1, "renewal": 1, "passage": 1}, {"node": 1, "renewal": 2, "passage": 2}),
     release=Release(
@@ -69,7 +70,8 @@ nodes = Specification(
 
 DELAY = Hypothesis(
     "prompt_watches",
-    "when the controller declares a node unreachable, it has observed the renewals of the grace period, but for the last `delay`",
+    "when the controller declares a node unreachable, it has observed all renewals of the grace period that are older than a"
+    " fixed bound (`delay`)",
     unmet=True,
     guards=("nodes.evict.seen_in_time",),
 )
@@ -80,15 +82,15 @@ zero = number(0)
 
 grace = nodes.constant("grace", Real, "node-monitor-grace-period, or node-startup-grace-period if that is shorter")
 delay = nodes.constant("delay", Real, "the maximal time from a renewal until the controller observes it")
-node = nodes.function("node", Renewal, to=Node, rigid=True)
-length = nodes.function("length", Passage, to=Real, rigid=True)
+node = nodes.function("node", Renewal, to=Node, rigid=True, says="the node whose Lease it renews")
+length = nodes.function("length", Passage, to=Real, rigid=True, says="the duration of the interval")
 nodes.axiom(
     "durations", (zero <= delay) & (zero < grace) & forall(Passage, lambda p: zero <= length(p)), "durations are not negative"
 )
 
 # ---- state
 
-stored = nodes.relation("stored", Renewal)
+stored = nodes.relation("stored", Renewal, says="the API server has stored the renewal")
 age = nodes.function("age", Renewal, to=Real, says="the time since the renewal was stored")
 leads = nodes.relation("leads", says="a controller is leader")
 seen = nodes.relation("seen", Renewal, says="the controller has observed the renewal, or became leader after it")
@@ -179,8 +181,9 @@ def evicted_was_silent(r: Renewal, after: After) -> Formula:
 
 @nodes.invariant(source="KEP-589; kubernetes#32510", assumes=(DELAY,))
 def no_healthy_node_is_evicted(n: Node) -> Formula:
-    """A node is declared unreachable only if it has not renewed its Lease during the grace period, apart from the last `delay`.
-    One that reports that it is not ready gets the taint not-ready nevertheless."""
+    """A node is declared unreachable only if it has not renewed its Lease during the grace period, not counting renewals so
+    recent that the watch may still be delivering them. A node that reports that it is not ready still gets the taint
+    not-ready."""
     return ~wronged(n)
 
 

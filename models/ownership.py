@@ -48,21 +48,23 @@ class Client(Element):
 
 TRUE_REFERENCES = Hypothesis(
     "true_references",
-    "an ownerReference has a served apiVersion, and the kind and name of the object with its UID, which is in the same namespace"
-    " or in none; otherwise the garbage collector takes an owner that exists for absent, or never finds out",
+    "an ownerReference has a served apiVersion, and the kind and name of the object with its UID, which is in the same"
+    " namespace or in none; otherwise the garbage collector treats an existing owner as absent, or never resolves the reference",
 )
 
 ownership = Specification(
     "ownership",
-    "Nothing with a live owner is collected, and orphans survive.",
+    "The garbage collector deletes no object that has a live owner, and none that was orphaned.",
     (Object, Client),
     universes=({"object": 2, "client": 1}, {"object": 3, "client": 1}),
     release=Release(
         "Kubernetes",
         unmet=(
-            "An owner is looked up shortly before a reference is written, so one that is orphaning meanwhile can get an object.",
-            "A controller's deletion names no version, so it can remove an object that the controller has just lost.",
-            "The CronJob and EndpointSlice controllers delete an object also after it has lost its reference to their owner.",
+            "A controller checks an owner shortly before it writes the ownerReference, so an owner that is deleted with the"
+            " policy Orphan in between can still adopt an object.",
+            "A controller's deletion names no resourceVersion, so it can remove an object that the controller has just stopped"
+            " owning.",
+            "The CronJob and EndpointSlice controllers delete an object even after it has lost its ownerReference.",
             (
                 "The garbage collector orphans only the objects in its graph. One that it has not observed yet, or whose kind it"
                 " has not discovered yet, is collected after its owner (kubernetes#26120)."
@@ -113,8 +115,8 @@ COLLECTABLE = Hypothesis(
 
 # ---- the store
 
-created = ownership.relation("created", Object)
-removed = ownership.relation("removed", Object)
+created = ownership.relation("created", Object, says="the object was created, and may have been removed since")
+removed = ownership.relation("removed", Object, says="the object was removed")
 owner = ownership.relation("owner", Object, Object, says="the first object lists the second one as an owner")
 controls = ownership.relation("controls", Object, Object, says="the second object is the first one's controller")
 orphaning = ownership.relation("orphaning", Object, says="the object is being deleted with the policy Orphan")
@@ -123,7 +125,9 @@ waiting = ownership.relation("waiting", Object, says="it has been deleted with t
 # ---- clients
 
 read = ownership.relation("read", Client, Object, Object, says="the second object was an owner of the first one when it was read")
-read_control = ownership.relation("read_control", Client, Object, Object, says="... and its controller")
+read_control = ownership.relation(
+    "read_control", Client, Object, Object, says=("the second object was the controller of the first one when it was read")
+)
 unchanged = ownership.relation("unchanged", Client, Object, says="the object has the version that the client has read")
 absent = ownership.relation("absent", Client, Object, says="the API server has responded that it is removed or waiting")
 runs = ownership.relation("runs", Client, says="the client is a garbage collector that is running")
@@ -133,7 +137,9 @@ queued = ownership.relation("queued", Client, Object, says="the object is in its
 # ---- history
 
 collected = ownership.relation("collected", Object, ghost=True, says="removed by the garbage collector")
-deleted_by = ownership.relation("deleted_by", Object, Object, ghost=True, says="removed by a controller on behalf of the second")
+deleted_by = ownership.relation(
+    "deleted_by", Object, Object, ghost=True, says=("a controller has removed the first object on behalf of the second")
+)
 
 # ---- initially
 
@@ -353,19 +359,20 @@ def collected_are_removed(o: Object, w: Object) -> Formula:
 
 @ownership.invariant(source="Kubernetes, garbage collection; kubernetes#88097", assumes=(FIRST_TRY, NO_LATE_OWNER))
 def no_live_owner(o: Object, w: Object) -> Formula:
-    """A collected object has no owner that exists, apart from those that have been deleted in the foreground."""
+    """The garbage collector deletes an object only if each of its owners is removed, or has been deleted in the foreground."""
     return (collected(o) & owner(o, w)) >> (removed(w) | waiting(w))
 
 
 @ownership.step(source="Kubernetes, garbage collection", assumes=(FIRST_TRY,))
 def only_owned_are_collected(o: Object, after: After) -> Formula:
-    """An object without owners is not collected."""
+    """The garbage collector deletes no object that has no ownerReferences."""
     return (~collected(o) & after(collected(o))) >> exists(Object, lambda w: owner(o, w))
 
 
 @ownership.invariant(source="Kubernetes, cascading deletion", assumes=(CHECK, GRAPH, NO_UNSAFE_DELETION))
 def orphans_survive(o: Object, w: Object) -> Formula:
-    """No object lists an owner that was removed with Orphan as its last policy, so none is collected on its account."""
+    """Once an owner is removed with Orphan as its last propagationPolicy, no object lists it as an owner, so none is collected
+    because of it."""
     return (owner(o, w) & orphaning(w)) >> ~removed(w)
 
 
@@ -422,7 +429,8 @@ live.settles(
 me = live.the("collector", Client, runs)
 live.settles(
     "garbage_is_collected",
-    "In the end no object is left whose owners are all removed, through any depth of owners, unless it is being orphaned.",
+    "Eventually every object whose owners are all removed is deleted, however long the chain of owners, unless it is being"
+    " orphaned.",
     ~exists(Object, is_garbage),
     rank=[
         those(Object, lambda o, w: owner(o, w) & ~removed(o)),
@@ -522,7 +530,7 @@ ownership.never(
 )
 ownership.never(
     "never_owned",
-    "The garbage collector takes an object without owners for one whose owners are deleted.",
+    "The garbage collector treats an object without owners like one whose owners are deleted.",
     breaks="only_owned_are_collected",
     without=["collect.has_owner"],
     script=Script(("create", "get", "collect"), two),

@@ -38,7 +38,7 @@ from kubeproof.models.logic.specification import Axiom, Script
 
 
 class Node(Element):
-    """A member."""
+    """A member of the Raft cluster."""
 
 
 class Quorum(Element):
@@ -58,11 +58,11 @@ class Heartbeat(Element):
 
 
 class Snapshot(Element):
-    """A MsgSnap: the state machine after the entries up to its index, which represents these entries."""
+    """A MsgSnap: a snapshot of the state machine, which stands for the log entries up to its index."""
 
 
 class Term(Element, ordered=True):
-    """A term."""
+    """A Raft term."""
 
 
 class Index(Element, ordered=True):
@@ -72,13 +72,13 @@ class Index(Element, ordered=True):
 WITH_PRE_VOTE = Hypothesis("pre_vote", "PreVote is on at all members")
 ONE_TIMEOUT = Hypothesis(
     "partial_synchrony",
-    "in the end no member times out but one, which a quorum responds to in time; without PreVote, a member that hears no"
+    "eventually only one member times out, and a quorum responds to it in time; without PreVote, a member that hears no"
     " heartbeats breaks this, and deposes each leader (Ongaro's thesis, section 9.6)",
 )
 APPENDS_ARE_REPEATED = Hypothesis(
     "appends_are_repeated",
     "a leader probes until the logs match, and repeats lost appends; a probe that stays paused breaks this (etcd#2089), and so"
-    " does a window that stays full (raft#54)",
+    " does a window of in-flight messages that stays full (raft#54)",
 )
 
 raft = Specification(
@@ -108,15 +108,15 @@ After = Callable[[Any], Any]
 # ---- rigid symbols
 
 term_0 = raft.constant("term_0", Term, "before all terms")
-index_0 = raft.constant("index_0", Index, "the index of the entry that is in every log")
-value_0 = raft.constant("value_0", Value, "of that entry")
+index_0 = raft.constant("index_0", Index, "the index of the initial entry, with which every log starts")
+value_0 = raft.constant("value_0", Value, "the value of the initial entry")
 member = raft.quorums("member", Node, Quorum, says="the member belongs to the quorum")
 pre_vote = raft.relation("pre_vote", rigid=True, says="members campaign only after a PreVote")
 
 # ---- persistent state of members
 
 current = raft.relation("current", Node, Term, says="the member's current term")
-left = raft.relation("left", Node, Term, says="the member's term is beyond this one")
+left = raft.relation("left", Node, Term, says="the member is in a later term than this one")
 voted = raft.relation("voted", Node, Term, Node, says="the member has voted for the candidate in the term")
 log = raft.relation("log", Node, Index, Term, says="the term of the member's entry")
 log_reaches = raft.relation("log_reaches", Node, Index, says="the member's log has an entry of this index or a later one")
@@ -144,23 +144,25 @@ timeout_now_sent = raft.relation(
 )
 acked = raft.relation("acked", Node, Term, Index, says="MsgAppResp to the term's leader: the logs match up to the index")
 
-append_sent = raft.relation("append_sent", Append)
+append_sent = raft.relation("append_sent", Append, says="the MsgApp was sent")
 append_term = raft.function("append_term", Append, to=Term, rigid=True, says="the leader's term")
 append_previous = raft.function(
     "append_previous", Append, to=Index, rigid=True, says="the index of the entry before the new ones"
 )
-append_previous_term = raft.function("append_previous_term", Append, to=Term, rigid=True)
+append_previous_term = raft.function(
+    "append_previous_term", Append, to=Term, rigid=True, says="the term of the entry before the new ones"
+)
 append_last = raft.function("append_last", Append, to=Index, rigid=True, says="the index of the last new entry")
 append_entry = raft.function("append_entry", Append, Index, to=Term, rigid=True, says="the terms of the new entries")
-append_value = raft.function("append_value", Append, Index, to=Value, rigid=True)
+append_value = raft.function("append_value", Append, Index, to=Value, rigid=True, says="the values of the new entries")
 append_commit = raft.function("append_commit", Append, to=Index, rigid=True, says="the leader's commit index")
 
-heartbeat_sent = raft.relation("heartbeat_sent", Heartbeat)
-heartbeat_term = raft.function("heartbeat_term", Heartbeat, to=Term, rigid=True)
-heartbeat_to = raft.function("heartbeat_to", Heartbeat, to=Node, rigid=True)
-heartbeat_commit = raft.function("heartbeat_commit", Heartbeat, to=Index, rigid=True)
+heartbeat_sent = raft.relation("heartbeat_sent", Heartbeat, says="the heartbeat was sent")
+heartbeat_term = raft.function("heartbeat_term", Heartbeat, to=Term, rigid=True, says="the leader's term")
+heartbeat_to = raft.function("heartbeat_to", Heartbeat, to=Node, rigid=True, says="its receiver")
+heartbeat_commit = raft.function("heartbeat_commit", Heartbeat, to=Index, rigid=True, says="the commit index that it carries")
 
-snapshot_sent = raft.relation("snapshot_sent", Snapshot)
+snapshot_sent = raft.relation("snapshot_sent", Snapshot, says="the snapshot was sent")
 snapshot_term = raft.function("snapshot_term", Snapshot, to=Term, rigid=True, says="the leader's term")
 snapshot_index = raft.function(
     "snapshot_index", Snapshot, to=Index, rigid=True, says="the index of the last entry that it covers"
@@ -168,36 +170,69 @@ snapshot_index = raft.function(
 snapshot_entry = raft.function(
     "snapshot_entry", Snapshot, Index, to=Term, rigid=True, says="the terms of the entries that it covers"
 )
-snapshot_value = raft.function("snapshot_value", Snapshot, Index, to=Value, rigid=True)
+snapshot_value = raft.function(
+    "snapshot_value", Snapshot, Index, to=Value, rigid=True, says="the values of the entries that it covers"
+)
 
 # ---- history
 
 term_of = raft.function("term_of", Node, to=Term, ghost=True, says="`current` as a function, for the proofs of liveness")
 started = raft.relation("started", Term, ghost=True, says="the term has had a leader")
-leader_of = raft.function("leader_of", Term, to=Node, ghost=True)
-voters_of = raft.function("voters_of", Term, to=Quorum, ghost=True, says="the quorum that elected it")
-history = raft.relation("history", Term, Index, Term, ghost=True, says="the log of the term's leader, over its whole reign")
-history_value = raft.function("history_value", Term, Index, to=Value, ghost=True)
+leader_of = raft.function("leader_of", Term, to=Node, ghost=True, says="the term's leader")
+voters_of = raft.function("voters_of", Term, to=Quorum, ghost=True, says="the quorum that elected the term's leader")
+history = raft.relation(
+    "history", Term, Index, Term, ghost=True, says=("all entries that the term's leader has had in its log while it was leader")
+)
+history_value = raft.function("history_value", Term, Index, to=Value, ghost=True, says="the value of the entry in `history`")
 history_reaches = raft.relation(
     "history_reaches", Term, Index, ghost=True, says="the history has an entry of this index or a later one"
 )
 chosen = raft.relation(
-    "chosen", Term, Index, ghost=True, says="the term's leader has counted a quorum for its own entry, so it is committed"
+    "chosen",
+    Term,
+    Index,
+    ghost=True,
+    says=("the term's leader has counted a quorum for its own entry at this index, and so committed it; this is called a choice"),
 )
-justified = raft.relation("justified", Node, Term, Index, ghost=True, says="this choice justifies the member's commit index")
-append_by = raft.function("append_by", Append, to=Term, rigid=True, ghost=True, says="the choice that justifies its commit index")
-append_at = raft.function("append_at", Append, to=Index, rigid=True, ghost=True)
+justified = raft.relation(
+    "justified", Node, Term, Index, ghost=True, says=("the member's commit index goes back to this choice (see `chosen`)")
+)
+append_by = raft.function(
+    "append_by",
+    Append,
+    to=Term,
+    rigid=True,
+    ghost=True,
+    says=("the choice (see `chosen`) to which the commit index in the message goes back"),
+)
+append_at = raft.function("append_at", Append, to=Index, rigid=True, ghost=True, says="the index of the choice `append_by`")
 heartbeat_by = raft.function(
-    "heartbeat_by", Heartbeat, to=Term, rigid=True, ghost=True, says="the choice that justifies its commit index"
+    "heartbeat_by",
+    Heartbeat,
+    to=Term,
+    rigid=True,
+    ghost=True,
+    says=("the choice (see `chosen`) to which the commit index in the message goes back"),
 )
-heartbeat_at = raft.function("heartbeat_at", Heartbeat, to=Index, rigid=True, ghost=True)
-snapshot_by = raft.function("snapshot_by", Snapshot, to=Term, rigid=True, ghost=True, says="the choice that justifies its index")
-snapshot_at = raft.function("snapshot_at", Snapshot, to=Index, rigid=True, ghost=True)
+heartbeat_at = raft.function(
+    "heartbeat_at", Heartbeat, to=Index, rigid=True, ghost=True, says="the index of the choice `heartbeat_by`"
+)
+snapshot_by = raft.function(
+    "snapshot_by",
+    Snapshot,
+    to=Term,
+    rigid=True,
+    ghost=True,
+    says=("the choice (see `chosen`) to which the snapshot's index goes back"),
+)
+snapshot_at = raft.function(
+    "snapshot_at", Snapshot, to=Index, rigid=True, ghost=True, says="the index of the choice `snapshot_by`"
+)
 
 # ---- axioms
 
-raft.axiom("term_0_is_first", forall(Term, lambda t: term_0 <= t), "it names the least term")
-raft.axiom("index_0_is_first", forall(Index, lambda i: index_0 <= i), "it names the least index")
+raft.axiom("term_0_is_first", forall(Term, lambda t: term_0 <= t), "term_0 is the lowest term")
+raft.axiom("index_0_is_first", forall(Index, lambda i: index_0 <= i), "index_0 is the lowest index")
 
 # ---- initially
 
@@ -499,7 +534,7 @@ def receive_new_append(do: Action, n: Node, m: Append, i: Index) -> None:
 
 @raft.action
 def acknowledge_committed(do: Action, n: Node, m: Append, i: Index, by: Term, at: Index) -> None:
-    """The append starts before the member's commit index: the member acknowledges committed entries and ignores the message's."""
+    """An append starts before the member's commit index: the member ignores its entries, and acknowledges committed ones."""
     do.require(append_sent(m), "sent")
     acknowledge_what_is_committed(do, n, append_term(m), i, by, at)
 
@@ -668,7 +703,7 @@ def voted_in_reached_term(n: Node, t: Term, c: Node) -> Formula:
 
 @raft.invariant(source="Raft, section 5.2")
 def vote_is_stored(n: Node, t: Term, c: Node) -> Formula:
-    """A vote that was sent is stored."""
+    """A member has stored each vote that it has sent."""
     return vote_granted(n, t, c) >> voted(n, t, c)
 
 
@@ -717,7 +752,7 @@ def started_has_leader(t: Term) -> Formula:
 
 @raft.invariant(source="Ongaro's thesis, section 3.10")
 def leader_hands_over(t: Term, n: Node) -> Formula:
-    """Leadership is transferred only in a term that has had a leader."""
+    """A leadership transfer starts only in a term that has had a leader."""
     return timeout_now_sent(t, n) >> (started(t) & (t != term_0))
 
 
@@ -834,7 +869,7 @@ def ack_kept_while_choosable(n: Node, t: Term, i: Index, q: Quorum) -> Formula:
 
 @raft.invariant
 def candidate_has_choosable(k: Node, c: Node, t: Term, t2: Term, i: Index, q: Quorum) -> Formula:
-    """A candidate has every choosable entry that one of its voters has acknowledged."""
+    """A candidate has every entry that one of its voters has acknowledged and that can still be committed in the entry's term."""
     wins = vote_granted(k, t2, c) & (t < t2) & ~started(t2) & ~left(c, t2)
     return (history(t, i, t) & choosable(t, i, q) & acked(k, t, i) & wins) >> log(c, i, t)
 
@@ -939,7 +974,8 @@ def leader_append_only(n: Node, t: Term, i: Index, u: Term, after: After) -> For
 
 @raft.step(source="Raft, section 5.3")
 def committed_never_overwritten(n: Node, i: Index, u: Term, t: Term, j: Index, after: After) -> Formula:
-    """No member changes an entry up to its commit index, which a choice always justifies (every_commitment_is_justified)."""
+    """No member changes an entry at or below its commit index. The formula is about commit indexes that go back to a quorum, and
+    the helper property every_commitment_is_justified shows that all do."""
     kept = after(log(n, i, u)) & (value(n, i) == after(value(n, i)))
     return (justified(n, t, j) & committed(n, i) & log(n, i, u)) >> kept
 
@@ -984,7 +1020,8 @@ def state_machine_safety(n: Node, k: Node, j: Index, u: Term, u2: Term) -> Formu
     source="Raft, section 5.4",
 )
 def leader_has_committed(n: Node, c: Node, t: Term, t2: Term, i: Index, j: Index, u: Term) -> Formula:
-    """A leader has every entry that a member has committed by a choice of this or an earlier term."""
+    """A leader has every entry that a member has committed because a leader of this or an earlier term has counted a quorum for
+    it."""
     known = justified(n, t, i) & committed(n, j) & log(n, j, u)
     return (known & leader(c, t2) & current(c, t2) & (t <= t2)) >> (log(c, j, u) & (value(c, j) == value(n, j)))
 
@@ -1020,7 +1057,7 @@ def started_was_begun(t: Term) -> Formula:
     return (started(t) & (t != term_0)) >> begun(t)
 
 
-raft.leaves_epr("every_log_ends", "it asks for a greatest index, which each action that changes a log names")
+raft.leaves_epr("every_log_ends", "it says that each log has a last index; each action that changes a log names that index")
 for name in ("leader_has_votes", "started_has_leader"):
     raft.leaves_epr(name, "only for the initial states, whose condition mentions `term_of`; the proof does not use it")
 raft.finite(Node)
@@ -1092,7 +1129,7 @@ term_changes = [those(Term, lambda t: begun(t) & (its_term < t)), those(must_cam
 of_terms = ("term_is_a_function", "reached_was_begun", "only_candidates_get_votes", "vote_is_stored", "started_was_begun")
 live.settles(
     "term_is_latest",
-    "No responsive member has a later term than the favorite.",
+    "No responsive member has a later term than `favorite`, the only member that still times out.",
     ~is_outdated,
     rank=term_changes,
     helpful={"update_term": lambda n: (n == favorite) & is_outdated},
@@ -1100,7 +1137,7 @@ live.settles(
 )
 live.settles(
     "term_is_uncontested",
-    "The favorite is leader, or the only candidate of its term.",
+    "The member `favorite` is leader, or the only candidate of its term.",
     ~must_campaign,
     rank=[*term_changes, those(~has_asked), those(Node, owes_pre_vote)],
     helpful={
@@ -1113,8 +1150,9 @@ live.settles(
 )
 live.settles(
     "election_ends",
-    "If in the end only one member times out, never in a term that it leads or has to itself, and a quorum with no better log"
-    " responds to it, then it becomes and stays leader of that quorum, with or without PreVote.",
+    "An election ends, with or without PreVote, if eventually only one member times out, and a quorum whose logs are no more"
+    " up to date than its own responds to it. That member becomes and stays leader of the quorum. It must not time out in a"
+    " term in which it is the leader or the only candidate.",
     in_its_term(lambda t: leader(favorite, t) & all_responsive(lambda k: current(k, t))),
     rank=[term_changes[0], those(Node, lags), those(Node, owes_vote), those(~leader(favorite, its_term))],
     helpful={
@@ -1171,8 +1209,9 @@ for name in ("receive_new_append", "receive_known_append"):
 live.fair("advance_commit", only=lambda n, i: (n == favorite) & (i == entry))
 live.settles(
     "entries_commit",
-    "If timeouts let an election end, and the leader repeats its appends to a responsive quorum from an index at which their"
-    " logs match, then it commits each later entry of its term, whatever else these logs contain.",
+    "The leader eventually commits the entries of its term, if timeouts let an election end and the leader keeps resending its"
+    " entries to a responsive quorum. That covers each entry after an index up to which their logs match, whatever else these"
+    " logs contain.",
     ((base < entry) & in_its_term(lambda t: log(favorite, entry, t))) >> committed(favorite, entry),
     rank=[
         term_changes[0],
@@ -1654,9 +1693,11 @@ for guard, because in {
     "grant_pre_vote.up_to_date": PRE_VOTE,
     "send_timeout_now.in_term": PRE_VOTE,
     "become_leader.is_candidate": "a leader would only be elected again, by other votes",
-    "send_append.last": "`entries` and `previous` determine what is sent; an empty append may name any lower last index",
+    "send_append.last": (
+        "the guards `entries` and `previous` determine what is sent, and an empty append may name any lower last index"
+    ),
     "send_append.not_compacted": "compacted entries cannot be sent, but sending them would be safe",
-    "send_snapshot.last": "`state` implies it, but a member has no history to compare with",
+    "send_snapshot.last": "the guard `state` implies it, but that one reads a ghost variable",
     "advance_commit.is_leader": "a quorum has acknowledged the entry to the leader of this term, which suffices",
     "advance_commit.in_term": "a quorum has acknowledged the entry to the leader of this term, which suffices",
 }.items():

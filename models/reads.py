@@ -53,12 +53,12 @@ reads = Specification(
         "etcd-io/raft",
         unmet=(
             (
-                "A lease holds only while no newer term has a leader. That of `ReadOnlyLeaseBased` lasts longer, so its reads"
-                " can be stale. etcd does not use it."
+                "The proofs assume that a leader's read lease ends before a newer term has a leader. With the option"
+                " `ReadOnlyLeaseBased` it lasts longer, so reads can be stale. etcd does not use that option."
             ),
             (
-                "A single voter waits for the first commit of its term. In v3.7.0 it does not, and can serve a stale read "
-                "after a restart."
+                "The proofs assume that a cluster's only voter serves reads only after the first commit of its term. In v3.7.0"
+                " it does not wait, and can serve a stale read after a restart."
             ),
         ),
     ),
@@ -67,7 +67,7 @@ reads = Specification(
 THESIS = "Raft thesis, section 6.4"
 LEASE = Hypothesis(
     "exclusive_read_lease",
-    "no newer term has a leader during a lease",
+    "while a leader serves reads by its lease, no newer term has a leader",
     unmet=True,
     like=("lease_reads.no_newer_leader_during_lease",),
     guards=("reads.read_by_lease.lease_holds",),
@@ -76,12 +76,12 @@ After = Callable[[Any], Any]
 
 # ---- rigid symbols
 
-index_0 = reads.constant("index_0", Index, "the index of the entry that is in every log")
+index_0 = reads.constant("index_0", Index, "the index of the initial entry, with which every log starts")
 member = reads.quorums("member", Node, Quorum, says="the member belongs to the quorum")
 
 # ---- persistent state of members
 
-left = reads.relation("left", Node, Term, says="the member's term is beyond this one")
+left = reads.relation("left", Node, Term, says="the member is in a later term than this one")
 own = reads.relation("own", Term, Index, says="the log of the term's leader has an entry of its own at this index or before")
 
 # ---- volatile state of members
@@ -89,7 +89,7 @@ own = reads.relation("own", Term, Index, says="the log of the term's leader has 
 committed = reads.relation("committed", Node, Index, says="the index is at most the member's commit index")
 leader = reads.relation("leader", Node, Term, says="the member was elected in the term, and acts as leader while in it")
 numbered = reads.relation(
-    "numbered", Node, Term, Number, says="the number is at most the last one that it has given as leader of the term"
+    "numbered", Node, Term, Number, says="as leader of the term, the member has given this number or a greater one to a read"
 )
 pending = reads.relation(
     "pending", Node, Term, Number, Read, Index, says="a pending read with its number, and the commit index recorded for it"
@@ -109,7 +109,7 @@ served = reads.relation("served", Read, Index, says="the client gets the state a
 # ---- history
 
 started = reads.relation("started", Term, ghost=True, says="the term has had a leader")
-voters_of = reads.function("voters_of", Term, to=Quorum, ghost=True, says="the quorum that elected it")
+voters_of = reads.function("voters_of", Term, to=Quorum, ghost=True, says="the quorum that elected the term's leader")
 committed_in = reads.relation(
     "committed_in", Term, Index, ghost=True, says="the leader of the term has committed the entries up to this index"
 )
@@ -120,11 +120,18 @@ committed_by = reads.relation(
     ghost=True,
     says="the leader of the term, or of an earlier one, has committed the entries up to this index",
 )
-due = reads.relation("due", Read, Term, Index, ghost=True, says="the index was committed in the term when the read was requested")
+due = reads.relation(
+    "due",
+    Read,
+    Term,
+    Index,
+    ghost=True,
+    says=("the read must observe this index, because it was already committed in the term when the read was requested"),
+)
 
 # ---- axioms
 
-reads.axiom("index_0_is_first", forall(Index, lambda i: index_0 <= i), "it names the least index")
+reads.axiom("index_0_is_first", forall(Index, lambda i: index_0 <= i), "index_0 is the lowest index")
 
 # ---- initially
 
@@ -379,7 +386,7 @@ def committed_is_downward(n: Node, i: Index, j: Index) -> Formula:
 
 @reads.invariant
 def own_entry_is_committed_by_its_leader(n: Node, i: Index, t: Term) -> Formula:
-    """A member that has not left a leader's term has committed only those of the leader's own entries that the leader has."""
+    """A member that has not left a leader's term has committed one of the leader's own entries only if the leader has, too."""
     return (committed(n, i) & own(t, i) & ~left(n, t)) >> committed_in(t, i)
 
 
@@ -390,7 +397,8 @@ def leader_knows_its_commits(n: Node, t: Term, i: Index) -> Formula:
 
 @reads.invariant
 def told_own_entry_is_committed(t: Term, i: Index, u: Term) -> Formula:
-    """The same for commit indexes that were sent in the term or an earlier one."""
+    """A commit index that was sent in a leader's term or an earlier one covers one of the leader's own entries only if the leader
+    has committed it."""
     return (commit_told(u, i) & (u <= t) & own(t, i)) >> committed_in(t, i)
 
 
@@ -448,7 +456,7 @@ def answered_was_asked(r: Read, i: Index) -> Formula:
 
 @reads.invariant(source=THESIS, assumes=(LEASE,))
 def answer_covers_writes(r: Read, i: Index, u: Term, j: Index) -> Formula:
-    """The index that a leader returns covers all entries that were committed when the read was requested."""
+    """The read index that a leader returns covers all entries that were committed when the read was requested."""
     return (answered(r, i) & due(r, u, j)) >> (j <= i)
 
 
@@ -469,7 +477,8 @@ def served_is_committed(r: Read, i: Index) -> Formula:
 
 @reads.step(source=THESIS)
 def later_reads_see_no_less(r: Read, s: Read, i: Index, after: After) -> Formula:
-    """Entries that a read has observed are due for every read that is requested later."""
+    """An entry that one read has observed counts as committed for every read that is requested later, which must therefore
+    observe it."""
     due_then = (i == index_0) | exists(Term, lambda t: after(due(r, t, i)))
     return (served(s, i) & ~asked(r)) >> (after(asked(r)) >> due_then)
 
@@ -758,7 +767,7 @@ reads.never(
 
 for guard, because in {
     "advance_commit.in_term": "a leader that counts a quorum of acknowledgements late still commits the entry correctly",
-    "advance_commit.entry_of_own_term": "raft.py needs it; here before_newer_leaders replaces it",
+    "advance_commit.entry_of_own_term": "the specification raft needs it, but here the guard before_newer_leaders replaces it",
     "tell_commit.is_leader": "any member of the term may report the entries that it has committed",
     "send_heartbeat.in_term": "a member that has entered a newer term does not respond, or was counted before",
     "confirm_read.is_leader": "the member that has numbered the read was leader and has not restarted",

@@ -44,12 +44,13 @@ class Replica(Element):
 
 
 class Controller(Element):
-    """A controller from its start to its end: after a crash it is another one."""
+    """One run of a controller process: after a restart it counts as another one."""
 
 
 LASTING = Hypothesis(
     "expectations_last",
-    "an expectation expires only after the informer has passed its request; a release waits five minutes at most",
+    "the controller's expectation of a pod's creation or deletion expires only after its informer has caught up with the"
+    " request; Kubernetes waits five minutes at most",
     unmet=True,
     guards=("replica_set.expire.has_passed",),
 )
@@ -57,7 +58,7 @@ EXPIRY_QUEUES = Hypothesis("expiry_queues", "the expiry of an expectation queues
 
 replica_set = Specification(
     "replica_set",
-    "A ReplicaSet reaches and keeps its replicas, creates no surplus pods, and deletes only surplus ones.",
+    "A ReplicaSet reaches and keeps its number of replicas, creates no surplus pods, and deletes only surplus ones.",
     (Pod, Replica, Controller),
     universes=({"pod": 2, "replica": 1, "controller": 2}, {"pod": 3, "replica": 2, "controller": 1}),
     release=Release(
@@ -65,11 +66,14 @@ replica_set = Specification(
         unmet=(
             NO_FENCING,
             (
-                "An expectation expires only after the informer has passed the request. In 1.34 it expires after five minutes, "
-                "so a slower informer causes surplus pods (kubernetes#129795)."
+                "The proofs assume that an expectation (the controller's note of a pending creation or deletion) expires only"
+                " after the informer has caught up with the request. In 1.34 it expires after five minutes, so a slower"
+                " informer causes surplus pods (kubernetes#129795)."
             ),
-            "An expiry queues the ReplicaSet. In a release it waits for its next event, or for the resync after 12 to 24 hours.",
-            "A failed creation has no effect. In a release, one that has timed out can still be applied, as a surplus pod.",
+            "The proofs assume that an expired expectation queues the ReplicaSet. In Kubernetes the ReplicaSet waits for its"
+            " next event, or for the resync after 12 to 24 hours.",
+            "The proofs assume that a failed creation has no effect. In Kubernetes, one that has timed out can still be"
+            " applied, as a surplus pod.",
         ),
     ),
     hypotheses=(OWN_PODS, FINAL_PHASES),
@@ -78,15 +82,15 @@ replica_set = Specification(
 
 # ---- the store
 
-wanted = replica_set.relation("wanted", Replica, says="there are as many of them as replicas in the stored spec")
-created = replica_set.relation("created", Pod)
-removed = replica_set.relation("removed", Pod)
+wanted = replica_set.relation("wanted", Replica, says="the stored spec wants this replica; their number is spec.replicas")
+created = replica_set.relation("created", Pod, says="the pod was created, and may have been removed since")
+removed = replica_set.relation("removed", Pod, says="the pod was removed")
 creating = replica_set.relation("creating", Pod, says="its creation was requested, and may yet be applied")
 deleting = replica_set.relation("deleting", Pod, says="its deletion was requested by a controller, and may yet be applied")
 
 # ---- controllers
 
-leads = replica_set.relation("leads", Controller)
+leads = replica_set.relation("leads", Controller, says="the controller acts as leader")
 queued = replica_set.relation("queued", says="the ReplicaSet's key is in the leader's work queue, or is being processed")
 sees_wanted = replica_set.relation("sees_wanted", Replica, says="the replicas in the cache of the latest leader")
 sees = replica_set.relation("sees", Controller, Pod, says="the informer has delivered the pod")
@@ -140,14 +144,22 @@ def relies_on(c: Any, p: Any) -> Formula:
 replica_set.finite(Replica)
 replica_set.in_use(Pod, is_used)
 
-replicas = replica_set.size("replicas", Replica, lambda x: wanted(x), says="of the stored spec")
-cached_replicas = replica_set.size("cached_replicas", Replica, lambda x: sees_wanted(x), says="of the cached spec")
-pods = replica_set.size("pods", Pod, is_there, says="those that exist")
-possible_pods = replica_set.size("possible_pods", Pod, may_exist, says="those that exist or may yet be created")
-counted_pods = replica_set.size("counted_pods", Controller, Pod, counts, says="those that are cached or expected")
-reliable_pods = replica_set.size("reliable_pods", Controller, Pod, relies_on, says="the cached ones that it has not deleted")
+replicas = replica_set.size("replicas", Replica, lambda x: wanted(x), says="the replicas of the stored spec")
+cached_replicas = replica_set.size("cached_replicas", Replica, lambda x: sees_wanted(x), says="the replicas of the cached spec")
+pods = replica_set.size("pods", Pod, is_there, says="the pods that exist")
+possible_pods = replica_set.size("possible_pods", Pod, may_exist, says="the pods that exist or may yet be created")
+counted_pods = replica_set.size(
+    "counted_pods", Controller, Pod, counts, says=("the pods that the controller has cached or expects")
+)
+reliable_pods = replica_set.size(
+    "reliable_pods", Controller, Pod, relies_on, says=("the cached pods that the controller has not deleted")
+)
 kept_pods = replica_set.size(
-    "kept_pods", Controller, Pod, lambda c, p: counts(c, p) & ~expects_removal(c, p), says="what its requests will leave"
+    "kept_pods",
+    Controller,
+    Pod,
+    lambda c, p: counts(c, p) & ~expects_removal(c, p),
+    says=("the pods that remain once the controller's requests are applied"),
 )
 staying_pods = replica_set.size(
     "staying_pods",
@@ -287,7 +299,7 @@ def reject_deletion(do: Action, p: Pod) -> None:
 
 @replica_set.action
 def expire(do: Action, c: Controller, p: Pod) -> None:
-    """An expectation expires: the informer has passed the request, and its list has missed a pod that was removed meanwhile."""
+    """An expectation expires: the informer has caught up with the request, but never saw the pod, which was removed meanwhile."""
     do.require(leads(c) & expects(c, p), "expected")
     do.require(removed(p), "has_passed")
     do.remove(expects, c, p)
@@ -331,7 +343,7 @@ def observe_spec(do: Action, x: Replica) -> None:
 
 @replica_set.action
 def observe_outdated_spec(do: Action, x: Replica) -> None:
-    """The informer delivers a change of the replicas that a later one has undone. There are no more of these than changes."""
+    """The informer delivers a change of the replicas that a later one has undone. That happens at most once for each change."""
     change_cached_spec(do, x)
 
 
@@ -425,14 +437,15 @@ def work_is_queued(c: Controller) -> Formula:
 
 @replica_set.step(source="ReplicaSet; kubernetes#41675, kubernetes#129795", assumes=(ONE_WRITER, LISTS, LASTING, KNOWN_OUTCOMES))
 def no_surplus_pods(p: Pod, after: Callable[[Any], Any]) -> Formula:
-    """The controller creates a pod only if fewer pods exist, or may yet be created, than its cached spec has replicas.
+    """The controller creates a pod only if the pods that exist or may yet be created are fewer than the replicas in its cache.
     Pods that have ended or are terminating do not count."""
     return (~creating(p) & after(creating(p))) >> (possible_pods() < cached_replicas())
 
 
 @replica_set.step(source="ReplicaSet", assumes=(ONE_WRITER, LISTS, LASTING, KNOWN_OUTCOMES))
 def only_surplus_is_deleted(c: Controller, p: Pod, after: Callable[[Any], Any]) -> Formula:
-    """The controller deletes a pod only if there are more than cached replicas. An evicted pod counts until it observes that."""
+    """The controller deletes a pod only if there are more pods than the replicas in its cache. An evicted pod counts until the
+    controller observes the eviction."""
     return (leads(c) & ~deleting(p) & after(deleting(p))) >> (cached_replicas() < staying_pods(c))
 
 
@@ -495,7 +508,7 @@ live.settles(
 )
 
 replica_set.needs_not("create.queued", "a controller acts only on a queued key, so that a lost wake-up shows")
-replica_set.needs_not("delete_surplus.queued", "as for create")
+replica_set.needs_not("delete_surplus.queued", "a controller acts only on a queued key, so that a lost wake-up shows")
 replica_set.needs_not("expire.expected", "an expiry without an expectation is no progress")
 replica_set.needs_not("observe.is_new", "a repeated event is no progress")
 replica_set.needs_not("observe_spec.differs", "without it the action is observe_outdated_spec, which happens finitely often")

@@ -29,11 +29,11 @@ class Place(Element):
     """The slot of one pod. There are `replicas + maxSurge` of them."""
 
 
-FIXED_LIMIT = Hypothesis("fixed_surge", "`replicas` and maxSurge do not change; the specification surge lets them")
+FIXED_LIMIT = Hypothesis("fixed_surge", "`replicas` and maxSurge do not change; the specification surge covers such changes")
 
 rolling_update = Specification(
     "rolling_update",
-    "During a rolling update there are at most as many pods as replicas and surge.",
+    "During a rolling update, a Deployment has at most replicas + maxSurge pods.",
     (Pod, ReplicaSet, Place),
     universes=(
         {"pod": 2, "replicaset": 2, "place": 1},
@@ -43,9 +43,11 @@ rolling_update = Specification(
     release=Release(
         "Kubernetes",
         differs=(
-            "Only the strategy Recreate waits for the pods of a reduced ReplicaSet. With RollingUpdate `pods_within_surge` is"
-            " false, as in the run `only_sizes_are_counted`; the specification surge says what holds instead.",
-            "The controller adds up the sizes in its cache, which may lack its own writes.",
+            "The model waits until the pods of a scaled-down ReplicaSet are gone, which Kubernetes does only with the strategy"
+            " Recreate. With RollingUpdate, `pods_within_surge` is false (the mutant `only_sizes_are_counted`); `kubeproof spec"
+            " surge` says what holds instead.",
+            "The model adds up the stored sizes of the ReplicaSets. The real controller uses its cache, which may not have its"
+            " own latest changes yet.",
         ),
         unmet=(NO_FENCING,),
     ),
@@ -57,15 +59,20 @@ SIZES = Hypothesis(
 )
 WAITS = Hypothesis(
     "shrink_before_growth",
-    "before a ReplicaSet grows, those that were reduced have observed it and their pods are removed; Kubernetes does not wait",
+    "a ReplicaSet grows only after the scale-down of the others was observed and their surplus pods are gone; Kubernetes does"
+    " not wait for that",
     unmet=True,
 )
 
-owner = rolling_update.function("owner", Pod, to=ReplicaSet, rigid=True)
-given = rolling_update.relation("given", ReplicaSet, Place, says="the spec.replicas of a ReplicaSet count its slots")
-observed = rolling_update.relation("observed", ReplicaSet, Place, says="its controller has observed that it has this slot")
-present = rolling_update.relation("present", Pod)
-place = rolling_update.function("place", Pod, to=Place)
+owner = rolling_update.function("owner", Pod, to=ReplicaSet, rigid=True, says="the pod's ReplicaSet")
+given = rolling_update.relation(
+    "given", ReplicaSet, Place, says=("the ReplicaSet has this slot; the number of its slots is its spec.replicas")
+)
+observed = rolling_update.relation(
+    "observed", ReplicaSet, Place, says=("the ReplicaSet controller has observed that the ReplicaSet has this slot")
+)
+present = rolling_update.relation("present", Pod, says="the pod exists")
+place = rolling_update.function("place", Pod, to=Place, says="the slot that the pod occupies")
 
 rolling_update.init("nothing", forall(Pod, ReplicaSet, Place, lambda p, o, x: ~present(p) & ~given(o, x) & ~observed(o, x)))
 
@@ -120,7 +127,8 @@ def delete(do: Action, p: Pod) -> None:
 
 @rolling_update.action
 def rearrange(do: Action, p: Pod, x: Place) -> None:
-    """Nothing happens, but a pod counts for another slot of its ReplicaSet: which pod is deleted does not matter."""
+    """Bookkeeping only: a pod moves to another slot of its ReplicaSet, because it does not matter which pod a scale-down
+    deletes."""
     do.require(given(owner(p), x), "own_place")
     do.require(is_free(p, x), "place_is_free")
     do.assign(place, (p,), x)

@@ -44,7 +44,7 @@ class Range(Element):
 
 
 class Revision(Element, ordered=True):
-    """A state of all nodes."""
+    """The state of all nodes at one time."""
 
 
 After = Callable[[Any], Any]
@@ -70,12 +70,14 @@ REPLACEMENT = Hypothesis(
 )
 PERIODIC = Hypothesis("periodic_passes", "the gate CloudControllerManagerWatchBasedRoutesReconciliation is off")
 CONDITIONS = Hypothesis(
-    "conditions_observed", "the cache gets each change of NetworkUnavailable; a pass omits a patch that it has cached already"
+    "conditions_observed",
+    "the controller's cache gets each change of NetworkUnavailable; the controller skips a patch if its cache already"
+    " has that value",
 )
 
 routes = Specification(
     "routes",
-    "The route controller deletes only routes that no node needs, and in the end each pod range has its route.",
+    "The route controller deletes only routes that no node needs, and eventually each node's pod CIDR has its route.",
     (Node, Range, Revision),
     universes=({"node": 2, "range": 2, "revision": 3},),
     hypotheses=(ATOMIC_WRITES, ONE_WRITER, LISTS, CALLS, TARGETS, REPLACEMENT),
@@ -83,7 +85,7 @@ routes = Specification(
         "Kubernetes",
         unmet=(
             NO_FENCING,
-            "A new leader whose cache lacks a node deletes its route (kubernetes#60646).",
+            "A new leader whose cache lacks a node deletes that node's route (kubernetes#60646).",
             "A cloud can apply a deletion after the controller has stopped waiting, when the route is needed again.",
             "A pass that deletes a node's route as a blackhole still counts it, and may declare the network available.",
         ),
@@ -94,9 +96,9 @@ routes = Specification(
 
 has_range = routes.relation("has_range", Revision, Node, Range, rigid=True, says="the node exists, and has it in spec.podCIDRs")
 for_pods = routes.relation("for_pods", Range, rigid=True, says="its first or last address is in --cluster-cidr")
-nodes = routes.function("nodes", to=Revision)
+nodes = routes.function("nodes", to=Revision, says="the stored state of the nodes")
 available = routes.relation("available", Node, says="its condition NetworkUnavailable is False")
-route = routes.relation("route", Node, Range)
+route = routes.relation("route", Node, Range, says="the cloud routes the range to the node")
 made_for = routes.relation("made_for", Revision, Node, Range, says="the route's creator has read that the node had the range")
 
 # ---- the controller
@@ -252,11 +254,14 @@ def needed_routes_stay(r: Revision, n: Node, c: Range, after: After) -> Formula:
 
 @routes.invariant(source=f"{SOURCE}, updateNetworkingCondition", strength=Strength.VIEW_RELATIVE)
 def available_nodes_had_routes(n: Node, c: Range) -> Formula:
-    """A pass declares a network available only if the cached node has ranges, and each has had its route during that pass."""
+    """The controller marks a node's network as available only if the cached node has pod CIDRs, and each of them has had its
+    route during that pass over the routes."""
     return declared(n) >> (has_ranges(n) & (has_range(read(), n, c) >> existed(n, c)))
 
 
-routes.needs_not("start_pass.never_goes_back", "by it the controller meets `node_is_observed` for its own routes")
+routes.needs_not(
+    "start_pass.never_goes_back", "it is only how the controller meets the guard `node_is_observed` for its own routes"
+)
 routes.needs_not("create_route.node_has_range", "only liveness needs it")
 routes.needs_not("mark_unavailable.lacks_route", "only liveness needs it")
 
@@ -308,7 +313,7 @@ live.settles(
 )
 live.settles(
     "routes_converge",
-    "In the end each node with pod ranges has their routes and an available network, and --cluster-cidr has no other routes.",
+    "Eventually each node with pod CIDRs has their routes and an available network, and --cluster-cidr has no other routes.",
     forall(Node, Range, is_right),
     rank=[those(Node, Range, is_surplus), those(Node, lambda n: has_ranges(n) & ~available(n))],
     helpful={"delete_route": ENABLED, "mark_available": ENABLED},

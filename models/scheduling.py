@@ -66,18 +66,18 @@ class Division(Element):
 
 
 class Scheduler(Element):
-    """A scheduler from its start to its end: after a crash it is another one."""
+    """One run of a scheduler process: after a restart it counts as another one."""
 
 
 UNCONSTRAINED = Hypothesis(
     "only_resources_and_anti_affinity",
-    "a pending pod has this schedulerName, no schedulingGates and no deletionTimestamp, no other filter keeps it from a node,"
-    " such as that of taints, volumes, devices or topology spread, and no node is reserved for a nominated pod",
+    "a pending pod has this schedulerName, no schedulingGates and no deletionTimestamp, only resources and anti-affinity keep"
+    " it from a node (not taints, volumes, devices or topology spread), and no node is reserved for a nominated pod",
 )
 
 scheduling = Specification(
     "scheduling",
-    "A pod is bound once, and one scheduler at a time exceeds the capacity of no node.",
+    "A pod is bound only once, and no node is overcommitted if only one scheduler is active at a time.",
     (Pod, Node, Unit, Share, Division, Scheduler),
     universes=(
         {"pod": 2, "node": 1, "unit": 1, "share": 1, "division": 1, "scheduler": 2},
@@ -85,7 +85,10 @@ scheduling = Specification(
     ),
     release=Release(
         "Kubernetes",
-        differs=("A pod whose binding has an unknown outcome stays counted; kube-scheduler forgets it (kubernetes#100140).",),
+        differs=(
+            "In the model, a pod still counts on its node if the outcome of its binding is unknown; kube-scheduler forgets it"
+            " (kubernetes#100140).",
+        ),
         unmet=(NO_FENCING,),
     ),
 )
@@ -96,23 +99,27 @@ COUNTS_ALL = (KNOWN_OUTCOMES, LISTS, SCHEDULED_PODS, DEFAULT_FILTERS, FINAL_PHAS
 
 # ---- configuration
 
-node = scheduling.function("node", Share, to=Node, rigid=True)
+node = scheduling.function("node", Share, to=Node, rigid=True, says="the node of the share's units")
 has = scheduling.relation("has", Share, Unit, rigid=True, says="the unit belongs to the share")
-share = scheduling.function("share", Division, Pod, to=Share, rigid=True, ghost=True)
+share = scheduling.function("share", Division, Pod, to=Share, rigid=True, ghost=True, says="the pod's share in the division")
 repels = scheduling.relation("repels", Pod, Pod, rigid=True, says="anti-affinity: the pods must not be on the same node")
-scheduling.axiom("repels_both", forall(Pod, lambda p, q: repels(p, q) >> repels(q, p)), "the terms of both pods are checked")
+scheduling.axiom(
+    "repels_both",
+    forall(Pod, lambda p, q: repels(p, q) >> repels(q, p)),
+    "the scheduler checks the anti-affinity terms of both pods",
+)
 
 # ---- the store
 
-bound = scheduling.relation("bound", Pod, Node)
-deleted = scheduling.relation("deleted", Pod)
+bound = scheduling.relation("bound", Pod, Node, says="the pod was bound to the node")
+deleted = scheduling.relation("deleted", Pod, says="the pod is removed, or has ended")
 in_flight = scheduling.relation("in_flight", Pod, Node, says="a binding that may yet be applied")
 available = scheduling.relation("available", Node, says="the node exists, with all its units")
 
 # ---- schedulers
 
-active = scheduling.relation("active", Scheduler)
-sees_node = scheduling.relation("sees_node", Scheduler, Node)
+active = scheduling.relation("active", Scheduler, says="the scheduler acts as leader")
+sees_node = scheduling.relation("sees_node", Scheduler, Node, says="the scheduler's cache has the node")
 counts = scheduling.relation("counts", Scheduler, Pod, Node, says="its cache has the pod on the node, assumed or bound")
 maybe_bound = scheduling.relation("maybe_bound", Scheduler, Pod, says="a binding was sent, and has not definitely failed")
 queued = scheduling.relation("queued", Scheduler, Pod, says="the pod is in its active queue or in backoff")
@@ -383,7 +390,7 @@ def capacity_is_kept() -> Formula:
     source="InterPodAffinity; kubernetes#65257", assumes=(ONE_WRITER, *COUNTS_ALL, FIXED_LABELS, NAMESPACES_CACHED)
 )
 def anti_affinity_is_kept(p: Pod, q: Pod, n: Node) -> Formula:
-    """Pods that repel each other are on different nodes, unless one has ended."""
+    """Two pods are on different nodes if the required anti-affinity of one excludes the other, unless one has ended."""
     return (may_take(p, n) & may_take(q, n) & (p != q)) >> ~repels(p, q)
 
 
@@ -397,7 +404,7 @@ def only_seen_nodes_are_chosen(s: Scheduler, p: Pod, n: Node, after: After) -> F
 scheduling.needs_not("bind.exists", "a deleted pod takes no resources")
 
 scheduling.needs_not("assume.active", "a scheduler that is not active sends no bindings")
-scheduling.needs_not("assume.not_assumed", "no division gives a pod shares of two nodes")
+scheduling.needs_not("assume.not_assumed", "the guard `fits` cannot give a pod resources of two nodes")
 
 for name in scheduling.properties:
     scheduling.leaves_epr(name, "reject_pod says that on each node, some other pods are in the way")
@@ -450,7 +457,7 @@ def is_waiting(p: Any) -> Formula:
 
 live.settles(
     "a_pod_that_fits_is_bound",
-    "In the end no pod is pending that fits on a node with the pods that are bound.",
+    "Eventually no pod stays pending if it fits on a node beside the pods that are bound there.",
     (is_pending(it) & available(there)) >> ~suits(lambda q, m: bound(q, m) & ~deleted(q), it, there, way),
     rank=[
         those(Node, lambda n: available(n) & ~sees_node(me, n)),

@@ -49,10 +49,13 @@ RETRIED = Hypothesis(
     "retried_syncs", "a sync that waits for the deletion of a claim is retried; Kubernetes does not do that", unmet=True
 )
 UNBLOCKED = Hypothesis(
-    "surplus_pods_proceed", "with OrderedReady, no two surplus pods are unhealthy, which block each other's deletion", unmet=True
+    "surplus_pods_proceed",
+    "with OrderedReady, no two surplus pods are unhealthy at once; they would block each other's deletion",
+    unmet=True,
 )
 FREE_NAMES = Hypothesis(
-    "names_of_members_free", "no other pod keeps the name of a member, and no claim of a member stays terminating for ever"
+    "names_of_members_free",
+    "no foreign pod keeps the name of one of the StatefulSet's pods, and none of its claims stays terminating forever",
 )
 
 stateful_set = Specification(
@@ -63,15 +66,17 @@ stateful_set = Specification(
     release=Release(
         "Kubernetes",
         differs=(
-            "The controller deletes pods by name, without their UID, so `only_failed_are_deleted` is false if a request is"
-            " delayed (docs/findings/statefulset-deletion-by-name.md). This specification has the fix `deletes_with_uid`.",
-            "Nothing requeues a StatefulSet that waits for the deletion of a claim, so `pods_converge` is false with `whenScaled:"
-            " Delete` (docs/findings/statefulset-missing-pod.md). This specification has the fix `retries_stale_claims`.",
+            "The real controller deletes pods by name, without their UID, so `only_failed_are_deleted` is false if a request"
+            " is delayed (docs/findings/statefulset-deletion-by-name.md). The model deletes by UID (the fix"
+            " `deletes_with_uid`).",
+            "Nothing requeues a StatefulSet that waits for the deletion of a claim, so `pods_converge` is false with"
+            " `whenScaled: Delete` (docs/findings/statefulset-missing-pod.md). The model retries (the fix"
+            " `retries_stale_claims`).",
         ),
         unmet=(
             NO_FENCING,
-            "Fairness to `condemn`: with OrderedReady, two surplus pods that have both failed block each other's deletion"
-            " (processCondemned).",
+            "The proofs assume that each surplus pod is eventually deleted. With OrderedReady, two surplus pods that have both"
+            " failed block each other's deletion (processCondemned).",
         ),
     ),
     hypotheses=(OWN_PODS,),
@@ -79,16 +84,16 @@ stateful_set = Specification(
 
 # ---- the StatefulSet, as the controller has cached it
 
-name_for = stateful_set.function("name_for", Ordinal, to=Name, rigid=True, says="such as db-0")
-wanted = stateful_set.relation("wanted", Ordinal, says="there are `replicas` of them")
+name_for = stateful_set.function("name_for", Ordinal, to=Name, rigid=True, says="the pod name of the ordinal, such as db-0")
+wanted = stateful_set.relation("wanted", Ordinal, says="the Deployment wants this replica; their number is spec.replicas")
 outdated = stateful_set.relation("outdated", Pod, says="the update strategy wants another template for its ordinal")
 
 # ---- the store
 
 stored = stateful_set.relation("stored", Pod, Ordinal, says="the pod exists, and has this ordinal")
-name = stateful_set.function("name", Pod, to=Name)
-created = stateful_set.relation("created", Pod, ghost=True)
-ready = stateful_set.relation("ready", Pod)
+name = stateful_set.function("name", Pod, to=Name, says="the pod's name")
+created = stateful_set.relation("created", Pod, ghost=True, says="the pod was created, and may have been removed since")
+ready = stateful_set.relation("ready", Pod, says="the pod is ready")
 failed = stateful_set.relation("failed", Pod, says="its phase is Failed or Succeeded")
 terminating = stateful_set.relation("terminating", Pod, says="its deletion has started")
 stale_claim = stateful_set.relation("stale_claim", Ordinal, says="its claim belongs to a pod, and will be deleted after it")
@@ -97,8 +102,8 @@ stale_claim = stateful_set.relation("stale_claim", Ordinal, says="its claim belo
 
 runs = stateful_set.relation("runs", says="there is a leader")
 queued = stateful_set.relation("queued", says="the StatefulSet is in the leader's work queue, or waits for a retry")
-cached = stateful_set.relation("cached", Pod, Ordinal)
-cached_healthy = stateful_set.relation("cached_healthy", Pod)
+cached = stateful_set.relation("cached", Pod, Ordinal, says="the controller's cache has the pod, with this ordinal")
+cached_healthy = stateful_set.relation("cached_healthy", Pod, says="the cached pod is healthy")
 cached_failed = stateful_set.relation("cached_failed", Pod, says="it has failed, and is not terminating")
 cached_claim = stateful_set.relation("cached_claim", Ordinal, says="the cache has a stale claim")
 condemned = stateful_set.relation("condemned", Pod, says="its deletion was sent, and may be applied late or twice")
@@ -248,7 +253,7 @@ def lose_request(do: Action, p: Pod) -> None:
 
 @stateful_set.action
 def finish(do: Action) -> None:
-    """A sync ends without a retry. One that waits for the deletion of a claim does not."""
+    """A sync ends without a retry. A sync that waits for the deletion of a claim is retried instead."""
     do.require(~has_work(), "nothing_to_do")
     do.remove(queued)
 
@@ -311,7 +316,7 @@ def pods_are_named(p: Pod, i: Ordinal) -> Formula:
 
 @stateful_set.invariant
 def reasons_are_real(p: Pod, i: Ordinal) -> Formula:
-    """However stale the cache is, a reason to delete a pod has been true."""
+    """However stale the cache is, a reason that it shows for deleting a pod was true at some time."""
     is_surplus = (stored(p, i) | cached(p, i)) & ~wanted(i)
     has_failed = (cached(p, i) & cached_failed(p)) >> failed(p)
     return has_failed & ((is_surplus | outdated(p)) >> displaced(p))
@@ -327,7 +332,7 @@ def condemned_have_reasons(p: Pod) -> Formula:
 
 @stateful_set.invariant(source="StatefulSet, at most one pod with a given identity")
 def one_pod_per_ordinal(p: Pod, q: Pod, i: Ordinal) -> Formula:
-    """The store has at most one pod of an ordinal, terminating pods included. After a forced deletion two may still run."""
+    """The API has at most one pod for each ordinal, terminating pods included. After a forced deletion two may still run."""
     return (stored(p, i) & stored(q, i)) >> (p == q)
 
 
@@ -388,7 +393,7 @@ live.fair(
 live.settles("leader_runs", "A leader runs.", runs(), rank=[those(~runs())], helpful={"start": ENABLED})
 live.settles(
     "pods_converge",
-    "In the end a StatefulSet permanently has a pod for each of its ordinals and no other, all ready and up to date.",
+    "Eventually a StatefulSet has and keeps a pod for each of its ordinals and no other, all ready and up to date.",
     forall(Ordinal, lambda i: wanted(i) >> exists(Pod, lambda p: stored(p, i)))
     & forall(Pod, Ordinal, lambda p, i: stored(p, i) >> (is_healthy(p) & ~is_unwanted(p, i))),
     rank=[

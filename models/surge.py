@@ -50,7 +50,7 @@ class ReplicaSet(Element):
 
 
 class Place(Element):
-    """One unit of replicas + maxSurge."""
+    """A slot for one pod. There are replicas + maxSurge slots."""
 
 
 class Replica(Element):
@@ -62,22 +62,28 @@ class Pod(Element):
 
 
 COUNTED = Hypothesis(
-    "sets_count_all_pods", "each ReplicaSet counts all its pods", unmet=True, like=("replica_set.no_surplus_pods",)
+    "sets_count_all_pods",
+    "the ReplicaSet controller counts all pods of each ReplicaSet",
+    unmet=True,
+    like=("replica_set.no_surplus_pods",),
 )
 SETTLED = Hypothesis(
-    "no_resize_in_flight", "a ReplicaSet observes no new size while a creation of its own is in flight", unmet=True
+    "no_resize_in_flight",
+    "the ReplicaSet controller observes no new size of a ReplicaSet while it is creating a pod for it",
+    unmet=True,
 )
 
 surge = Specification(
     "surge",
-    "The ReplicaSets of a Deployment together are no larger than replicas and surge, and its rollout ends.",
+    "The sizes of a Deployment's ReplicaSets add up to at most replicas + maxSurge, and its rollout finishes.",
     (ReplicaSet, Place, Replica, Pod),
     universes=({"replicaset": 2, "place": 1, "replica": 1, "pod": 2}, {"replicaset": 2, "place": 2, "replica": 2, "pod": 2}),
     release=Release(
         "Kubernetes",
         differs=(
-            "The controller does not wait until its cache has its own writes. A resourceVersion protects only the ReplicaSet that"
-            " it writes, so the run `stale_cache` is possible if the template changes twice in quick succession.",
+            "Unlike the model, the real controller does not wait until its cache has its own writes. A resourceVersion"
+            " protects only the ReplicaSet that is written, so the limit can be exceeded if the template changes twice in quick"
+            " succession (the mutant `stale_cache`).",
         ),
         unmet=(NO_FENCING,),
     ),
@@ -87,18 +93,20 @@ surge = Specification(
 # ---- the Deployment
 
 latest = surge.function("latest", to=ReplicaSet, says="the ReplicaSet of the present template")
-wanted = surge.relation("wanted", Replica, says="there are `replicas` of them")
-needed = surge.relation("needed", Replica, says="there are replicas - maxUnavailable of them")
-allowed = surge.relation("allowed", Place, says="there are replicas + maxSurge of them")
+wanted = surge.relation("wanted", Replica, says="the Deployment wants this replica; their number is spec.replicas")
+needed = surge.relation("needed", Replica, says="this replica must stay available; their number is replicas - maxUnavailable")
+allowed = surge.relation("allowed", Place, says="this slot may be used; their number is replicas + maxSurge")
 changing = surge.relation("changing", says="the controller may still act on an earlier version, or scale proportionally")
 
 # ---- its ReplicaSets and pods
 
-given = surge.relation("given", ReplicaSet, Place, says="the spec.replicas of a ReplicaSet count its slots")
+given = surge.relation(
+    "given", ReplicaSet, Place, says=("the ReplicaSet has this slot; the number of its slots is its spec.replicas")
+)
 observed = surge.relation("observed", ReplicaSet, Place, says="the sizes in the cache of the ReplicaSet controller")
-owner = surge.function("owner", Pod, to=ReplicaSet, rigid=True)
+owner = surge.function("owner", Pod, to=ReplicaSet, rigid=True, says="the pod's ReplicaSet")
 active = surge.relation("active", Pod, says="it exists, has not ended, and is not terminating")
-available = surge.relation("available", Pod)
+available = surge.relation("available", Pod, says="the pod is available")
 reported = surge.relation("reported", Pod, says="the status of its ReplicaSet counts it as available")
 reduced = surge.relation("reduced", ReplicaSet, ghost=True, says="it has observed a reduction since it last created a pod")
 
@@ -272,7 +280,7 @@ def grow(do: Action, o: ReplicaSet, x: Place) -> None:
 
 @surge.action
 def shrink(do: Action, o: ReplicaSet, x: Place) -> None:
-    """The controller reduces a ReplicaSet by one, or deletes it. How far it may go is in availability.py."""
+    """The controller reduces a ReplicaSet by one, or deletes it. The specification availability says how far it may go."""
     do.require(runs() & queued() & given(o, x), "syncs")
     do.require(changing() | (o != latest()) | (replicas() < size(o)), "is_old_or_too_large")
     do.remove(given, o, x)
@@ -351,13 +359,15 @@ def available_pods_are_active(p: Pod) -> Formula:
 
 @surge.invariant(source="Deployment, maxSurge", assumes=(ONE_WRITER, OWN_SIZES))
 def surge_is_kept(o: ReplicaSet, q: ReplicaSet, x: Place) -> Formula:
-    """The sizes of all ReplicaSets together are at most replicas + maxSurge. A lower limit counts once they have reached it."""
+    """The sizes of all ReplicaSets together are at most replicas + maxSurge. If you lower that limit, the new one applies once
+    the ReplicaSets have shrunk to it."""
     return given(o, x) >> (allowed(x) & (given(q, x) >> (o == q)))
 
 
 @surge.invariant(source="Deployment, maxSurge", assumes=(COUNTED, OWN_PODS, FINAL_PHASES))
 def pods_within_sizes(o: ReplicaSet) -> Formula:
-    """A ReplicaSet has at most as many active pods as its observed size, unless that has fallen since it last created one."""
+    """A ReplicaSet has no more active pods than the size that its controller has observed, unless that size was reduced since it
+    last created a pod."""
     return reduced(o) | (n_active(o) <= n_observed(o))
 
 
@@ -449,7 +459,7 @@ live.settles(
 )
 live.settles(
     "rollout_ends",
-    "In the end a Deployment permanently has exactly `replicas` active pods, all available and of its latest template.",
+    "Eventually a Deployment has and keeps exactly `replicas` active pods, all available and of its latest template.",
     (n_active(latest()) == replicas()) & forall(Pod, lambda p: active(p) >> ((owner(p) == latest()) & available(p))),
     rank=resizes,
     helpful={

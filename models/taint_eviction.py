@@ -58,7 +58,8 @@ taint_eviction = Specification(
         "Kubernetes",
         unmet=(
             "The controller abandons an eviction after five failed attempts, which are 10 ms apart.",
-            "A node can still be tainted after the last ready one is lost (kubernetes#111385). Liveness is not affected.",
+            "A node can still be tainted after the last ready one is lost (kubernetes#111385). That does not affect"
+            " `lost_pods_are_evicted`.",
         ),
     ),
     hypotheses=(ATOMIC_WRITES,),
@@ -68,7 +69,8 @@ spec = taint_eviction
 RETRIED = Hypothesis("evictions_succeed", "one of the five attempts to delete a pod succeeds", unmet=True)
 RATES = Hypothesis(
     "usable_eviction_rates",
-    "no eviction rate is set to 0, or to 1, which the controller fails to restore after a stop (kubernetes#104639)",
+    "no eviction rate is configured as 0, or as 1, which the controller fails to restore after it has stopped evictions"
+    " (kubernetes#104639)",
 )
 COUNTED = Hypothesis("ready_node_counts", "a node that stays ready lacks the label node.kubernetes.io/exclude-disruption")
 TOLERATIONS = Hypothesis(
@@ -83,7 +85,7 @@ NODES_STAY = Hypothesis(
 )
 PAUSES = Hypothesis(
     "outage_stops_taints",
-    "the rate of zero, which the controller sets while no node is ready, lets no taint pass",
+    "while no node is ready, the controller's eviction rate of zero really prevents every new taint",
     unmet=True,
     guards=("taint_eviction.taint.not_paused",),
 )
@@ -93,8 +95,8 @@ zero = number(0)
 # ---- configuration
 
 grace = spec.constant("grace", Real, "node-monitor-grace-period")
-zone = spec.function("zone", Node, to=Zone, rigid=True)
-node = spec.function("node", Pod, to=Node, rigid=True)
+zone = spec.function("zone", Node, to=Zone, rigid=True, says="the node's zone")
+node = spec.function("node", Pod, to=Node, rigid=True, says="the pod's node")
 tolerates = spec.relation("tolerates", Pod, rigid=True, says="it tolerates the taint without a limit")
 toleration = spec.function("toleration", Pod, to=Real, rigid=True, says="its tolerationSeconds, or 0 without a toleration")
 spec.axiom("durations", (zero <= grace) & forall(Pod, lambda p: zero <= toleration(p)), "durations are not negative")
@@ -244,13 +246,13 @@ def no_pod_is_forgotten(p: Pod) -> Formula:
 
 @spec.step(source=SOURCE, assumes=(TOLERATIONS, ONE_TOLERATION))
 def tolerant_pod_stays(p: Pod, after: Callable[[Any], Any]) -> Formula:
-    """No eviction is meant for a pod that tolerates the taint without a limit."""
+    """A pod that tolerates the taint without a time limit is never the target of an eviction."""
     return (bound(p) & tolerates(p)) >> after(bound(p))
 
 
 @spec.step(source=SOURCE, assumes=(PAUSES,))
 def outage_taints_no_node(n: Node, after: Callable[[Any], Any]) -> Formula:
-    """While the controller finds all zones fully disrupted, it gives no node a taint NoExecute that had none."""
+    """While the controller finds all zones fully disrupted, it adds no NoExecute taint to a node that had none."""
     return (paused() & ~tainted(n)) >> ~after(tainted(n))
 
 
@@ -270,7 +272,7 @@ live.settles(
     rank=[those(paused())],
     helpful={"resume": lambda: paused()},
 )
-live.fair("time_passes", only=lambda d: number(1) <= d, because="time diverges")
+live.fair("time_passes", only=lambda d: number(1) <= d, because="time does not stand still")
 live.fair("mark_unready", "n", only=lambda n: lost(n) & ready(n) & (grace_left(n) <= zero))
 live.fair(
     "taint",
@@ -303,7 +305,8 @@ is_stranded = bound(it) & is_due & ~tolerates(it)
 is_waiting = is_stranded & timer(it) & (zero < time_left(it))
 live.settles(
     "lost_pods_are_evicted",
-    "If some node stays ready, each pod of a lost node is evicted, unless it tolerates that forever or its zone is stopped.",
+    "If some node stays ready, each pod of a lost node is eventually evicted, unless it tolerates the taint forever, or"
+    " evictions are stopped in its zone because too many of its nodes are lost.",
     ~is_stranded,
     rank=[those(is_stranded), those(is_stranded & ~timer(it)), those(is_waiting), ite(is_waiting, time_left(it), zero)],
     helpful={

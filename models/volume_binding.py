@@ -25,8 +25,8 @@ class Binder(Element):
 
 BINDERS = Hypothesis(
     "only_binders_bind",
-    "no user clears or changes a claimRef, or writes its UID, the phase or the annotations pv.kubernetes.io/* by which the"
-    " controller knows a binding, as the restore of a backup does",
+    "no user clears or changes a claimRef, or writes its UID, the phase or the annotations pv.kubernetes.io/* that record a"
+    " binding; restoring a backup does that",
 )
 NO_RECYCLING = Hypothesis("no_recycling", "no volume has the reclaim policy Recycle, by which it serves one claim after another")
 VOLUMES_STAY = Hypothesis("volumes_stay", "no volume is removed and created again under its name while a claim names it")
@@ -42,17 +42,18 @@ PROVISIONED_WINS = Hypothesis(
 
 volume_binding = Specification(
     "volume_binding",
-    "A volume is bound to one claim that it satisfies, and keeps the data until that is deleted.",
+    "A PersistentVolume is bound to one PersistentVolumeClaim that it satisfies, and keeps its data until that is deleted.",
     (Volume, Claim, Binder),
     universes=({"volume": 1, "claim": 2, "binder": 2}, {"volume": 2, "claim": 2, "binder": 2}),
     release=Release(
         "Kubernetes",
         unmet=(
             (
-                "Only binders write the `claimRef` of a volume here. An administrator can clear it to use the volume again, "
-                "or set it without the checks of a binder."
+                "In the model, only the volume controller and the scheduler write a volume's `claimRef`. A real administrator"
+                " can clear it to reuse the volume, or set it without their checks."
             ),
-            "A provisioned volume is released although its claim exists, if that has got another volume meanwhile.",
+            "Kubernetes releases a provisioned volume although its claim exists, if the claim was bound to another volume"
+            " meanwhile.",
         ),
     ),
     hypotheses=(BINDERS, NO_RECYCLING, VOLUMES_STAY),
@@ -63,14 +64,14 @@ satisfies = volume_binding.relation(
     Volume,
     Claim,
     rigid=True,
-    says="by size, modes, class and labels, or since a user or a provisioner has paired them",
+    says="the volume matches the claim's size, modes, class and labels, or a user or a provisioner has paired them",
 )
 reserved = volume_binding.relation("reserved", Volume, Claim, says="the spec.claimRef of the volume has the UID of the claim")
 bound = volume_binding.relation("bound", Claim, Volume, says="the claim names the volume, and its binding is completed")
-gone = volume_binding.relation("gone", Claim)
+gone = volume_binding.relation("gone", Claim, says="the claim is removed")
 released = volume_binding.relation("released", Volume, says="its data may be deleted")
 read_free = volume_binding.relation("read_free", Binder, Volume, says="the binder's cache has the volume without a claim")
-is_current = volume_binding.relation("is_current", Binder, Volume, says="the volume has not changed since")
+is_current = volume_binding.relation("is_current", Binder, Volume, says="the volume has not changed since the binder cached it")
 
 volume_binding.init("store", forall(Volume, Claim, lambda v, c: ~reserved(v, c) & ~bound(c, v) & ~gone(c) & ~released(v)))
 volume_binding.init("caches", forall(Binder, Volume, lambda b, v: ~is_current(b, v)))
@@ -89,7 +90,7 @@ def observe(do: Action, b: Binder, v: Volume) -> None:
 
 @volume_binding.action
 def reserve(do: Action, b: Binder, v: Volume, c: Claim) -> None:
-    """A binder writes a claim into a volume, unless that has changed."""
+    """A binder sets a volume's claimRef, unless the volume has changed since the binder cached it."""
     do.require(read_free(b, v), "is_free")
     do.require(is_current(b, v), "compare_and_swap")
     do.require(satisfies(v, c), "satisfies")
@@ -167,7 +168,7 @@ def claims_are_satisfied(c: Claim, v: Volume) -> Formula:
 
 @volume_binding.invariant(source="Persistent Volumes, reclaiming", assumes=(PROVISIONED_WINS,))
 def data_is_retained(c: Claim, v: Volume) -> Formula:
-    """A volume is released only when its claim is deleted, also before their binding is completed."""
+    """A volume is released only when its claim is deleted, even if their binding is not yet complete."""
     return ((reserved(v, c) | bound(c, v)) & released(v)) >> gone(c)
 
 
@@ -209,7 +210,7 @@ volume_binding.never(
 )
 volume_binding.never(
     "unobserved_claim_is_gone",
-    "The controller takes a claim that its cache lacks for deleted.",
+    "The controller treats a claim that is missing from its cache as deleted.",
     breaks="data_is_retained",
     without=["release.claim_is_gone"],
     script=Script(("observe", *binding(0, 0), "release"), one),

@@ -59,7 +59,8 @@ class Place(Element, ordered=True):
 
 watch = Specification(
     "watch",
-    "Watches are ordered, unique, reliable, atomic, resumable and bookmarkable.",
+    "etcd's watches deliver events in order, once, without gaps, and a whole revision at a time; a client can resume them,"
+    " also from a progress notification.",
     (Member, Watcher, Key, Revision, Place),
     universes=(
         {"member": 1, "watcher": 1, "key": 1, "revision": 3, "place": 2},
@@ -69,25 +70,28 @@ watch = Specification(
         "etcd",
         unmet=(
             (
-                "A revision changes each key at most once. etcd 3.4 to 3.7 accept some transactions that change a key twice "
-                "(etcd#22445)."
+                "The proofs assume that a revision changes each key at most once. etcd 3.4 to 3.7 accept some transactions"
+                " that change a key twice (etcd#22445)."
             ),
             (
-                "A compaction keeps a deletion at its own revision. Releases without the fix of etcd#18089, such as 3.4.16, "
-                "remove it, and a watch misses it."
+                "The proofs assume that a compaction to a revision keeps a deletion made at that revision. Releases without"
+                " the fix of etcd#18089, such as 3.4.16, remove it, and a watch misses it."
             ),
             (
-                "A progress notification keeps its place among the events of its stream. Releases without the fix of "
-                "etcd#15220, such as 3.4.23 and 3.5.2, can send it before earlier events, or after later ones."
+                "The proofs assume that a progress notification keeps its place among the events of its stream. Releases"
+                " without the fix of etcd#15220, such as 3.4.23 and 3.5.2, can send it before earlier events, or after later"
+                " ones."
             ),
         ),
     ),
 )
 
-HISTORY = Hypothesis("final_revisions", "what a revision has changed never changes", like=("mvcc.committed_changes_stay",))
-FIFO = Hypothesis("ordered_streams", "a stream delivers what was sent in that order, up to its end")
+HISTORY = Hypothesis("final_revisions", "the changes of a finished revision are final", like=("mvcc.committed_changes_stay",))
+FIFO = Hypothesis("ordered_streams", "until it breaks, a stream delivers the responses in the order in which they were sent")
 PROGRESS = Hypothesis(
-    "ordered_progress", "a progress notification keeps its place among the events, as since the fix of etcd#15220", unmet=True
+    "ordered_progress",
+    "a progress notification keeps its place among the events, as it does since the fix of etcd#15220",
+    unmet=True,
 )
 KEPT = "compaction removes only what is older than the compact revision"
 """Users' specifications may import this for `assumes`."""
@@ -105,13 +109,15 @@ start_revision = watch.function(
     "start_revision", Watcher, to=Revision, rigid=True, says="the first revision that the client wants"
 )
 
-watch.axiom("revision_0_is_first", forall(Revision, lambda r: revision_0 <= r), "it names the least revision")
-watch.axiom("place_0_is_first", forall(Place, lambda i: place_0 <= i), "it names the least position")
+watch.axiom("revision_0_is_first", forall(Revision, lambda r: revision_0 <= r), "revision_0 is the lowest revision")
+watch.axiom("place_0_is_first", forall(Place, lambda i: place_0 <= i), "place_0 is the lowest position")
 
 # ---- members
 
-current_revision = watch.function("current_revision", Member, to=Revision)
-compact_revision = watch.function("compact_revision", Member, to=Revision, says="a watch from before it is canceled")
+current_revision = watch.function("current_revision", Member, to=Revision, says="the last revision that the member has applied")
+compact_revision = watch.function(
+    "compact_revision", Member, to=Revision, says=("a watch that starts before this revision is canceled")
+)
 removed = watch.relation("removed", Member, Revision, Key, says="the member has removed the record of the change")
 
 # ---- watchers at their members
@@ -120,10 +126,14 @@ served_by = watch.function("served_by", Watcher, to=Member, says="the member at 
 # These four exclude each other. They are no enumeration, because users' traces name the relations.
 synced = watch.relation("synced", Watcher, says="it is notified of each revision when the member applies it")
 unsynced = watch.relation("unsynced", Watcher, says="it is behind, and reads the history")
-victim = watch.relation("victim", Watcher, says="its last response waits until the channel has capacity")
+victim = watch.relation(
+    "victim", Watcher, says=("the watcher is blocked (etcd calls it a victim): its last response waits for room in the channel")
+)
 canceled = watch.relation("canceled", Watcher, says="its revision was reported as compacted")
-min_revision = watch.function("min_revision", Watcher, to=Revision, says="all earlier events were sent, or are pending")
-pending = watch.relation("pending", Watcher, Revision, Key, says="the response of a victim")
+min_revision = watch.function(
+    "min_revision", Watcher, to=Revision, says=("all events before this revision were sent, or are pending")
+)
+pending = watch.relation("pending", Watcher, Revision, Key, says="the event is in the waiting response of a blocked watcher")
 
 # ---- streams
 
@@ -436,7 +446,7 @@ def removed_is_compacted(m: Member, r: Revision, k: Key) -> Formula:
 
 @watch.invariant
 def one_group(w: Watcher) -> Formula:
-    """A watcher is in at most one group."""
+    """A watcher is in at most one of etcd's groups, such as synced, unsynced and victim."""
     no_two = ~(synced(w) & (unsynced(w) | victim(w) | canceled(w)))
     return no_two & ~(unsynced(w) & (victim(w) | canceled(w))) & ~(victim(w) & canceled(w))
 
@@ -565,13 +575,13 @@ def from_start_revision(w: Watcher, r: Revision, k: Key) -> Formula:
 
 @watch.invariant(source="etcd tests/robustness, Filter")
 def only_what_is_wanted(w: Watcher, i: Place, r: Revision, k: Key) -> Formula:
-    """Only events arrive that have happened and pass the filters."""
+    """A client receives only events that have really happened and that pass its filters."""
     return (carries(w, i, r, k) | got(w, r, k)) >> wanted(w, r, k)
 
 
 @watch.step(source=GUARANTEES, assumes=(HISTORY,))
 def only_what_has_happened(w: Watcher, i: Place, r: Revision, k: Key, after: After) -> Formula:
-    """An event is sent by a member that has applied its revision."""
+    """A member sends an event only after it has applied the event's revision."""
     return (~carries(w, i, r, k) & after(carries(w, i, r, k))) >> (r <= after(here(w)))
 
 

@@ -24,7 +24,8 @@ SIZES = {"member": 2, "server": 1, "client": 1, "request": 4, "read": 1, "name":
 link = Link(
     lower.end_to_end,
     upper.api,
-    "API servers with stale reads and members with stores of their own act as one store with atomic writes.",
+    "Although API servers can read stale data and each etcd member has its own copy, together they act as one store with"
+    " atomic writes.",
     sorts={Key: Name, Revision: Version},
     universes=(SIZES,),
     inputs={},

@@ -29,7 +29,8 @@ SIZES = {**upper.end_to_end.universes[0], "quorum": 2, "voters": 1, "config": 1,
 link = Link(
     lower.membership,
     upper.end_to_end,
-    "While members join and leave, all get the same entry at each index, and a read waits for all that were applied before it.",
+    "While etcd members join and leave, all get the same log entry at each index, and a read waits for all entries that were"
+    " applied before it.",
     sorts={lower.Node: Member, lower.Index: Index},
     universes=({**SIZES, "member": 1, "request": 2, "entry": 2, "term": 2, "index": 2, "revision": 2}, SIZES),
     assumes=(NO_REPEATED_TRANSACTIONS,),

@@ -24,7 +24,8 @@ from kubeproof.models.reads import Read
 link = Link(
     lower.mvcc,
     upper.end_to_end,
-    "The compares and reads of each member agree with all that it has applied, also after compactions and crashes.",
+    "The comparisons in transactions and the reads of each etcd member reflect all that it has applied, even after compactions"
+    " and crashes.",
     sorts={lower.Value: Content},
     shared={lower.revision_0.symbol: revision_0.symbol},
     each=Member,

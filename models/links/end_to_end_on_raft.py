@@ -23,7 +23,7 @@ SIZES = {**upper.end_to_end.universes[0], "quorum": 2, "append": 1, "heartbeat":
 link = Link(
     lower.raft,
     upper.end_to_end,
-    "All members get the same entry at each index, and an API server has sent it.",
+    "All etcd members get the same log entry at each index, and an API server has sent it.",
     sorts={lower.Node: Member, lower.Value: Request},
     shared={lower.index_0.symbol: upper.index_0.symbol, lower.value_0.symbol: upper.no_op.symbol},
     universes=({**SIZES, "member": 1, "request": 2, "term": 2, "index": 2, "revision": 2}, SIZES),

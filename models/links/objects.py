@@ -26,7 +26,7 @@ __all__ = ["Objects", "ObjectsOnApi"]
 
 UNDISTURBED_REMOVALS = Hypothesis(
     "undisturbed_removals",
-    "no other write of an object comes between an API server's decision to remove it and the removal",
+    "an object is not written between an API server's decision to remove it and the removal itself",
     unmet=True,
 )
 WRITES = (api.create, api.update, api.remove_unchanged, api.remove_overtaken)

@@ -15,7 +15,7 @@ from kubeproof.models.raft import Index, Node, Quorum, Term
 link = Link(
     lower.raft,
     upper.reads,
-    "A term has one leader, whose own entries come after all that earlier leaders commit.",
+    "A Raft term has one leader, whose own log entries come after all entries that earlier leaders commit.",
     shared={lower.index_0.symbol: upper.index_0.symbol, lower.member: upper.member},
     universes=tuple({**sizes, "read": 1, "number": 1} for sizes in lower.raft.universes),
     # raft.py lets a leader continue after a restart. A leader of reads.py has stepped down, and counts no acknowledgements.

@@ -103,7 +103,7 @@ Sort = type[Element]
 
 
 class Real(Element, ordered=True):
-    """The one sort that is interpreted: real numbers, with their order and arithmetic. Not to be quantified over in EPR."""
+    """The real numbers, with their order and arithmetic. The solver may not decide a formula that quantifies over them."""
 
     __slots__ = ()
 

@@ -172,7 +172,7 @@ class Liveness:
         """
         variable = Variable(name, sort)
         self._chosen.append(variable)
-        sentence = f"Some {name_of(sort)} can be called {name} permanently."
+        sentence = f"Eventually one and the same {name_of(sort)} stays the `{name}` of the other liveness properties."
         self._lemmas.append(self._declare(name, Shape.CHOOSES, sentence, TRUE, condition(variable), (), {}, "", ()))
         return variable
 
@@ -198,7 +198,7 @@ class Liveness:
         if spec is self._spec or any(other.name == spec.name and other is not spec for other in others):
             raise LanguageError(f"{name}: two specifications are called {spec.name}; rename one")
         part, conclusion = connect(spec, theorem, each, inputs, outputs)
-        sentence = f"The inputs of {spec.name} change only finitely often."
+        sentence = f"The inputs that the specification {spec.name} gets from this one eventually stop changing."
         lemma = replace(self._declare(name, Shape.SETTLES, sentence, TRUE, TRUE, rank, {}, "", ()), part=part)
         self._spec.theorems[name] = lemma
         self._lemmas.append(lemma)

@@ -6,8 +6,8 @@ from kubeproof.models.scope.rows import DELAYS_REMOVAL, MODELLED, OTHERS_DELETE,
 OBJECT_META = "meta.v1.ObjectMeta"
 DELETE_OPTIONS = "meta.v1.DeleteOptions"
 
-ENVELOPE = Irrelevant("It only says what the request is.")
-CONTENT = Irrelevant("It is part of the content, which may be anything.")
+ENVELOPE = Irrelevant("It only names the type of the request.")
+CONTENT = Irrelevant("It is part of the object's content, and the model allows any content.")
 NO_WRITE = Irrelevant("A dry run sends no transaction, so it is no write.")
 NEW_NAME = Irrelevant("Each attempt with a generated name is a creation of its own.")
 

@@ -6,7 +6,7 @@ own way.
 
 from kubeproof.models.scope.rows import MODELLED, NODE, POD, REPORT, SERVICE, UNREAD, Irrelevant, Row, Table
 
-BOOKKEEPING = Irrelevant("The API server maintains it, and the specifications of the API describe that.")
+BOOKKEEPING = Irrelevant("The API server maintains it, which the specifications api and end_to_end describe.")
 PROGRAM = Irrelevant("It only affects how the containers run, and a pod may become ready, fail or end at any time.")
 PLACEMENT = Irrelevant("It only decides where a pod is scheduled, and whether.")
 TRAFFIC = Irrelevant("It only decides how packets are forwarded.")

@@ -9,7 +9,7 @@ TABLES: dict[str, Table] = {
     "nodes": {
         NODE: {
             MODELLED: "status: conditions",
-            Irrelevant("It follows from the condition Ready, and the specification taint_eviction has it."): "spec: taints",
+            Irrelevant("It follows from the condition Ready, which the specification taint_eviction describes."): "spec: taints",
             OTHERS_DELETE: LIFETIME,
             UNREAD: "metadata: labels annotations",
         },

@@ -13,7 +13,7 @@ TABLES: dict[str, Table] = {
             ownership.TRUE_REFERENCES: "name namespace ownerReferences: apiVersion kind name",
             ownership.NO_LATE_OWNER: "finalizers deletionGracePeriodSeconds",
             ownership.COLLECTABLE: "finalizers deletionGracePeriodSeconds ownerReferences: apiVersion kind",
-            Irrelevant("It only decides whether an owner waits in the foreground, which is not promised."): (
+            Irrelevant("It only decides whether a foreground deletion waits for the object, and no claim is about that."): (
                 "ownerReferences: blockOwnerDeletion"
             ),
             Irrelevant("It only decides whether a controller adopts or releases the object, as it may at any time."): "labels",
@@ -26,7 +26,7 @@ TABLES: dict[str, Table] = {
             ownership.FIRST_TRY: "preconditions",
             ownership.NO_LATE_OWNER: "gracePeriodSeconds",
             NO_UNSAFE_DELETION: "ignoreStoreReadErrorWithClusterBreakingPotential",
-            Irrelevant("With it, nothing is deleted."): "dryRun",
+            Irrelevant("If it is set, nothing is deleted."): "dryRun",
             UNREAD: "kind apiVersion",
         },
     },

@@ -22,13 +22,15 @@ from kubeproof.models.scope.rows import list_paths
 class Reason(Enum):
     """Why a lagging cache cannot make a guard wrong."""
 
-    FINAL = "What it reads is never undone, so it is true however old the cache is that shows it."
+    FINAL = "A stale cache does no harm here: once this is true, it stays true."
     """A test proves that."""
-    CACHED = "It reads a cache. The stored fields in it never change, or only say what that cache may have."
-    OBSERVATION = "Its action is a read, which fills a cache and writes nothing."
-    OWN_OBJECT = "It reads only the object that is written, and the write names its version or that of the store."
-    NEW_UID = "It only says that a UID or a version is new."
-    NO_CONTROLLER = "Its action is no decision of a controller."
+    CACHED = "The component checks this in its own cache, which may be stale."
+    """The stored fields in the formula never change, or only say what that cache may have."""
+    OBSERVATION = "This step only reads into a cache, and writes nothing."
+    OWN_OBJECT = "A stale cache does no harm here: this is only about the written object, and is checked with the write."
+    """The write names the version of the object, or that of the store."""
+    NEW_UID = "No cache is needed for this: UIDs and versions are never reused."
+    NO_CONTROLLER = "No cache is needed for this: the step is not a decision of a controller."
 
 
 READS: dict[str, dict[Reason | Hypothesis, str]] = {

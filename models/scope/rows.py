@@ -29,10 +29,10 @@ Row = Modelled | Irrelevant | Hypothesis
 Table = Mapping[str, Mapping[Row, str]]
 
 MODELLED = Modelled()
-UNREAD = Irrelevant("No decision of the specification depends on it.")
-REPORT = Irrelevant("It is only a report, on which no decision of the specification depends.")
-OTHERS_DELETE = Irrelevant("It only decides whether and when others delete the object, which may happen at any time.")
-DELAYS_REMOVAL = Irrelevant("It only delays the removal of the object, which may take any time.")
+UNREAD = Irrelevant("No decision in the model depends on it.")
+REPORT = Irrelevant("It only reports a state, and no decision in the model depends on it.")
+OTHERS_DELETE = Irrelevant("It only decides whether and when others delete the object, and the model allows that at any time.")
+DELAYS_REMOVAL = Irrelevant("It only delays the removal of the object, and the model allows any delay.")
 
 POD = "core.v1.Pod"
 NODE = "core.v1.Node"

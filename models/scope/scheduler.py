@@ -110,7 +110,9 @@ TABLES: dict[str, Table] = {
                 "metadata: labels annotations spec: capacity accessModes storageClassName volumeAttributesClassName"
             ),
             Irrelevant("It can only keep a claim from the volume."): "spec: nodeAffinity",
-            Irrelevant("It says where the data is. The properties are about volumes as objects, of which two may share it."): (
+            Irrelevant(
+                "It says where the data is. The claims are about PersistentVolume objects, and two may share their data."
+            ): (
                 "spec: csi local hostPath nfs iscsi fc flexVolume gcePersistentDisk awsElasticBlockStore azureFile azureDisk"
                 " glusterfs rbd cinder cephfs flocker vsphereVolume quobyte photonPersistentDisk portworxVolume scaleIO storageos"
                 " mountOptions"

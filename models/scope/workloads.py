@@ -12,7 +12,7 @@ CHOOSES_POD = Irrelevant("It only decides which pod is deleted, and the specific
 TEMPLATE = Irrelevant("It only decides what a new pod or ReplicaSet runs.")
 ONLY_STOPS = Irrelevant("It only keeps the controller from acting, which no property requires.")
 HISTORY = Irrelevant("It only decides how many past revisions without pods are kept.")
-WHEN_TO_SHRINK = Irrelevant("It only decides when a ReplicaSet shrinks, which it may at any time.")
+WHEN_TO_SHRINK = Irrelevant("It only decides when a ReplicaSet shrinks, and the model allows that at any time.")
 
 CREATED: dict[Row, str] = {OWN_PODS: "metadata: labels ownerReferences", FINAL_PHASES: "status: phase"}
 """What each workload assumes of its pods."""
@@ -192,7 +192,7 @@ TABLES: dict[str, Table] = {
                 " status: expectedPods observedGeneration"
             ),
             CONTROLLER_STATUS: "status: disruptedPods disruptionsAllowed",
-            Irrelevant("It only decides about pods that are not ready, whose deletion names their version."): (
+            Irrelevant("It only affects pods that are not ready, and their deletion is conditional on their resourceVersion."): (
                 "spec: unhealthyPodEvictionPolicy status: currentHealthy"
             ),
             UNREAD: "metadata: labels annotations",

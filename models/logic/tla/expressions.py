@@ -155,7 +155,9 @@ class Writer:
                 return scope[expression]
             case Number():
                 if expression.value.denominator != 1:
-                    raise LanguageError(f"expected whole numbers, as TLC has no others, got {expression.value}: use a finer unit")
+                    raise LanguageError(
+                        f"expected whole numbers, got {expression.value}; the TLC model checker lacks fractions: use a finer unit"
+                    )
                 return str(expression.value)
             case Holds(symbol=Helper() as helper):
                 return write_call(self._define_helper(helper), self._write_all(expression.arguments, scope))

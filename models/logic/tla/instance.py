@@ -65,7 +65,10 @@ def choose_instance(spec: Specification) -> Instance:
         with suppress(TimeoutError):
             if (example := run(spec, require_whole_numbers(spec, script), TRUE, SOLVER_LIMIT_S)) is not None:
                 return Instance.of(spec, example)
-    raise LanguageError("expected an initial state with few elements and whole numbers, found none: check the axioms and init")
+    raise LanguageError(
+        "expected an initial state for the model checker TLC, but found none with a few elements of each type and only whole"
+        " numbers: check that the `axiom` and `init` conditions do not contradict each other"
+    )
 
 
 def _list_scripts(spec: Specification) -> Iterator[Script]:
