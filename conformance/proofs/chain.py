@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from functools import cache
 
+from kubeproof.conformance.run.details.proof import NamedHypothesis
 from kubeproof.models import catalogue
 from kubeproof.models.logic.hypotheses import Hypothesis
 from kubeproof.models.logic.links import Link
@@ -95,7 +96,11 @@ def _list_unlinked(spec: Specification) -> list[Hypothesis]:
     if is_shipped(spec):
         return []
     guards = (guard for guard in spec.assumed if spec.find_hypothesis(guard) is None)
-    return [Hypothesis(guard, f"a layer below provides the guard {guard}", provable=True) for guard in guards]
+    return [Hypothesis(guard, _state_open_guard(*guard.split(".", 1)), provable=True) for guard in guards]
+
+
+def _state_open_guard(action: str, guard: str) -> str:
+    return f"whenever the action {action} happens, its guard {guard} is true, although no code checks that"
 
 
 def is_second_proof(link: Link) -> bool:
@@ -124,6 +129,28 @@ def list_hypotheses(spec: Specification, target: Property | Theorem | None = Non
 def list_unmet(spec: Specification, target: Property | Theorem) -> list[str]:
     """Return the names of the hypotheses of a property that a release can break by itself."""
     return [hypothesis.name for hypothesis in list_hypotheses(spec, target) if hypothesis.unmet]
+
+
+def name_hypothesis(hypothesis: Hypothesis) -> NamedHypothesis:
+    """Return a hypothesis as results have it."""
+    return NamedHypothesis(hypothesis.name, hypothesis.sentence, hypothesis.unmet, hypothesis.is_unproven_link)
+
+
+def list_foundations(spec: Specification) -> Iterator[str]:
+    """Yield what a specification takes from others by proof, directly or through others."""
+    assumed = list_hypotheses(spec)
+    for link in reversed(list_links(spec)):
+        if link.lower is spec:
+            yield f"this specification implements {link.upper.name}: {link.product.sentence}"
+        elif link.upper is spec and is_second_proof(link):
+            further = "".join(
+                f" It also assumes {each.name}: {each}." for each in list_hypotheses(link.product) if each not in assumed
+            )
+            yield f"from {link.lower.name}, as a second proof: {link.product.sentence}{further}"
+        else:
+            yield f"from {link.lower.name}{'' if link.upper is spec else f', for {link.upper.name}'}: {link.product.sentence}"
+    parts = [part for theorem in spec.theorems.values() if theorem.source for part in theorem.parts]
+    yield from dict.fromkeys(f"from {part.spec.name}: {part.theorem.sentence}" for part in parts)
 
 
 def draw_graph(spec: Specification) -> list[str]:

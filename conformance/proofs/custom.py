@@ -361,7 +361,7 @@ class _Proof:
             attempt = self._attempts[name] = attempts[name]
             if clauses:
                 names = ", ".join(clause.name for clause in clauses)
-                attempt.remark = f"proven only with invariants that the file lacks: {names}"
+                attempt.remark = f"proven with the help of invariants that kubeproof has found: {names}"
                 attempt.details.strengthening = source
 
     def _resume_attempt(self, target: Property | Theorem) -> Attempt:

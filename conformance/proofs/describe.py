@@ -9,8 +9,16 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 
-from kubeproof.conformance.proofs.chain import draw_graph, find_link, is_shipped, list_unmet
-from kubeproof.conformance.run.details.proof import warn_of_unmet
+from kubeproof.conformance.proofs.chain import (
+    find_link,
+    is_shipped,
+    list_foundations,
+    list_hypotheses,
+    list_unmet,
+    name_hypothesis,
+)
+from kubeproof.conformance.proofs.notation import explain_notation, format_update
+from kubeproof.conformance.run.details.proof import group_hypotheses, warn_of_unmet
 from kubeproof.models.catalogue import THEOREM
 from kubeproof.models.guards import get_guard_sentence
 from kubeproof.models.logic import Hypothesis
@@ -20,95 +28,118 @@ from kubeproof.models.logic.rewriting import prime, substitute, symbols_of
 from kubeproof.models.logic.specification import Kind, Mutant, Property, Release, Specification, Strength
 from kubeproof.models.logic.text import text
 from kubeproof.models.logic.theorems import Shape, Theorem, Tuples
-from kubeproof.models.scope.fields import list_entries
+from kubeproof.models.scope.fields import Entry, list_entries
 from kubeproof.models.scope.reads import explain_read, list_reads
 from kubeproof.models.scope.rows import Irrelevant
 
 STRENGTHS = {
     Strength.TRUE_STATE: "the actual state, not a cache",
-    Strength.VIEW_RELATIVE: "what the actor has observed, which may be stale",
+    Strength.VIEW_RELATIVE: "what a component has observed, which may be stale",
     Strength.EVENTUAL: "what happens in the end",
 }
 """What a property of each strength is about."""
 
 
-def describe_specification(spec: Specification) -> Iterator[str]:
-    """Yield the lines of the text."""
+def describe_specification(spec: Specification, name: str = "") -> Iterator[str]:
+    """Yield the lines of the text. `name` is how the user has named the specification, which may be a file."""
     yield f"{spec.name}: {state_specification(spec)}"
+    yield (
+        "This is a specification: a mathematical model of a design. Printing it checks nothing;"
+        f" `kubeproof prove {name or spec.name}` checks its claims."
+    )
+    yield "The first part is in words. The formal model follows, with a legend."
     yield from _summarize_claims(spec)
     if spec.release is not None:
-        yield from ("", "As released")
+        yield from ("", f"How the model compares with the real {spec.release.product}")
         for lead, sentences in compare_with_release(spec.release):
             yield f"  {lead}"
             yield from (f"    {sentence}" for sentence in sentences)
     if link := find_link(spec):
-        yield from ("", f"Proven guards of {link.upper.name}")
-        yield from (f"  {name}: {text(lemma.formula)}" for name, lemma in spec.lemmas.items())
-        yield from ("", f"Trusted conditions on the inputs of {link.lower.name}")
-        yield from (f"  {name}: {text(condition)}" for name, condition in link.input_conditions.items())
-        if link.unstored:
-            yield from ("", "State that is in no object", f"  {', '.join(symbol.name for symbol in link.unstored)}")
-    elif graph := draw_graph(spec):
-        yield from ("", "What the proofs rest on (a hypothesis or an unproven link is assumed, not proven)")
-        yield from (f"  {line}" for line in graph)
-    if restricted := [*_format_restricted_fields(spec)]:
-        yield from ("", "Fields of the API that a hypothesis restricts", *restricted)
-    yield from ("", "The rest is the formal model, on which `kubeproof prove` checks the properties.", "", "Sorts")
-    for sort in spec.sorts:
-        ordered = ", totally ordered" if sort.ordered else ""
-        yield f"  {name_of(sort)}{ordered}: {describe_sort(sort)}"
+        yield from _format_section(
+            f"The guards that {link.upper.name} assumes, and that are proven here from {link.lower.name}",
+            (f"{guard}: {text(lemma.formula)}" for guard, lemma in spec.lemmas.items()),
+        )
+        yield from _format_section(
+            f"Conditions on the inputs of {link.lower.name}, which are trusted without a proof",
+            (f"{action}: {text(condition)}" for action, condition in link.input_conditions.items()),
+        )
+        yield from _format_section("State that is stored in no object", (symbol.name for symbol in link.unstored))
+    else:
+        yield from _describe_foundations(spec)
+    yield from _format_section("Fields of the API that an assumption restricts", _format_restricted_fields(spec))
+    yield from _format_section("The rest is the formal model. How to read it:", explain_notation(spec))
+    yield from _describe_model(spec)
+
+
+def _format_section(title: str, lines: Iterable[str]) -> list[str]:
+    """Return lines under their title, or nothing if there are none."""
+    indented = [f"  {line}" for line in lines]
+    return ["", title, *indented] if indented else []
+
+
+def _describe_foundations(spec: Specification) -> Iterator[str]:
+    """Yield each assumption once, and then what the proofs take from other specifications."""
+    claims: list[Property | Theorem] = [*spec.properties.values(), *spec.theorems.values()]
+    hypotheses = [*list_hypotheses(spec), *(each for claim in claims for each in list_hypotheses(spec, claim))]
+    for title, group in group_hypotheses(map(name_hypothesis, hypotheses)).items():
+        yield from _format_section(title, (f"{each.name}: {each.sentence}" for each in group))
+    yield from _format_section("What the proofs take from other specifications, where it is proven", list_foundations(spec))
+
+
+def _describe_model(spec: Specification) -> Iterator[str]:
+    yield from _format_section(
+        "Types", (f"{name_of(sort)}{' (ordered)' if sort.ordered else ''}: {describe_sort(sort)}" for sort in spec.sorts)
+    )
     for title, wanted in (
-        ("Constants (rigid)", _is_rigid),
-        ("State", _is_state),
-        ("History variables (ghost)", _is_ghost),
+        ("Constants, which no step changes", _is_rigid),
+        ("State variables", _is_state),
+        ("Ghost variables, which record history for the proofs, and which no real component stores", _is_ghost),
     ):
-        if declarations := [f"  {_format_declaration(symbol)}" for symbol in spec.symbols if wanted(symbol)]:
-            yield from ("", title, *declarations)
-    if spec.sizes:
-        yield from ("", "Sizes")
-        yield from (f"  {define_size(size)}{' - ' if size.says else ''}{size.says}" for size in spec.sizes.values())
-    if spec.axioms:
-        yield from ("", "Axioms")
-    for axiom in spec.axioms.values():
-        yield from (f"  {axiom.name}: {axiom.because}", f"    {text(axiom.formula)}")
-        if axiom.shown_by is not None:
-            yield f"    shown by: {text(axiom.shown_by)}"
-    yield from ("", "Initially")
-    yield from (f"  {name}: {text(formula)}" for name, formula in spec.initially.items())
+        yield from _format_section(title, map(_format_declaration, filter(wanted, spec.symbols)))
+    yield from _format_section(
+        "Counts", (f"{define_size(size)}{' - ' if size.says else ''}{size.says}" for size in spec.sizes.values())
+    )
+    yield from _format_section("Axioms, which the proofs take for granted", _describe_axioms(spec))
+    yield from _format_section("Initial state", (f"{name}: {text(formula)}" for name, formula in spec.initially.items()))
     for action in spec.actions.values():
         yield from ("", f"Action {format_action_heading(action)}")
-        if action.says:
-            yield f"  {action.says}"
-        for guard, formula in action.guards.items():
-            assumed = " (assumed)" if f"{action.name}.{guard}" in spec.assumed else ""
-            yield f"  if {guard}{assumed}: {text(formula)}"
-            if is_shipped(spec) and (sentence := get_guard_sentence(spec.name, action.name, guard)):
-                yield f"    {sentence}"
-            yield from (f"    {remark}" for remark in list_guard_remarks(spec, f"{action.name}.{guard}"))
-        yield from (f"  {update}" for update in _format_updates(action))
-    # A property without a source is not published, and only serves the proofs of others.
-    for title, promised in (("Properties", True), ("Auxiliary invariants", False)):
-        if properties := [each for each in spec.properties.values() if bool(each.source) == promised]:
-            yield from ("", title)
-        for each in properties:
-            yield from _describe_property(spec, each)
-    if spec.theorems:
-        yield from ("", "Liveness")
-        for theorem in spec.theorems.values():
-            yield from _describe_theorem(spec, theorem)
+        yield from (f"  {line}" for line in _describe_action(spec, action))
+    # A shipped property without a source is not published, and only serves the proofs of others.
+    promised = [each for each in spec.properties.values() if each.source or not is_shipped(spec)]
+    helpers = [each for each in spec.properties.values() if not each.source and is_shipped(spec)]
+    for title, properties in (("Properties, with their formulas", promised), ("Helper properties of the proofs", helpers)):
+        yield from _format_section(title, (line for each in properties for line in _describe_property(spec, each)))
+    yield from _format_section("Liveness properties", _describe_theorems(spec))
     for title, lines in _list_appendices(spec).items():
-        if lines:
-            yield from ("", title)
-            yield from (f"  {line}" for line in lines)
+        yield from _format_section(title, lines)
+
+
+def _describe_axioms(spec: Specification) -> Iterator[str]:
+    for axiom in spec.axioms.values():
+        yield from (f"{axiom.name}: {axiom.because}", f"  {text(axiom.formula)}")
+        if axiom.shown_by is not None:
+            yield f"  justified by this arithmetic: {text(axiom.shown_by)}"
+
+
+def _describe_action(spec: Specification, action: Action) -> Iterator[str]:
+    if action.says:
+        yield action.says
+    for guard, formula in action.guards.items():
+        assumed = " (assumed)" if f"{action.name}.{guard}" in spec.assumed else ""
+        yield f"if {guard}{assumed}: {text(formula)}"
+        if is_shipped(spec) and (sentence := get_guard_sentence(spec.name, action.name, guard)):
+            yield f"  {sentence}"
+        yield from (f"  {remark}" for remark in list_guard_remarks(spec, f"{action.name}.{guard}"))
+    yield from (format_update(symbol, *update) for symbol, update in action.updates.items())
 
 
 def _summarize_claims(spec: Specification) -> Iterator[str]:
-    """Yield the sentences of the promised properties and their exceptions. If none is promised, all sentences are told."""
+    """Yield the sentences of the promised properties and their exceptions. A custom specification promises all."""
     claims: list[Property | Theorem] = [*spec.properties.values(), *spec.theorems.values()]
-    if told := [claim for claim in claims if claim.source] or [claim for claim in claims if claim.sentence]:
+    if told := _list_promises(spec, claims):
         yield from ("", "What it claims")
     for claim in told:
-        yield f"  {claim.name}{': ' if claim.sentence else ''}{claim.sentence}"
+        yield f"  {claim.name}: {claim.sentence or 'It has no description; its formula is below.'}"
         if warning := warn_of_claim(spec, claim):
             yield f"    {warning}"
     if spec.name == THEOREM and is_shipped(spec):
@@ -118,19 +149,35 @@ def _summarize_claims(spec: Specification) -> Iterator[str]:
         yield from (f"  {name}: {spec.witnesses[name].sentence}" for name in EXCEPTIONS)
 
 
+def _list_promises(spec: Specification, claims: list[Property | Theorem]) -> list[Property | Theorem]:
+    if not is_shipped(spec):
+        return [claim for claim in claims if isinstance(claim, Property) or claim.is_claim]
+    return [claim for claim in claims if claim.source] or [claim for claim in claims if claim.sentence]
+
+
 def _list_appendices(spec: Specification) -> dict[str, list[str]]:
     """Return the lines about the proof and its controls, by their titles."""
     lemmas = () if find_link(spec) else spec.lemmas.values()
     return {
-        "Lemmas": [f"{lemma.name} ({lemma.action}): {lemma.sentence or text(lemma.formula)}" for lemma in lemmas],
-        "Mutants": [
-            f"{mutant.name}: {mutant.sentence} It violates {mutant.breaks} ({describe_change(spec, mutant)})."
-            for mutant in spec.mutants.values()
+        "Lemmas: facts that are proven about one action, which is named in parentheses": [
+            f"{lemma.name} ({lemma.action}): {lemma.sentence or text(lemma.formula)}" for lemma in lemmas
         ],
-        "Witnesses": [f"{witness.name}: {witness.sentence}" for witness in spec.witnesses.values()],
-        "Outside the decidable fragment EPR": [f"{name}: {because}" for name, because in spec.outside_epr.items()],
-        "Other fields of the API": [*_format_other_fields(spec)],
+        "Mutants: deliberate faults, with which `kubeproof prove --mutants` tests that the properties notice them": [
+            _describe_mutant(spec, mutant) for mutant in spec.mutants.values()
+        ],
+        "Witnesses: example runs that the model must allow": [
+            f"{witness.name}: {witness.sentence}" for witness in spec.witnesses.values()
+        ],
+        "Proofs that the solver may not finish, and why they are outside the decidable logic EPR": [
+            f"{name}: {because}" for name, because in spec.outside_epr.items()
+        ],
+        "Fields of the API that the model includes or leaves out": [*_format_other_fields(spec)],
     }
+
+
+def _describe_mutant(spec: Specification, mutant: Mutant) -> str:
+    change = describe_change(spec, mutant)
+    return f"{mutant.name}: {mutant.sentence} This violates {mutant.breaks}{f' (in a model {change})' if change else ''}."
 
 
 def describe_change(spec: Specification, mutant: Mutant) -> str:
@@ -144,11 +191,9 @@ def describe_change(spec: Specification, mutant: Mutant) -> str:
 def list_guard_remarks(spec: Specification, guard: str) -> Iterator[str]:
     """Yield why ACTION.GUARD is there although no property needs it, and why it may read the store although caches lag."""
     if guard in spec.redundant:
-        yield f"no safety property here needs this guard: {spec.redundant[guard]}"
+        yield f"The safety properties do not need this guard: {spec.redundant[guard]}."
     if is_shipped(spec) and guard in list_reads(spec) and (reason := explain_read(spec, guard)):
-        yield "reads the store: " + (
-            f"it stands for the hypothesis {reason.name}" if isinstance(reason, Hypothesis) else reason.value
-        )
+        yield f"This guard expresses the assumption {reason.name}." if isinstance(reason, Hypothesis) else reason.value
 
 
 def warn_of_claim(spec: Specification, claim: Property | Theorem) -> str:
@@ -169,21 +214,33 @@ def state_specification(spec: Specification) -> str:
     count = sum(bool(list_unmet(spec, claim)) for claim in promised)
     if count == 0:
         return spec.sentence
-    share = "each property" if count == len(promised) else f"{count} of its {len(promised)} properties"
-    return f"{spec.sentence} The proof is no guarantee for real clusters, which can break an assumption of {share}."
+    if count == len(promised):
+        share = "its claim needs" if count == 1 else "each of its claims needs"
+    else:
+        share = f"{count} of its {len(promised)} claims {'needs' if count == 1 else 'need'}"
+    return f"{spec.sentence} This is no guarantee for real clusters: {share} an assumption that they do not ensure."
 
 
 def _format_restricted_fields(spec: Specification) -> Iterator[str]:
+    fields: dict[str, list[str]] = {}
     for entry in list_entries(spec.name) if is_shipped(spec) else ():
         if isinstance(entry.row, Hypothesis):
-            yield f"  {entry.row.name}: {entry.type.rpartition('.')[2]} {', '.join(entry.paths)}"
+            fields.setdefault(entry.row.name, []).append(_format_fields(entry))
+    yield from (f"{name}: {'; '.join(entries)}" for name, entries in fields.items())
 
 
 def _format_other_fields(spec: Specification) -> Iterator[str]:
+    """Yield the fields that are modelled, and then the others under the reason for leaving them out."""
+    fields: dict[str, list[str]] = {"In the model:": []}
     for entry in list_entries(spec.name) if is_shipped(spec) else ():
         if not isinstance(entry.row, Hypothesis):
-            coverage = f"irrelevant. {entry.row.reason}" if isinstance(entry.row, Irrelevant) else "modelled"
-            yield f"{entry.type.rpartition('.')[2]} {', '.join(entry.paths)}: {coverage}"
+            lead = f"Each of these is left out. {entry.row.reason}" if isinstance(entry.row, Irrelevant) else "In the model:"
+            fields.setdefault(lead, []).append(f"  {_format_fields(entry)}")
+    yield from (line for lead, entries in fields.items() if entries for line in (lead, *entries))
+
+
+def _format_fields(entry: Entry) -> str:
+    return f"{entry.type.rpartition('.')[2]} {', '.join(entry.paths)}"
 
 
 def outline_specification(spec: Specification) -> dict[str, object]:
@@ -248,23 +305,50 @@ def define_size(size: Size) -> str:
     return f"{size.name}{parameters} = the number of {_list_variables([size.member])} with {text(size.body)}"
 
 
-def _describe_theorem(spec: Specification, theorem: Theorem) -> Iterator[str]:
-    yield f"  {theorem.name}: {theorem.sentence}"
-    if warning := warn_of_claim(spec, theorem):
-        yield f"    {warning}"
+def _describe_theorems(spec: Specification) -> Iterator[str]:
+    """Yield once what all theorems assume, and then each of them."""
+    assumed = {name: _list_unnamed_assumptions(spec, theorem) for name, theorem in spec.theorems.items()}
+    first, *others = assumed.values() or [[]]
+    shared = [each for each in first if others and all(each in other for other in others)]
+    if shared:
+        yield from ("All of them assume:", *(f"  {each}" for each in shared))
+    for name, theorem in spec.theorems.items():
+        yield from _describe_theorem(theorem, [each for each in assumed[name] if each not in shared])
+
+
+def _list_unnamed_assumptions(spec: Specification, theorem: Theorem) -> list[str]:
+    named = {str(each) for each in theorem.assumes if isinstance(each, Hypothesis)}
+    return [assumption for assumption in list_assumptions(spec, theorem) if assumption not in named]
+
+
+def _describe_theorem(theorem: Theorem, assumptions: Iterable[str]) -> Iterator[str]:
+    yield f"{theorem.name}{': ' if theorem.sentence else ''}{theorem.sentence}"
+    yield f"  {state_theorem(theorem)}"
     if theorem.source:
-        yield f"    source: {theorem.source}"
-    yield f"    {state_theorem(theorem)}"
-    yield from (f"    assumes: {assumption}" for assumption in list_assumptions(spec, theorem))
+        yield f"  {cite_source(theorem.source)}"
+    if hypotheses := [each.name for each in theorem.assumes if isinstance(each, Hypothesis)]:
+        yield f"  assumptions declared for this claim: {', '.join(hypotheses)}"
+    yield from (f"  assumes: {assumption}" for assumption in assumptions)
     for part in theorem.rank:
         if not isinstance(part, Tuples):
-            yield f"    rank: {text(part)}"
+            yield f"  rank: {text(part)}"
         elif part.variables:
-            yield f"    rank: those {_list_variables(part.variables)} with {text(part.body)}"
+            yield f"  rank: those {_list_variables(part.variables)} with {text(part.body)}"
         else:
-            yield f"    rank: whether {text(part.body)}"
+            yield f"  rank: whether {text(part.body)}"
     for action, condition in theorem.helpful.items():
-        yield f"    helpful: {action}, if {'enabled' if condition is None else text(condition.formula)}"
+        yield f"  helpful action: {action}, {'whenever possible' if condition is None else f'if {text(condition.formula)}'}"
+
+
+def cite_source(source: str) -> str:
+    """Return the line that says where a property comes from."""
+    return f"the claim comes from: {source}"
+
+
+def warn_of_strength(strength: Strength) -> Iterator[str]:
+    """Yield a line if a property is only about a component's view."""
+    if strength is Strength.VIEW_RELATIVE:
+        yield f"it is about {STRENGTHS[strength]}"
 
 
 def state_theorem(theorem: Theorem) -> str:
@@ -318,20 +402,17 @@ def _list_variables(variables: Iterable[Variable]) -> str:
 def compare_with_release(release: Release) -> Iterator[tuple[str, tuple[str, ...]]]:
     """Yield whether a specification describes the release, and which assumptions fail: each a lead with its sentences."""
     if release.differs:
-        yield f"This specification does not describe {release.product} as released:", release.differs
+        yield f"The model differs from the released {release.product}:", release.differs
         if release.unmet:
-            yield "A release does not meet these assumptions:", release.unmet
+            yield f"Besides, {release.product} does not meet some assumptions of the proofs:", release.unmet
     elif release.unmet:
-        yield (
-            f"The steps are those of {release.product}, but the proof needs assumptions that a release does not meet:",
-            release.unmet,
-        )
+        yield f"The model follows the released {release.product}, but that does not meet all its assumptions:", release.unmet
     else:
-        yield f"This specification describes {release.product} as released.", ()
+        yield f"The model follows the released {release.product}.", ()
     if not (release.differs or release.unmet or release.caveats):
         yield "No assumption is known that a release does not meet.", ()
     if release.caveats:
-        yield "Its properties have these limits:", release.caveats
+        yield "The claims have these limits:", release.caveats
 
 
 def describe_sort(sort: Sort) -> str:
@@ -340,13 +421,15 @@ def describe_sort(sort: Sort) -> str:
 
 
 def _describe_property(spec: Specification, property_: Property) -> Iterator[str]:
-    yield f"  {property_.name} ({property_.kind}){': ' if property_.sentence else ''}{property_.sentence}"
-    if warning := warn_of_claim(spec, property_):
-        yield f"    {warning}"
+    kind = "step property" if property_.kind is Kind.STEP else property_.kind
+    yield f"{property_.name} ({kind}){': ' if property_.sentence else ''}{property_.sentence}"
+    yield f"  {text(build_statement(spec, property_))}"
+    yield from (f"  {line}" for line in warn_of_strength(property_.strength))
     if property_.source:
-        yield f"    source: {property_.source}; about {STRENGTHS[property_.strength]}"
-    yield from (f"    assumes: {assumption}" for assumption in property_.assumes)
-    yield f"    {text(build_statement(spec, property_))}"
+        yield f"  {cite_source(property_.source)}"
+    if hypotheses := [each.name for each in property_.assumes if isinstance(each, Hypothesis)]:
+        yield f"  assumptions declared for this claim: {', '.join(hypotheses)}"
+    yield from (f"  assumes: {each}" for each in property_.assumes if not isinstance(each, Hypothesis))
 
 
 def build_statement(spec: Specification, property_: Property) -> Expression:

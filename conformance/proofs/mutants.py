@@ -41,7 +41,7 @@ from kubeproof.models.logic.teeth import WITHOUT, Breaker, Change, ChangeOutcome
 from kubeproof.models.logic.unbounded import Status
 from kubeproof.models.logic.weakening import list_weakenings
 
-NEEDLESS_GUARD = "no property needs this guard: add the property that it protects, remove it, or list it as redundant"
+NEEDLESS_GUARD = "no property needs this guard: add a property that does, remove the guard, or mark it with `needs_not`"
 
 
 def check_shipped_mutants(names: Sequence[str], how: ProofOptions, limits: Limits) -> Iterator[Result]:

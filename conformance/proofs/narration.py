@@ -33,7 +33,11 @@ def summarize(violation: ViolatingRun) -> str:
     """Say in one sentence what is violated, for which elements, and by which steps."""
     steps = violation.run.steps
     when = f"after {format_step_count(len(steps))}: {', '.join(map(_write_call, steps))}" if steps else "in an initial state"
-    return f"{violation.target.sentence} Violated{_write_for(violation.values)} {when}.".lstrip()
+    if not violation.target.sentence:
+        return f"Violated{_write_for(violation.values)} {when}."
+    # The sentence does not name the variables of the formula.
+    elements = " and ".join(dict.fromkeys(map(str, violation.values.values())))
+    return f"{violation.target.sentence} Violated{f' for {elements}' if elements else ''} {when}."
 
 
 def summarize_lasso(theorem: Theorem, lasso: Lasso) -> str:

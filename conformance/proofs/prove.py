@@ -22,8 +22,9 @@ from kubeproof.conformance.proofs.chain import (
     list_links,
     list_omissions,
     list_open_guards,
+    name_hypothesis,
 )
-from kubeproof.conformance.proofs.describe import list_assumptions, list_ghost_guards
+from kubeproof.conformance.proofs.describe import build_statement, list_assumptions, list_ghost_guards
 from kubeproof.conformance.proofs.refutation import refute_unproven
 from kubeproof.conformance.proofs.work import (
     CONTROLS,
@@ -35,7 +36,7 @@ from kubeproof.conformance.proofs.work import (
     load_specification,
     run_proof_tasks,
 )
-from kubeproof.conformance.run.details.proof import NamedHypothesis, ProofDetails
+from kubeproof.conformance.run.details.proof import ProofDetails
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
@@ -46,6 +47,7 @@ from kubeproof.models.logic.obligations import all_names, names_below, rests_on
 from kubeproof.models.logic.prover import Outcome, Task
 from kubeproof.models.logic.rankings import explain_premise
 from kubeproof.models.logic.specification import Kind, Property, Specification, Strength
+from kubeproof.models.logic.text import text
 from kubeproof.models.logic.theorems import Shape, Theorem
 from kubeproof.models.logic.unbounded import Status
 
@@ -235,10 +237,7 @@ def _describe_target(details: ProofDetails, spec: Specification, target: Propert
     """Set the fields that say what a property claims, and what its proof relies on."""
     details.sentence = target.sentence
     details.source = target.source
-    details.hypotheses = [
-        NamedHypothesis(assumed.name, assumed.sentence, assumed.unmet, assumed.is_unproven_link)
-        for assumed in list_hypotheses(spec, target)
-    ]
+    details.hypotheses = [*map(name_hypothesis, list_hypotheses(spec, target))]
     if not find_link(spec):
         details.ghost_guards = list_ghost_guards(spec)
     details.links = [link.name for link in list_links(spec)]
@@ -247,6 +246,8 @@ def _describe_target(details: ProofDetails, spec: Specification, target: Propert
     if isinstance(target, Property):
         details.strength = target.strength.value
         details.assumes = list(map(str, target.assumes))
+        if not target.sentence:
+            details.formula = text(build_statement(spec, target))
     else:
         details.liveness = True
         details.strength = Strength.EVENTUAL.value

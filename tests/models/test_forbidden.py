@@ -76,8 +76,8 @@ def test_a_step_that_the_specification_lacks_proves_nothing():
 
 def test_a_release_is_compared():
     assert list(compare_with_release(Release("etcd", unmet=("Clocks drift.",)))) == [
-        ("The steps are those of etcd, but the proof needs assumptions that a release does not meet:", ("Clocks drift.",)),
+        ("The model follows the released etcd, but that does not meet all its assumptions:", ("Clocks drift.",)),
     ]
     assert list(compare_with_release(Release("etcd", differs=("It fences.",)))) == [
-        ("This specification does not describe etcd as released:", ("It fences.",))
+        ("The model differs from the released etcd:", ("It fences.",))
     ]

@@ -352,8 +352,8 @@ def one_writer(n: Node, m: Node):
 @pytest.mark.parametrize(
     ("assumed", "hypotheses", "code", "line"),
     [
-        ("", "()", 0, "guards of lock, which read ghosts (proof-only state): acquire.quiet reads writes"),
-        ("'acquire.quiet'", "()", 0, "without a proof:\n  acquire.quiet: "),
+        ("", "()", 0, "ghost variables, which exist only for the proof: acquire.quiet reads writes"),
+        ("'acquire.quiet'", "()", 0, "without a proof:\n  acquire.quiet: whenever the action acquire happens, its guard quiet"),
         ("'acquire.quiet'", "[Hypothesis('oracle', 'it knows', guards=('lock.acquire.quiet',))]", 0, "oracle: it knows"),
     ],
     ids=["ghost", "open", "hypothesis"],
@@ -362,6 +362,7 @@ def test_a_result_names_the_guards_that_no_code_evaluates(tmp_path, assumed, hyp
     (tmp_path / "lock.py").write_text(GHOST_IN_GUARD.format(assumed=assumed, hypotheses=hypotheses))
     done = run(["prove", str(tmp_path / "lock.py"), "--jobs", "1"])
     assert (done.returncode, line in done.stdout) == (code, True), done.stdout + done.stderr
+    assert "for all values of its variables: writes(n) and writes(m) implies n = m" in done.stdout
 
 
 def test_no_assumption_is_prose() -> None:
@@ -440,6 +441,8 @@ def test_a_result_lists_its_hypotheses_and_the_report_draws_them(tmp_path: Path)
     done = run(["prove", "conditional_binding", "lease", "--jobs", "1", "--report", str(tmp_path / "proof.html")])
     assert "without a proof:\n  atomic_writes: " in done.stdout
     assert "Assumed of the system and its users:\n" in done.stdout
+    assert done.stdout.count("no_stale_proposals: ") == 1
+    assert "the assumption no_stale_proposals, which real clusters do not ensure (see above)" in done.stdout
     assert "<p>Unproven links: atomic_writes</p>" in (tmp_path / "proof.html").read_text()
     assert "+-- unproven link atomic_writes: " in (tmp_path / "proof.html").read_text()
 
@@ -492,3 +495,5 @@ def test_the_theorem_is_not_printed_without_its_proof() -> None:
     done = run(["prove", "end_to_end", "--jobs", "1", "--time-limit", "0.001"])
     assert done.returncode == 2
     assert "Theorem" not in done.stdout
+    assert done.stdout.count("UNKNOWN   ") == sum(bool(each.source) for each in catalogue.load("end_to_end").properties.values())
+    assert "unfinished supporting checks" in done.stdout

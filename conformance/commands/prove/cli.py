@@ -21,7 +21,7 @@ from kubeproof.conformance.cli.options import (
     json_option,
     print_listing,
 )
-from kubeproof.conformance.cli.output import Report
+from kubeproof.conformance.cli.output import Report, print_note
 from kubeproof.conformance.cli.table import print_text
 from kubeproof.conformance.commands.prove.job import prove_specifications
 from kubeproof.conformance.commands.prove.options import ProveOptions
@@ -29,6 +29,7 @@ from kubeproof.conformance.commands.prove.presenter import ProofPresenter
 from kubeproof.conformance.commands.prove.text import format_strengthenings, summarize_proofs
 
 if TYPE_CHECKING:
+    from kubeproof.conformance.run.verdict import Result
     from kubeproof.conformance.workers.cluster import Cluster
 
 
@@ -67,11 +68,16 @@ def prove(list_: bool, jobs: int | None, cluster: Cluster | None, report: Report
     options = fill_options(ProveOptions, values)
     if list_:
         print_listing(_list_properties(options.specs) if options.specs else _list_specifications(), as_json=report.as_json)
+        if options.specs and not report.as_json:
+            print_note("These are the claims; nothing was checked. `kubeproof spec SPEC` explains each of their assumptions.")
         return 0
     pending = prove_specifications(options, report.make_execution(jobs, cluster), report.make_limits(), resumes=True)
     present = partial(ProofPresenter, explain=options.explain, named=[*options.specs, options.property or ""])
-    presenters = [report.print(result, present) for result in pending]
-    results = [presenter.result for presenter in presenters]
+    presenters = []
+    results: list[Result] = []
+    for result in pending:
+        presenters.append(report.print(result, partial(present, earlier=(*results,))))
+        results.append(presenters[-1].result)
     report.print_lines(summarize_proofs(results, options.explain))
     return report.end(presenters, format_strengthenings(results))
 
@@ -106,7 +112,7 @@ def spec(name: str, folder: Path | None, as_json: bool) -> int:
     elif as_json:
         click.echo(json.dumps(outline_specification(load_specification(name))))
     else:
-        print_text("\n".join(describe_specification(load_specification(name))).split("\n"))
+        print_text("\n".join(describe_specification(load_specification(name), name)).split("\n"))
     return 0
 
 

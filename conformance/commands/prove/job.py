@@ -15,6 +15,11 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.progress import show_progress
 from kubeproof.conformance.run.verdict import Result
 
+NO_MUTANT = (
+    "there is no mutant (a deliberately broken variant of the specification) to check, because none is declared and no action has"
+    " a guard that could be removed: add a guard with `do.require`, or leave out --mutants"
+)
+
 
 def make_jobs(options: ProveOptions, execution: Execution) -> Iterator[Job]:
     """Yield a job for each property or mutant."""
@@ -57,6 +62,6 @@ def prove_specifications(
 
 def _require_mutant(results: Iterator[Result], subject: str) -> Iterator[Result]:
     """Yield the results, or `unknown` if there is none."""
-    gap = Gap(GapKind.UNCHECKED, "there is no mutant, and no guard to remove: give an action a guard, or declare a mutant")
+    gap = Gap(GapKind.UNCHECKED, f"{subject}: {NO_MUTANT}")
     yield next(results, report_gap(subject, "mutant", gap))
     yield from results

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, NamedTuple
 
 from msgspec import UNSET
@@ -54,6 +54,8 @@ class ProofPresenter(Presenter[Details]):
     explain: bool = False
     named: Collection[str] = ()
     """The specifications and the property for which the user has asked."""
+    earlier: Sequence[Result] = ()
+    """The results that the same output has printed before."""
 
     index_template = "commands/prove/index.html"
 
@@ -89,13 +91,17 @@ class ProofPresenter(Presenter[Details]):
             return f"refuted in {format_step_count(self._proof.steps)}"
         return super().describe_work(has_statistics=has_statistics)
 
+    def state_claim(self) -> str:
+        return (self._proof.sentence or "") if self._proof is not None else ""
+
     def format_text(self) -> list[str]:
         if self._expected is None:
-            return format_proof(self.result, self.explain, self.named)
+            return format_proof(self.result, self.explain, self.named, self.earlier)
         return format_mutant(self.result, self.explain)
 
     def format_alone(self) -> list[str]:
-        return [*self.format_text(), *summarize_proofs([self.result], self.explain), *format_strengthenings([self.result])]
+        lines = replace(self, earlier=()).format_text()
+        return [*lines, *summarize_proofs([self.result], self.explain), *format_strengthenings([self.result])]
 
     @property
     def has_section(self) -> bool:
@@ -160,7 +166,7 @@ def _count_proven(proofs: Sequence[ProofPresenter]) -> str:
     text = f"{proven} of {len(proofs)} {'property' if len(proofs) == 1 else 'properties'} {'is' if proven == 1 else 'are'} proven"
     if conditional := sum(proof.heading is Heading.CONDITIONAL for proof in proofs):
         which = "but" if conditional == proven else f"but {conditional} of them"
-        return f"{text}, {which} only under assumptions that Kubernetes does not ensure."
+        return f"{text}, {which} only under assumptions that real clusters do not ensure."
     return f"{text}."
 
 

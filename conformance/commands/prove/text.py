@@ -13,13 +13,21 @@ from msgspec import UNSET
 from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.lines import abridge, detail, indent, keep_first, keep_whole, label_advice, make_printable
 from kubeproof.conformance.report.results import format_verdict
-from kubeproof.conformance.run.details.proof import MutantDetails, NamedHypothesis, ProofDetails, SolverDetails, warn_of_unmet
+from kubeproof.conformance.run.details.proof import (
+    MutantDetails,
+    NamedHypothesis,
+    ProofDetails,
+    SolverDetails,
+    group_hypotheses,
+    warn_of_unmet,
+)
 from kubeproof.conformance.run.gaps import GapKind
 from kubeproof.conformance.run.properties import format_property_counts
 from kubeproof.conformance.run.verdict import Result, Verdict, format_step_count
 
 NAME_WIDTH = 44
 ASSUMPTIONS_SHOWN = 20
+INVARIANTS_SHOWN = 10
 
 
 def is_exception(result: Result) -> bool:
@@ -45,8 +53,8 @@ def count_conditional(results: Sequence[Result]) -> str:
     count = sum(bool(list_unmet(result)) for result in results)
     if count == 0:
         return ""
-    subject = "The proof of 1 property is" if count == 1 else f"The proofs of {count} properties are"
-    return f"{subject} no guarantee for real clusters, which can break an assumption even with their default settings."
+    subject = "1 property is" if count == 1 else f"{count} properties are"
+    return f"{subject} proven only under assumptions that real clusters do not ensure."
 
 
 def state_theorem(results: Sequence[Result]) -> str:
@@ -83,9 +91,13 @@ def is_supporting(result: Result, named: Collection[str] = ()) -> bool:
 
     That is never so for one that has failed, or that the user has `named`.
     """
+    return result.verdict is Verdict.HOLDS and _is_auxiliary(result, named)
+
+
+def _is_auxiliary(result: Result, named: Collection[str]) -> bool:
     from kubeproof.models.catalogue import LINKS
 
-    if result.verdict is not Verdict.HOLDS or not isinstance(result.details, ProofDetails) or is_exception(result):
+    if not isinstance(result.details, ProofDetails) or is_exception(result):
         return False
     spec, _, name = result.subject.rpartition(" ")
     if name in named:
@@ -93,8 +105,16 @@ def is_supporting(result: Result, named: Collection[str] = ()) -> bool:
     return result.details.strength is UNSET or (spec in LINKS and spec not in named)
 
 
-def format_proof(result: Result, explain: bool, named: Collection[str] = ()) -> list[str]:
-    """Return a property with its sentence. With `explain`, its obligations and dependencies are printed by default."""
+def _is_cut_short(result: Result) -> bool:
+    """Return whether nothing but a limit has left a result open."""
+    return result.verdict is Verdict.UNKNOWN and all(gap.kind is GapKind.LIMIT for gap in result.gaps)
+
+
+def format_proof(result: Result, explain: bool, named: Collection[str] = (), earlier: Sequence[Result] = ()) -> list[str]:
+    """Return a property with its sentence. With `explain`, its obligations and dependencies are printed by default.
+
+    What the `earlier` results of the same output have said is not repeated.
+    """
     details = result.details
     if not isinstance(details, ProofDetails) or (details.evidence and result.verdict is Verdict.INVALID):
         return [f"{format_verdict(result.verdict)}  {make_printable(result.message)}"]
@@ -107,19 +127,49 @@ def format_proof(result: Result, explain: bool, named: Collection[str] = ()) -> 
         row = title.rstrip()
     explanation = [*_explain_proof(details)]
     if not explain:
-        explanation = detail(explanation, "explanation", 1)
-    warning = filter(None, [warn_of_unmet(list_unmet(result))])
-    lines = [*abridge([full_row], [row]), *indent([*_state_claim(result), *_format_failure(result), *warning, *explanation])]
-    if is_supporting(result, named) and not explain:
-        return detail(lines, "supporting check", 1)
+        explanation = detail(explanation, "proof outline", 1)
+    shown = [each for each in earlier if not _is_auxiliary(each, named)]
+    told = {name for each in shown for name in list_unmet(each)}
+    body = [*_state_claim(result), *_format_failure(result), *_explain_states(details), *_warn(result, told), *explanation]
+    lines = [*abridge([full_row], [row]), *indent(body)]
+    if explain or not _is_auxiliary(result, named):
+        return lines
+    if result.verdict is Verdict.HOLDS:
+        return detail(lines, "sanity check" if details.strength is UNSET else "supporting proof", 1)
+    if _is_cut_short(result) and any(each.message == result.message for each in filter(_is_cut_short, shown)):
+        return detail(lines, "unfinished supporting check", 1)
     return lines
 
 
 def _state_claim(result: Result) -> Iterator[str]:
     """Yield what a property says, unless its message does."""
-    sentence = result.get_details(ProofDetails).sentence
-    if sentence and sentence not in result.message:
-        yield sentence if result.verdict is Verdict.HOLDS else f"the claim: {sentence}"
+    details = result.get_details(ProofDetails)
+    if details.sentence and details.sentence not in result.message:
+        if result.verdict is not Verdict.HOLDS:
+            yield f"the claim: {details.sentence}"
+        else:
+            yield f"sanity check of the model: {details.sentence}" if details.strength is UNSET else details.sentence
+    elif details.formula and result.verdict is Verdict.HOLDS:
+        yield f"This is always true, for all values of its variables: {details.formula}"
+
+
+def _warn(result: Result, told: Collection[str]) -> Iterator[str]:
+    """Yield why a proof is no guarantee, with the sentence of each hypothesis that has not been `told`."""
+    names = list_unmet(result)
+    if not names:
+        return
+    new = [each for each in result.get_details(ProofDetails).hypotheses or () if each.unmet and each.name not in told]
+    if len(new) == len(names):
+        which = "this assumption" if len(new) == 1 else "these assumptions"
+        yield f"proven only under {which}, which real clusters do not ensure:"
+    else:
+        yield f"{warn_of_unmet(names)} {'(see above, and here):' if new else '(see above)'}"
+    yield from (f"  {each.name}: {each.sentence}" for each in new)
+
+
+def _explain_states(details: ProofDetails) -> Iterator[str]:
+    if details.states and details.picture:
+        yield "In a state, the braces list all elements of a type, or those for which a variable is true."
 
 
 def _count_obligations(details: ProofDetails) -> str:
@@ -128,33 +178,37 @@ def _count_obligations(details: ProofDetails) -> str:
     count = f"{details.proved:5,}"
     if details.proved != details.obligations:
         count += f" of {details.obligations:,}"
-    text = f"{count} {'obligation' if details.obligations == 1 else 'obligations'} proved"
+    text = f"{count} proof {'step' if details.obligations == 1 else 'steps'} verified"
     if details.confirmed is not UNSET:
-        text += f", {details.confirmed:,} confirmed"
+        text += f", {details.confirmed:,} confirmed by a second solver"
     return text
 
 
 def _explain_proof(details: ProofDetails) -> Iterator[str]:
-    from kubeproof.conformance.proofs.describe import STRENGTHS
+    """Yield what a proof builds on. The sentences of its hypotheses follow all results."""
+    from kubeproof.conformance.proofs.describe import cite_source, warn_of_strength
     from kubeproof.models.logic.specification import Strength
 
     if details.source:
-        # The prover sets the strength, and never gets a custom property that a run has refuted.
-        strength = f"; it is about {STRENGTHS[Strength(details.strength)]}" if details.strength else ""
-        yield f"source: {details.source}{strength}"
-    named = {hypothesis.sentence: f" ({_name_kind(hypothesis)} {hypothesis.name})" for hypothesis in details.hypotheses or ()}
-    for assumption in dict.fromkeys([*named, *(details.assumes or ())]):
-        yield f"assumes: {assumption}{named.get(assumption, '')}"
+        yield cite_source(details.source)
+    # The prover sets the strength, and never gets a custom property that a run has refuted.
+    if details.strength:
+        yield from warn_of_strength(Strength(details.strength))
+    if hypotheses := details.hypotheses:
+        yield f"all its assumptions: {', '.join(hypothesis.name for hypothesis in hypotheses)}"
+    named = {hypothesis.sentence for hypothesis in hypotheses or ()}
+    yield from (f"assumes: {assumption}" for assumption in details.assumes or () if assumption not in named)
     if details.links:
-        yield f"it relies on the proofs of: {', '.join(details.links)}"
-    if details.rests_on:
-        yield f"the proof uses these invariants: {', '.join(details.rests_on)}"
-    for obligation in details.outside_epr or ():
-        yield f"outside EPR, the logic that the solver always decides: {obligation}"
-
-
-def _name_kind(hypothesis: NamedHypothesis) -> str:
-    return "unproven link" if hypothesis.unproven_link else "hypothesis"
+        yield f"it builds on these proofs between specifications: {', '.join(details.links)}"
+    if invariants := details.rests_on:
+        lead = "the proof includes these other properties, which `kubeproof spec` prints"
+        lines = [f"{lead}: {', '.join(invariants)}"]
+        brief = [f"the proof includes {len(invariants)} other properties"]
+        yield from abridge(lines, brief, "name list") if len(invariants) > INVARIANTS_SHOWN else lines
+    warnings = [
+        f"the solver may not finish this step (outside the decidable logic EPR): {each}" for each in details.outside_epr or ()
+    ]
+    yield from detail(warnings, "solver note") if details.proved == details.obligations else warnings
 
 
 def format_mutant(result: Result, explain: bool) -> list[str]:
@@ -165,7 +219,7 @@ def format_mutant(result: Result, explain: bool) -> list[str]:
     is_expected = result.verdict is details.expected
     outcome = "no property breaks"
     if result.verdict is Verdict.VIOLATED:
-        outcome = f"violates the property {result.property}"
+        outcome = f"violates the property `{result.property}`"
     elif result.verdict is not Verdict.HOLDS:
         outcome = "not decided"
     outcome += ", as expected" if is_expected else ", NOT AS EXPECTED"
@@ -201,29 +255,30 @@ def state_proofs(results: Sequence[Result], explain: bool = False) -> list[str]:
         graph = ["", *draw_graph(catalogue.load(catalogue.THEOREM)), ""]
         lines += [f"Theorem. {theorem}", *(graph if explain else detail(graph))]
     elif results and all(results):
-        scope = " that meet the assumptions" if any(map(list_unmet, results)) else ""
-        lines.append(f"This is proven for systems of any size{scope}. The proof is about the specification, not about any code.")
-    return [*lines, *filter(None, [count_conditional(results)])]
+        scope = " that meet the assumptions" if group_assumptions(results) else ""
+        return [f"This is proven for systems of any size{scope}. The proof is about the specification, not about any code."]
+    return lines
 
 
 def advise_on_proofs(results: Sequence[Result]) -> Iterator[str]:
     """Yield what to do about properties that are violated or no guarantee."""
     proofs = [result for result in results if isinstance(result.details, ProofDetails)]
     if any(result.verdict is Verdict.VIOLATED for result in proofs):
-        yield label_advice("next", "strengthen the guard of one of these steps, or correct the property, and prove it again")
+        yield label_advice("next", "add a guard (`do.require`) that prevents one of these steps, or correct the property")
     elif any(result.verdict is Verdict.UNKNOWN and result.get_details(ProofDetails).picture for result in proofs):
         yield label_advice("next", "add an invariant that rules out the state before this step, or strengthen the step's guard")
     elif any(gap.kind is GapKind.LIMIT for result in proofs for gap in result.gaps) and len(proofs) > 1:
         yield "UNKNOWN means neither proven nor refuted; --property NAME spends all the time on one property"
     elif any(map(list_unmet, proofs)):
-        yield label_advice(
-            "next", "rely on a conditional property only if your system meets its assumptions; --explain lists them for each"
-        )
+        yield label_advice("next", "rely on a CONDITIONAL property only if your system meets its assumptions")
 
 
 def _summarize_mutants(mutants: Sequence[tuple[Verdict, MutantDetails]]) -> Iterator[str]:
     if expected := [verdict is details.expected for verdict, details in mutants if not details.weakening]:
-        yield f"These protocols were changed on purpose, to test the proofs: {sum(expected)} of {len(expected)} are as expected."
+        yield "--mutants breaks the specification on purpose, such as by removing a guard, to test that its properties notice."
+        variants = "variant" if len(expected) == 1 else "variants"
+        verb = "has" if sum(expected) == 1 else "have"
+        yield f"{sum(expected)} of {len(expected)} broken {variants} {verb} the expected result."
     if fates := [details.weakening for _, details in mutants if details.weakening]:
         lacks_reason = any(details.weakening == "survives" and not details.sentence for _, details in mutants)
         advice = ": add a run of `never` for each that no longer says its sentence" if lacks_reason else ""
@@ -237,21 +292,18 @@ def group_assumptions(results: Sequence[Result]) -> dict[str, list[NamedHypothes
     proofs = [result.details for result in results if isinstance(result.details, ProofDetails)]
     # A link that proves guards a second time has hypotheses on which no property rests.
     claims = [proof for proof in proofs if proof.spec not in LINKS] or proofs
-    hypotheses = {hypothesis.name: hypothesis for proof in claims for hypothesis in proof.hypotheses or ()}.values()
-    groups = {
-        "Assumed, although Kubernetes does not ensure it": [each for each in hypotheses if each.unmet],
-        "Assumed of a layer below, without a proof": [each for each in hypotheses if each.unproven_link and not each.unmet],
-        "Assumed of the system and its users": [each for each in hypotheses if not (each.unproven_link or each.unmet)],
-    }
-    return {title: group for title, group in groups.items() if group}
+    return group_hypotheses(hypothesis for proof in claims for hypothesis in proof.hypotheses or ())
 
 
 def format_assumptions(results: Sequence[Result], explain: bool) -> Iterator[str]:
-    """Yield the hypotheses as sentences, and the guards that read ghosts."""
+    """Yield the hypotheses that no row has told, as sentences, and the guards that read ghosts."""
+    told = {name for result in results if not is_supporting(result) for name in list_unmet(result)}
+    lines = []
     for title, group in group_assumptions(results).items():
-        yield f"{title}:"
-        lines = indent([f"{hypothesis.name}: {hypothesis.sentence}" for hypothesis in group], "  ")
-        yield from keep_first(lines, ASSUMPTIONS_SHOWN, "more assumption")
+        if sentences := indent([f"{each.name}: {each.sentence}" for each in group if each.name not in told], "  "):
+            lines += [f"{title}:", *keep_first(sentences, ASSUMPTIONS_SHOWN, "more assumption")]
+    # Without any proof, they are no limit of a result.
+    yield from lines if explain or any(results) else detail(lines, "assumption list", 1)
     yield from warn_of_ghosts(results, explain)
 
 
@@ -266,7 +318,8 @@ def warn_of_ghosts(results: Sequence[Result], explain: bool = False) -> Iterator
             guards[result.details.spec] = result.details.ghost_guards
     for spec, names in guards.items():
         yield make_printable(
-            f"No code can check these guards of {spec}, which read ghosts (proof-only state): {', '.join(names)}"
+            f"Real code cannot check these guards of {spec} (named ACTION.GUARD), because they read ghost variables, which"
+            f" exist only for the proof: {'; '.join(names)}"
         )
 
 
@@ -274,5 +327,5 @@ def format_strengthenings(results: Sequence[Result]) -> Iterator[str]:
     """Yield the source code of the invariants that were found."""
     proofs = [result.details for result in results if isinstance(result.details, ProofDetails)]
     for source in dict.fromkeys(proof.strengthening for proof in proofs if proof.strengthening):
-        heading = "# These invariants were found and proven. Paste them into the file to keep them."
+        heading = "# kubeproof has found and proven these helper invariants. Paste them into the file to skip that search."
         yield from map(keep_whole, ["", heading, *source.splitlines()])

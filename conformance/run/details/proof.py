@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 
 from msgspec import UNSET, Struct, UnsetType
 
@@ -37,7 +37,19 @@ def warn_of_unmet(names: Sequence[str]) -> str:
     if not names:
         return ""
     noun = "assumption" if len(names) == 1 else "assumptions"
-    return f"proven only under the {noun} {', '.join(names)}, which real clusters can break by default"
+    return f"proven only under the {noun} {', '.join(names)}, which real clusters do not ensure"
+
+
+def group_hypotheses(hypotheses: Iterable[NamedHypothesis]) -> dict[str, list[NamedHypothesis]]:
+    """Return each hypothesis once, under the title of its kind, first those that a release does not meet."""
+    distinct = {hypothesis.name: hypothesis for hypothesis in hypotheses}.values()
+    met = [each for each in distinct if not each.unmet]
+    groups = {
+        "Assumed, although real clusters do not ensure it": [each for each in distinct if each.unmet],
+        "Assumed of the underlying systems, without a proof": [each for each in met if each.unproven_link],
+        "Assumed of the system and its users": [each for each in met if not each.unproven_link],
+    }
+    return {title: group for title, group in groups.items() if group}
 
 
 class SolverDetails(EvidenceDetails, kw_only=True):
@@ -62,6 +74,8 @@ class ProofDetails(SolverDetails):
     """The number of those that were proven."""
     source: str | UnsetType = UNSET
     """Where the property is published."""
+    formula: str | UnsetType = UNSET
+    """The formula of a safety property that has no sentence."""
     liveness: bool | UnsetType = UNSET
     """True for a liveness property."""
     strength: str | UnsetType = UNSET

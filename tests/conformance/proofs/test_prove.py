@@ -17,15 +17,16 @@ import pytest
 
 from kubeproof.conformance.commands.prove.text import format_mutant, format_proof
 from kubeproof.conformance.proofs import second_opinion, work
+from kubeproof.conformance.proofs.chain import list_hypotheses
 from kubeproof.conformance.proofs.describe import describe_specification
 from kubeproof.conformance.proofs.mutants import check_shipped_mutants
-from kubeproof.conformance.proofs.prove import load_hints, prove
+from kubeproof.conformance.proofs.prove import load_hints, prove, select_targets
 from kubeproof.conformance.proofs.work import EVERY_ACTION, ProofOptions
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput, Verdict
 from kubeproof.conformance.workers.processes import make_local_executor
 from kubeproof.models import catalogue
-from kubeproof.models.logic import FALSE, Specification, hints
+from kubeproof.models.logic import ANY, FALSE, Action, Element, Specification, hints, ite
 from kubeproof.models.logic.obligations import obligation
 from kubeproof.models.logic.prover import Opinion, Prover
 from kubeproof.models.logic.smtlib import smtlib
@@ -80,7 +81,7 @@ def test_a_wrong_specification_is_violated_with_a_picture(lock: Specification) -
     first, *_ = prove(["lock"], None, ProofOptions(), Limits())
     assert (first.verdict, first.property) == (Verdict.VIOLATED, "one_holder")
     lines = format_proof(first, explain=False)
-    assert lines[1].strip().startswith("At most one member holds the lock. Violated for m=")
+    assert re.match(r"At most one member holds the lock. Violated for \w+ and \w+ after", lines[1].strip())
     assert " after 2 steps: take(" in lines[1]
     assert lines[2].strip() == "initially:"
 
@@ -160,7 +161,9 @@ def test_mutants(lock: Specification) -> None:
     del lock.redundant["take.new_turn"]
     results = list(check_shipped_mutants(["lock"], ProofOptions(), Limits()))
     [wrong] = [each for each in results if each.verdict != each.details["expected"]]
-    assert wrong.message == "no property needs this guard: add the property that it protects, remove it, or list it as redundant"
+    assert (
+        wrong.message == "no property needs this guard: add a property that does, remove the guard, or mark it with `needs_not`"
+    )
     assert "NOT AS EXPECTED" in format_mutant(wrong, explain=False)[0]
 
 
@@ -232,7 +235,8 @@ def test_explained() -> None:
     done = run("prove", "raft", "--property", "log_matching", "--explain")
     assert done.returncode == 0, done.stdout + done.stderr
     assert "Two logs that have an entry of the same index and term are identical up to that index." in done.stdout
-    assert "source: Raft, figure 3; it is about the actual state, not a cache" in done.stdout
+    assert "the claim comes from: Raft, figure 3" in done.stdout
+    assert "all its assumptions: durable_log, fixed_membership" in done.stdout
 
 
 @pytest.mark.long
@@ -249,3 +253,41 @@ def test_described(name: str) -> None:
     for each in (*spec.actions, *spec.properties, *(symbol.name for symbol in spec.symbols)):
         assert each in page
     assert run("spec", name).stdout.strip() == page
+    assert f"`kubeproof prove {name}` checks its claims" in page.splitlines()[1]
+    for hypothesis in {each for claim in select_targets(spec, None) for each in list_hypotheses(spec, claim)}:
+        assert page.count(f"  {hypothesis.name}: {hypothesis.sentence}\n") == 1
+
+
+class Desk(Element):
+    """A desk."""
+
+
+def test_only_the_update_of_one_place_is_printed_as_an_assignment() -> None:
+    spec = Specification("desks", "", (Desk,))
+    near = spec.relation("near", Desk, Desk)
+    taken = spec.relation("taken", Desk)
+    spare = spec.relation("spare", Desk)
+    lit = spec.relation("lit", Desk)
+    next_to = spec.function("next_to", Desk, to=Desk)
+    other = spec.function("other", Desk, to=Desk)
+
+    @spec.action
+    def move(do: Action, d: Desk, e: Desk) -> None:
+        do.add(taken, d)
+        do.remove(near, d, ANY)
+        do.assign(next_to, (d,), e)
+        do.set(spare, lambda x: spare(x) | (x == next_to(x)))
+        do.set(lit, lambda x: taken(x) | (x == d))
+        do.set(other, lambda x: ite(x == d, next_to(x), other(x)))
+
+    text = "\n".join(describe_specification(spec))
+    assert [line.strip() for line in text.partition("Action move")[2].splitlines()[1:]] == [
+        "taken(d) becomes true",
+        "near(d, x1) becomes false",
+        "next_to(d) becomes e",
+        "spare(x) becomes spare(x) or x = next_to(x)",
+        "lit(x) becomes taken(x) or x = d",
+        "other(x) becomes (next_to(x) if x = d else other(x))",
+    ]
+    assert "is a guard: a named condition" in text
+    assert "liveness" not in text

@@ -15,7 +15,8 @@ from kubeproof.models import catalogue
 from tests.commands import run
 
 WARNING = "proven only under the assumption"
-PROPOSAL = f"{WARNING} versioned_bindings, which real clusters can break by default"
+PROPOSAL = f"{WARNING} versioned_bindings, which real clusters do not ensure"
+EXPLAINED = r"proven only under this assumption, which real clusters do not ensure:\n +versioned_bindings: \w+ \w+ \w+"
 SUMMARY = "is no guarantee for real clusters"
 
 
@@ -44,13 +45,12 @@ def test_prove_warns_in_the_terminal_and_in_its_files(tmp_path, flags: list[str]
     junit = tmp_path / "proof.xml"
     done = run(["prove", "conditional_binding", "--jobs", "1", "--report", str(page), "--junit", str(junit), *flags])
     assert done.returncode == 0
-    assert done.stdout.count(PROPOSAL) == 1
+    assert len(re.findall(EXPLAINED, done.stdout)) == done.stdout.count("versioned_bindings: ") == 1
     assert "CONDITIONAL  conditional_binding capacity_is_kept" in done.stdout
     assert catalogue.load("conditional_binding").properties["capacity_is_kept"].sentence in done.stdout
-    assert re.search(r"Kubernetes does not ensure it:\n  versioned_bindings: \w+ \w+ \w+", done.stdout)
-    assert ("every_action_can_happen" in done.stdout) == bool(flags)
-    assert f"The proof of 1 property {SUMMARY}" in done.stdout
-    assert PROPOSAL in junit.read_text()
+    assert ("every_action_can_happen" in done.stdout) == ("sanity check of the model: " in done.stdout) == bool(flags)
+    assert "for systems of any size that meet the assumptions" in done.stdout
+    assert re.search(EXPLAINED, junit.read_text())
     summary = re.search(r"<summary>((?!</summary>).)*<b>capacity_is_kept</b>.*?</summary>", page.read_text(), re.DOTALL)[0]
     assert PROPOSAL in summary
     assert '<span class="verdict unknown">conditional</span>' in summary
@@ -63,9 +63,10 @@ def test_verify_warns(tmp_path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)
     done = run(["verify", "--jobs", "1"])
     assert done.returncode == 0, done.stderr
-    assert f"The proof of 1 property {SUMMARY}" in done.stdout
+    assert "1 property is proven only under assumptions that real clusters do not ensure." in done.stdout
     assert done.stdout.startswith("CONDITIONAL  proofs")
     assert "passed: conditional_binding capacity_is_kept: only if you assume " in done.stdout
+    assert "passed: conditional_binding one_of_two: Two schedulers request the same resources" in done.stdout
 
 
 @pytest.mark.long
@@ -93,7 +94,9 @@ def test_other_commands_warn(command: str, is_marked: bool) -> None:
 def test_a_specification_opens_with_its_claims_and_their_warnings() -> None:
     spec = catalogue.load("conditional_binding")
     claim = f"  capacity_is_kept: {spec.properties['capacity_is_kept'].sentence}"
-    assert [*describe_specification(spec)][2:7] == ["What it claims", claim, f"    {PROPOSAL}", "", "As released"]
+    lines = [*describe_specification(spec)]
+    assert lines[0].endswith("its claim needs an assumption that they do not ensure.")
+    assert lines[4:9] == ["What it claims", claim, f"    {PROPOSAL}", "", "How the model compares with the real Kubernetes"]
 
 
 @pytest.mark.long

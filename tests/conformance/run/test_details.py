@@ -198,4 +198,4 @@ def test_the_source_reads_details_by_attribute():
 def test_a_refuted_custom_property_is_explained_without_a_strength():
     details = ProofDetails(spec="lock", sentence="One holder.", source="a paper", steps=2)
     lines = format_proof(Result("lock.py alone", "proof", Verdict.VIOLATED, details=details), explain=True)
-    assert lines[-1].strip() == "source: a paper"
+    assert lines[-1].strip() == "the claim comes from: a paper"

@@ -1,0 +1,71 @@
+"""The notation of the formal model that `kubeproof spec` prints: its legend, and the updates of actions as assignments.
+
+The legend explains only what a specification uses, so a small one has a short legend.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+
+from kubeproof.models.logic.formulas import And, Choice, Equal, Expression, Not, Or, Symbol, Variable
+from kubeproof.models.logic.rewriting import free_variables
+from kubeproof.models.logic.specification import Kind, Specification
+from kubeproof.models.logic.text import text
+
+KINDS = {
+    Kind.INVARIANT: "An invariant must be true in every reachable state.",
+    Kind.COROLLARY: "A corollary is an invariant that follows from other invariants.",
+    Kind.STEP: "A step property must be true of every step. In it, x' is the value of x after the step.",
+}
+
+
+def explain_notation(spec: Specification) -> Iterator[str]:
+    """Yield the sentences of the legend."""
+    yield "The system starts in an initial state and takes one step at a time. A step is any action whose guards are all true."
+    yield "`name(a, b)` is true or false for each pair of the types a and b. `name(a): b` has a value of the type b for each a."
+    yield "`if name: formula` is a guard: a named condition that the action needs."
+    if spec.assumed:
+        yield "No component checks a guard that is marked (assumed). It comes from another specification, or is an assumption."
+    yield "`x becomes y` is an effect of the action, where y is computed before the step. All other state stays the same."
+    yield "In an effect or a property, a variable that is not declared stands for every value."
+    kinds = {each.kind for each in spec.properties.values()}
+    yield from (sentence for kind, sentence in KINDS.items() if kind in kinds)
+    if spec.theorems or spec.redundant:
+        yield "Safety means that something bad never happens, and liveness that something good happens eventually."
+    if spec.theorems:
+        yield "Weak fairness to an action means that it is eventually taken if it stays possible."
+        yield "A liveness proof has ranks, which measure the remaining work, and helpful actions, which reduce it."
+
+
+def format_update(symbol: Symbol, parameters: Sequence[Variable], body: Expression) -> str:
+    """Return an update as an assignment, such as `a(n) becomes true`, or else as the new value for all arguments."""
+    if assignment := _split_assignment(symbol(*parameters), body):
+        conditions, value = assignment
+        places = {each.left: each.right for each in conditions if isinstance(each, Equal) and isinstance(each.left, Variable)}
+        others = [*places.values(), *([] if isinstance(value, str) else [value])]
+        is_independent = all(free_variables(each).isdisjoint(places) for each in others)
+        if len(places) == len(conditions) and places.keys() <= set(parameters) and is_independent:
+            return _write_update(symbol, [places.get(each, each) for each in parameters], value)
+    return _write_update(symbol, parameters, body)
+
+
+def _split_assignment(before: Expression, body: Expression) -> tuple[Sequence[Expression], Expression | str] | None:
+    """Return where an update changes its symbol and to what, if it has the shape that `add`, `remove` or `assign` gives it."""
+    value: Expression | str
+    match body:
+        case Or(parts=(kept, where)):
+            value = "true"
+        case And(parts=(kept, Not(part=where))):
+            value = "false"
+        case Choice(condition=where, yes=value, no=kept):
+            pass
+        case _:
+            return None
+    if text(kept) != text(before):
+        return None
+    return where.parts if isinstance(where, And) else (where,), value
+
+
+def _write_update(symbol: Symbol, arguments: Sequence[Expression], value: Expression | str) -> str:
+    place = f"({', '.join(map(text, arguments))})" if arguments else ""
+    return f"{symbol.name}{place} becomes {value if isinstance(value, str) else text(value)}"
