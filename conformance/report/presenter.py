@@ -197,8 +197,9 @@ class Presenter(Generic[DetailsT_co]):
         return [results.format_guard(guard)]
 
     def format_unchecked(self) -> list[str]:
-        """Return what was not checked, with the reasons. The error in an input is not repeated as one."""
-        if self.result.verdict is Verdict.INVALID and {*list_unchecked(self.result).values()} == {self.result.message}:
+        """Return what was not checked, with the reasons. One that is the whole message is not repeated."""
+        is_told = self.result.verdict is Verdict.INVALID or self.result.kind == "requirement"
+        if is_told and {*list_unchecked(self.result).values()} == {self.result.message}:
             return []
         return results.format_unchecked(self.result)
 

@@ -70,7 +70,10 @@ def test_every_engine_counts_and_requires(command: list[str], name: str) -> None
     done = commands.run([*command, "-v", "--require", name, "--require", f"{name}x"])
     assert done.returncode == 2
     assert " checked, " in done.stdout.splitlines()[0]
-    assert f"the required property '{name}x' does not exist in this check, did you mean {name}" in done.stdout
+    missing = f"the required property '{name}x' does not exist in this check"
+    if command[0] == "prove":  # It has a result for each property, and one more for the requirement.
+        missing = f"no input has the required property {name}x"
+    assert f"{missing}, did you mean {name}" in done.stdout
     assert f"{name} is required" not in done.stdout
 
 
