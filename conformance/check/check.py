@@ -166,9 +166,14 @@ def _require_applicable(path: str, row: AnyFormat, options: LogOptions) -> None:
         return
     if options.invariants or options.scheduler_profiles:
         flags = "--always and --eventually" if options.invariants else "--scheduler-profile"
-        raise InvalidInput(path, None, f"expected logs of Kubernetes with {flags}, got the format {row.name}")
+        raise _reject_option(path, row, flags)
     if options.cache_lag_s is not None and not (isinstance(row, Format) and row.open_with_lag):
-        raise InvalidInput(path, None, f"expected logs of Kubernetes with --cache-lag, got the format {row.name}")
+        raise _reject_option(path, row, "--cache-lag")
+
+
+def _reject_option(path: str, row: AnyFormat, flags: str) -> InvalidInput:
+    got = f"a saved trace of {row.system}" if isinstance(row, Format) and row.system else f"the format {row.name}"
+    return InvalidInput(path, None, f"expected logs of Kubernetes with {flags}, got {got}: check it without {flags}")
 
 
 def _choose_model(path: str, row: WholeFormat, model: object) -> WholeFormat:
@@ -497,8 +502,9 @@ def _explain_unknown_format(path: str, rows: list[Format], whole: list[WholeForm
     if systems and first.startswith((b'{"kubeproof"', b'{"action"')):
         header = RunReader[Event](path, Event, iter((first,))).header
         if header.is_counterexample:
-            advice = "give `kubeproof check` its file, without a pipe or options for logs"
-            return InvalidInput(path, 1, f"expected a recording, got a path through the model {header.system!r}: {advice}")
+            got = f"steps that kubeproof has found in the model {header.system!r}"
+            advice = "check this file without options for logs, such as --always, and not through a pipe"
+            return InvalidInput(path, 1, f"expected a log or a recording, got {got}: {advice}")
         return InvalidInput(path, 1, f"system: expected {' or '.join(systems)}, got {header.system!r}")
     known: list[Format | WholeFormat] = [*rows, *whole]
     names = dict.fromkeys(row.name for row in known)

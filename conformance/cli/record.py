@@ -9,6 +9,7 @@ This module has the options; the recorders are in record/.
 
 from __future__ import annotations
 
+import shlex
 import sys
 from typing import TYPE_CHECKING
 
@@ -110,6 +111,8 @@ def record_etcd(
     except CannotBeRecorded as problem:
         raise click.ClickException(str(problem)) from None
     click.echo(f"{make_printable(out)}: {done.text}", err=is_standard_output(out))
+    if not (scenario or is_standard_output(out)):
+        click.echo(f"next: for a verdict, run `kubeproof check {make_printable(shlex.quote(out))}`")
     return 0 if done.as_expected else 1
 
 

@@ -42,12 +42,14 @@ class Explanation(NamedTuple):
     def format_reason(self, model: Model) -> str:
         """Return the explanation as one sentence."""
         text = f"{describe_operation(model, self.stuck)} cannot be linearized"
-        others = len(self.core) - 1
-        if self.conflict is not None:
-            text += f": it conflicts with {describe_operation(model, self.conflict)}"
-            others -= 1
-        if others > 0:
-            text += f" and {others} other {'operation' if others == 1 else 'operations'}"
+        text += ": no order of the operations that fits their times gives this result"
+        if self.conflict is None:
+            return text
+        text += f"; it conflicts with {describe_operation(model, self.conflict)}"
+        if self.conflict.end < self.stuck.call:
+            text += ", which had returned before it began"
+        if (others := len(self.core) - 2) > 0:
+            text += f", and with {others} other {'operation' if others == 1 else 'operations'}"
         return text
 
 

@@ -65,6 +65,9 @@ class Model:
 
     def describe(self, request: Any, answer: Any) -> str:
         """Describe an operation for people."""
+        match request:
+            case (str(name), *values):
+                return f"{name}({', '.join(map(format_edn, values))}) -> {format_edn(answer)}"
         return f"{request} -> {answer}"
 
 

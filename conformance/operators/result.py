@@ -178,6 +178,8 @@ def _describe_coverage(campaign: Campaign) -> str:
         "step": {fault.step for fault in singles if not fault.point},
     }
     places = join_with_and(format_count(len(targets), noun) for noun, targets in by_noun.items() if targets)
+    if by_noun["step"]:
+        places += " of the plan"
     pairs = len({case.faults for case in cases if len(case.faults) > 1})
     orders = len({case.order for case in cases if case.faults or not singles})
     selected = len([case for case in campaign.ledger.entries if case.faults])
@@ -190,14 +192,16 @@ def _describe_coverage(campaign: Campaign) -> str:
         parts.append(f"{len(campaign.applicable) - selected:,} not selected")
     if campaign.unsampled:
         parts.append(f"{campaign.unsampled:,} not sampled")
-    text = f"{format_count(len(singles), 'single fault')} at {places}" if singles else "the steps without a fault"
+    injected = "injected" if len(singles) == 1 else "injected one at a time"
+    text = f"{format_count(len(singles), 'fault')} {injected} at {places}" if singles else "the steps without a fault"
     if pairs:
         text += f" and {format_count(pairs, 'pair')} of faults, the closest first"
     if orders > 1:
-        text += f", with the built-in controllers acting in {orders} orders"
+        text += f", with Kubernetes' own controllers acting in {orders} different orders"
     if parts:
         text += f" ({', '.join(parts)})"
-    return f"{text}; other interleavings, and timers slower than {campaign.patience_s:g} s, are not tested"
+    slow = f"reactions that take more than {campaign.patience_s:g} s (--patience)"
+    return f"{text}; other orders of events are not tested, nor are {slow}"
 
 
 def _list_accepted(entries: Sequence[Entry]) -> list[AcceptedEffect]:

@@ -66,19 +66,23 @@ def format_findings(presenter: AnyPresenter, *, all_violations: bool = False) ->
 
 def format_unchecked(result: Result) -> list[str]:
     """Return the properties that were not checked, with the reasons. That of an `unknown` is in its message."""
-    unchecked = list_unchecked(result)
-    by_reason: dict[str, list[str]] = {}
-    for name, reason in unchecked.items():
-        by_reason.setdefault(reason, []).append(name)
-    reasons = [_format_reason(reason, names) for reason, names in by_reason.items()]
+    reasons = [f"not checked: {reason}" for reason in list_unchecked_reasons(result)]
     # After bad input nothing is checked, which the default output need not count.
-    return detail(reasons, "" if result.verdict is Verdict.INVALID else "unchecked property", len(unchecked))
+    return detail(reasons, "" if result.verdict is Verdict.INVALID else "unchecked property", len(list_unchecked(result)))
+
+
+def list_unchecked_reasons(result: Result) -> list[str]:
+    """Return each reason for which properties were not checked, with their ids."""
+    by_reason: dict[str, list[str]] = {}
+    for name, reason in list_unchecked(result).items():
+        by_reason.setdefault(reason, []).append(name)
+    return [_format_reason(reason, names) for reason, names in by_reason.items()]
 
 
 def _format_reason(reason: str, names: Sequence[str]) -> str:
     if len(names) > FEW_NAMES:
-        return f"not checked: {len(names)} properties: {reason} ({', '.join(names)})"
-    return f"not checked: {', '.join(names)}: {reason}"
+        return f"{len(names)} properties: {reason} ({', '.join(names)})"
+    return f"{', '.join(names)}: {reason}"
 
 
 def format_rejection(presenter: AnyPresenter, evidence: Sequence[Evidence], *, has_guard: bool = True) -> Iterator[str]:
@@ -93,8 +97,8 @@ def format_rejection(presenter: AnyPresenter, evidence: Sequence[Evidence], *, h
         is_cause = rejection.rules == "etcd" and item is not evidence[-1]
         if line is None or item.line != line or rejection.rules == "raft" or is_cause:
             yield f"{_format_place(item, result)}{make_printable(item.what)}"
-        elif rejection.event is not UNSET:  # The message names this event, but not its line.
-            yield f"{_format_place(item, result)}event {rejection.event}, which violates {result.property}"
+        elif rejection.event is not UNSET:  # The message describes this event, but lacks its line.
+            yield f"{_format_place(item, result)}the violation happens here"
 
 
 def _format_other_violations(presenter: AnyPresenter, *, all_violations: bool) -> Iterator[str]:
@@ -124,9 +128,9 @@ def _format_other_violations(presenter: AnyPresenter, *, all_violations: bool) -
 
 def format_guard(guard: FailedGuard) -> str:
     """Return which guard of a specification forbids something, and what it requires."""
-    text = f"rejected by {guard.spec}.{guard.action}: guard {guard.guard} fails"
+    text = f"this breaks the rule {guard.spec}.{guard.action}.{guard.guard}"
     if sentence := explain_guard(guard):
-        return f"{text}. It requires: {sentence}"
+        return f"{text}, which says: {sentence}"
     return text
 
 

@@ -12,12 +12,13 @@ from typing import Any
 import msgspec
 
 from kubeproof.conformance.report.history import History
+from kubeproof.conformance.report.requests import describe_api_event
 
 
 def format_trace(history: History) -> Iterator[str]:
     """Yield the header, and for each event its line number, time, actor, action, arguments and changes."""
-    source = f", from {history.header.source}" if history.header.source else ""
-    yield f"the events of the system {history.header.system}{source}, by their line in the file:"
+    is_of_server = history.header.system == "apiserver"
+    yield f"{_name_events(history)}{' (--json has their bodies)' if is_of_server else ''}, by their line in the file:"
     if history.first:
         yield f"({history.first:,} events before)"
     last_states: dict[str, Any] = {}
@@ -25,8 +26,12 @@ def format_trace(history: History) -> Iterator[str]:
     action_width = max((len(event.action) for event in history.events), default=0)
     for line, event in zip(history.lines, history.events, strict=True):
         time = "" if event.time_ms is None else f"{event.time_ms} ms"
+        start = f"{line:>6}  {time:>9}" if time else f"{line:>6}"
+        if is_of_server and (sentence := describe_api_event(event)):
+            yield f"{start}  {sentence}"
+            continue
         if sentence := history.sentence(event):
-            yield f"{line:>6}  {f'{time:>9}  ' if time else ''}{event.action:<{action_width}}  {sentence}"
+            yield f"{start}  {event.action.replace('_', ' '):<{action_width}}  {sentence}"
             continue
         parts = [_format_value(part) for part in (event.args, event.message) if part]
         for actor, state in history.state_after(event).items():
@@ -37,6 +42,13 @@ def format_trace(history: History) -> Iterator[str]:
         yield f"{line:>6}  {time:>9}  {event.actor:<{width}}  {event.action:<18}  {'  '.join(parts)}".rstrip()
     if not history.is_whole:
         yield f"(the Run continues after line {history.lines[-1]}: --line N shows the part before line N)"
+
+
+def _name_events(history: History) -> str:
+    header = history.header
+    if header.source.startswith("kubeproof "):
+        return f"the events that `{header.source}` has saved"
+    return f"the events of {header.system}" + (f", from {header.source}" if header.source else "")
 
 
 def _describe_change(before: Any, state: Any) -> str:

@@ -34,12 +34,14 @@ from kubeproof.conformance.run.gaps import Gap, GapKind, Limit
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.verdict import InvalidInput, Result
 from kubeproof.conformance.scenarios.scenario import load
+from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
 from kubeproof.conformance.systems.raft.model.model import build_raft_model
 from kubeproof.conformance.systems.raft.model.setup import Setup
 
 KIND = "comparison"
 AGREEMENT = "agreement"
 """The property: both take the same step for each event in each state."""
+BOTH = "the library and the reference (kubeproof's own Raft)"
 NOTHING_HAPPENS = "expected a scenario in which something happens, so that there is something to compare"
 OTHERS_MAX = 99
 """Differences in the same fields that are reported besides the first: each contains two whole states."""
@@ -71,10 +73,12 @@ def compare(
         account.gaps.append(limit.make_gap((AGREEMENT,), progress=f"after {agreement.asked:,} steps"))
     differences = agreement.differences
     if differences:
-        message = f"{_summarize_differences(differences, agreement.asked)}; {agreement.behind:,} later steps were not compared"
+        message = _summarize_differences(differences, agreement.asked)
+        if agreement.behind:
+            message += f"; {format_count(agreement.behind, 'step')} after a difference could not be compared"
         account.findings.append(Finding(AGREEMENT, message + _mention_bugs(setup), evidence=differences))
     states = exploration.statistics.distinct
-    summary = f"the library and the reference agree on all {agreement.asked:,} steps that one member can take in these states"
+    summary = f"{BOTH} agree on all {agreement.asked:,} steps that one member can take in these states"
     details = ComparisonDetails(
         node, states=states, local_transitions=agreement.asked, differences=group_differences(differences)
     )
@@ -112,7 +116,7 @@ def compare_observable(
         account.findings.append(Finding(AGREEMENT, message + _mention_bugs(setup), evidence=differences))
     elif states == 1 and not account.gaps:
         raise InvalidInput(name, None, NOTHING_HAPPENS)
-    summary = f"the library and the reference have the same messages and public state after all {compared:,} steps of one member"
+    summary = f"{BOTH} have the same messages and public state after all {compared:,} steps of one member"
     details = ComparisonDetails(node, states=states, local_transitions=compared, differences=group_differences(differences))
     return _make_result(name, account, started_s, details, summary)
 
@@ -124,7 +128,7 @@ def _summarize_differences(differences: Sequence[Difference], compared: int) -> 
     if initial:
         parts.append(f"the first states of {initial} members differ" if initial > 1 else "the first state of a member differs")
     if len(differences) > initial:
-        parts.append(f"{len(differences) - initial:,} of {compared:,} steps differ between the library and the reference")
+        parts.append(f"{len(differences) - initial:,} of {compared:,} steps differ between {BOTH}")
     return ", and ".join(parts)
 
 
@@ -142,7 +146,7 @@ def compare_at_random(name: str, settings: Iterable[str], node: str, steps: int,
     walks = RandomWalks(
         setup, make_compared_node(node, setup, {**collect_all_options(setup), "keeps_states": False}, node_options)
     )
-    reason = f"the library and the reference agree on {steps:,} random steps, which proves nothing"
+    reason = f"{BOTH} agree on {steps:,} random steps, but other steps may differ"
     gap = Gap(GapKind.LIMIT, reason, (AGREEMENT,), limit=Limit.SIZE)
     difference = None
     try:
@@ -152,7 +156,7 @@ def compare_at_random(name: str, settings: Iterable[str], node: str, steps: int,
     account = Account(gaps=[gap])
     if difference is not None:
         difference = difference._replace(history=difference.history[:-1])  # A walk's history ends with the step that differs.
-        message = f"the library and the reference differ in one of {walks.taken:,} random steps"
+        message = f"{BOTH} differ in one of {walks.taken:,} random steps"
         account.findings.append(Finding(AGREEMENT, message + _mention_bugs(setup), evidence=[difference]))
     details = ComparisonDetails(
         node, walked=walks.taken, seed=seed, differences=[] if difference is None else group_differences([difference])

@@ -65,6 +65,6 @@ def check_translation(translation: Translation, check_log: CheckLog) -> CheckedT
     specification = results[0].details.spec or ""
     claim = f"{'what was checked' if translation.gaps else 'the trace'} follows the specification {specification}"
     if 0 in actions.values() and not translation.gaps:
-        claim += f", and tests {len(+actions)} of its {len(actions)} actions"
+        claim += f", but has only {len(+actions)} of its {len(actions)} kinds of step, so the others are untested"
     details = CheckDetails(spec=specification, actions=dict(actions), assumed=assumed)
     return total._replace(assumptions=sum(astuple(assumed)), remarks=[claim, *total.remarks], details=details)

@@ -13,6 +13,6 @@ def make_gap(interruption: Exception, events: int | None = None, properties: tup
     """Return the gap that one of INTERRUPTIONS leaves, after so many `events`."""
     kind = GapKind.FAILED_WORK if isinstance(interruption, WorkerLost) else GapKind.LIMIT
     reason = "no memory left" if isinstance(interruption, MemoryError) else str(interruption)
-    if events is not None:
-        reason += f"; {events} events were accepted"
+    if events:
+        reason += f" after {events:,} {'event' if events == 1 else 'events'}"
     return Gap(kind, reason, properties, limit=interruption.limit if isinstance(interruption, LimitReached) else None)

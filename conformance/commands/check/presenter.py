@@ -7,26 +7,36 @@ from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
 from kubeproof.conformance.commands.check import operations, writes
+from kubeproof.conformance.commands.check.claims import state_checked
 from kubeproof.conformance.commands.check.hazards import are_hazards
 from kubeproof.conformance.report.fields import get_evidence, get_line
 from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.lines import detail, indent
 from kubeproof.conformance.report.opening import point_to_help
 from kubeproof.conformance.report.presenter import Presenter
-from kubeproof.conformance.report.results import explain_guard, format_findings, format_rejection
+from kubeproof.conformance.report.results import (
+    FEW_NAMES,
+    explain_guard,
+    format_findings,
+    format_heading,
+    format_rejection,
+    list_unchecked_reasons,
+)
 from kubeproof.conformance.run.details.check import CheckDetails, TimelineLane
 from kubeproof.conformance.run.details.evidence import Evidence, FailedGuard, PropertyViolation
 from kubeproof.conformance.run.details.manifests import ManifestViolation
 from kubeproof.conformance.run.gaps import GapKind
-from kubeproof.conformance.run.properties import list_checked, list_violated
-from kubeproof.conformance.run.run import peek_header
+from kubeproof.conformance.run.properties import list_checked, list_unchecked, list_violated
+from kubeproof.conformance.run.run import Header, peek_header
 from kubeproof.conformance.run.verdict import Verdict
 
 if TYPE_CHECKING:
     from kubeproof.conformance.report.pictures import Picture
 
-FOR_MODELS = "these steps are a path through a model: change its code or its settings so that they cannot happen"
-FOR_SIMULATIONS = "these events are from a simulation: look for the bug in the simulated code, or among the bugs switched on"
+FOR_MODELS = "these steps are from a model, not from a real system: change its code or its settings so that they cannot happen"
+FOR_SIMULATIONS = "these events are from a simulation: look for the bug in the simulated code"
+FOR_OWN_SERVER = "this trace is of kubeproof's own API server: unless the file was edited, report this as a bug of kubeproof"
+FOR_COMPONENTS = "look for the bug in the component that has made this write"
 FOR_RAFT = "look for the bug in the Raft library or its storage, unless the trace has lost or reordered a line"
 FOR_STORES = "report this to the makers of the store, unless the clients have logged a request or a response wrongly"
 FOR_ANSWERS = (
@@ -49,10 +59,14 @@ BY_SYSTEM = {
 """The next step for a violation without advice of its own: by the format of the trace, or by the system of a recorded Run."""
 
 
-def _state_clean_logs(checked: Sequence[str]) -> str:
-    if len(checked) == 1:
-        return f"nothing violates {checked[0]}, the only property that these events suffice to check"
-    return f"nothing violates the {len(checked)} properties that these events suffice to check"
+def _advise_on_invented_run(header: Header) -> str:
+    """Return the next step for a Run of a search or a simulation. It may have bugs that were injected to test a check."""
+    bugs = header.options.get("bugs")
+    if not bugs or not isinstance(bugs, list):
+        return FOR_MODELS if header.is_counterexample else FOR_SIMULATIONS
+    injected = f"the injected {'bug' if len(bugs) == 1 else 'bugs'} {' and '.join(map(str, bugs))}"
+    work = "search" if header.is_counterexample else "simulation"
+    return f"these events are from a {work} with {injected}, not from a real system: repeat it without injected bugs"
 
 
 @dataclass
@@ -133,37 +147,51 @@ class CheckPresenter(Presenter[CheckDetails]):
             case CheckDetails(format="kubernetes"):  # Its built-in properties have advice.
                 return "find out what has made the cited change"
             case CheckDetails(violations=[ManifestViolation(), *_]):
-                return "`kubeproof manifests` suggests a change of the workload"
+                return "to search for a fix, run `kubeproof manifests` on the files that are cited above"
         step = BY_FORMAT.get(str(self.details.format), "look for the bug in the program that has written this trace")
         if header := peek_header(self.result.subject):
-            if header.is_counterexample:
-                step = FOR_MODELS
-            elif header.is_simulated:
-                step = FOR_SIMULATIONS
+            if header.is_counterexample or header.is_simulated:
+                step = _advise_on_invented_run(header)
+            elif header.source == "kubeproof serve" and header.system == "apiserver":
+                step = FOR_OWN_SERVER if self.result.property == "same_answers" else FOR_COMPONENTS
             else:
                 step = BY_SYSTEM.get(header.system, step)
         return f"{step}; {point_to_help(self.result)}"
 
     def format_text(self) -> list[str]:
-        lines = [*super().format_text(), *indent(writes.format_log_notes(self.details))]
+        # Logs may leave a hundred properties unchecked, which would bury the timeline.
+        body = [
+            *self.format_findings(),
+            *writes.format_log_notes(self.details),
+            *self._format_incident(),
+            *self.format_unchecked(),
+        ]
+        return [*format_heading(self, self.name_hazards()), *indent(body)]
+
+    def _format_incident(self) -> list[str]:
         has_reached_limit = any(gap.kind is GapKind.LIMIT for gap in self.result.gaps)
         if has_reached_limit or not (self.has_timeline and self.details.incident):  # The timeline reads the logs again.
-            return lines
+            return []
         from kubeproof.conformance.commands.check.time_axis import format_incident
 
-        return [*lines, *indent(format_incident(self.result))]
+        return format_incident(self.result)
+
+    def state_outcome(self) -> str:
+        if self.heading is not Heading.HOLDS or self.details.spec or self.details.incident:
+            return super().state_outcome()
+        return "; ".join(filter(None, (state_checked(list_checked(self.result)), self.result.message)))
 
     def format_findings(self) -> list[str]:
         lines = format_findings(self, all_violations=self.all_violations)
         if self.details.incident and self.heading is Heading.HOLDS:  # The message has only remarks, some of which are bad news.
-            return [_state_clean_logs([*list_checked(self.result)]), *lines]
+            return [state_checked(list_checked(self.result)), *lines]
         return lines
 
     def format_guard(self, guard: FailedGuard) -> list[str]:
         if not self.details.incident:
             return super().format_guard(guard)
         # The logs of a cluster are checked by rules, and Kubernetes may well allow what the guard forbids.
-        return detail([f"the related condition of the specification: `kubeproof help {guard.spec}.{guard.action}.{guard.guard}`"])
+        return detail([f"`kubeproof help {guard.spec}.{guard.action}.{guard.guard}` explains the related rule of Kubernetes"])
 
     def format_evidence(self) -> Iterator[str]:
         if not self.details.spec:
@@ -177,6 +205,10 @@ class CheckPresenter(Presenter[CheckDetails]):
 
     def format_unchecked(self) -> list[str]:
         lines = super().format_unchecked()
+        if len(lines) > FEW_NAMES and self.details.incident:
+            count = len(list_unchecked(self.result))
+            rows = indent(list_unchecked_reasons(self.result), "  ")
+            lines = detail([f"these {count} properties were not checked, and why:", *rows], "unchecked property", count)
         if self.details.actions and self.details.format != "specification":  # Those who write steps have this in the message.
             from kubeproof.conformance.validation.checking import list_actions
 

@@ -51,15 +51,14 @@ def _advise_on_policy(details: CheckDetails) -> list[str]:
         return []
     from kubeproof.conformance.systems.kubernetes.logs.policy import lacks_writes
 
-    lines = detail([keep_whole(_format_audit_rule(rule, names)) for rule, names in details.audit_rules.items()])
-    if lacks_writes(details.audit_rules):
-        lines.append(CHANGE_POLICY)
-    return lines
+    if lacks_writes(details.audit_rules):  # That policy covers them all, and JSON has each of the many rules.
+        return [CHANGE_POLICY]
+    return detail([keep_whole(_format_audit_rule(rule, names)) for rule, names in details.audit_rules.items()])
 
 
 def _format_audit_rule(rule: str, names: Sequence[str]) -> str:
     properties = f"{len(names)} properties" if len(names) > FEW_NAMES else ", ".join(names)
-    return f"audit rule to check {properties}: {rule}"
+    return f"to check {properties}, add this rule to the audit policy: {rule}"
 
 
 def _format_writes(details: CheckDetails) -> list[str]:

@@ -35,6 +35,8 @@ class ComparisonPresenter(Presenter[ComparisonDetails]):
         """Return an event or the value of a field as JSON of a limited length."""
         if value in (None, [None]):  # The protocol omits fields that have their defaults.
             return "no value"
+        if isinstance(value, list) and len(value) == 1 and isinstance(value[0], bool):  # the flag of a step's only message
+            value = value[0]
         text = msgspec.json.encode(value, order="deterministic").decode()
         return text if len(text) <= TEXT_MAX else f"{text[:TEXT_MAX]}..."
 

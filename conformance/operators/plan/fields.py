@@ -36,7 +36,7 @@ class FieldReader(NamedTuple):
         keys = set()
         for key, member in document.iter_members():
             if key in keys:
-                raise self.make_error((*field, key), "expected this key once")
+                raise self.make_error((*field, key), "expected this key once, but it is repeated")
             keys.add(key)
             self.require_unique_keys((*field, key), member)
 

@@ -17,6 +17,10 @@ from kubeproof.conformance.record.etcd.server import NOT_INSTALLED, EtcdFailed, 
 from kubeproof.conformance.record.etcd.shared import record_endpoint
 from kubeproof.conformance.record.interruption import interrupt_on_signals
 from kubeproof.conformance.record.output import CannotBeWritten, open_output
+from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
+
+FAULT_NOUNS = {"crash": "kill", "stop": "shutdown", "pause": "pause", "move_leader": "leadership transfer", "panic": "panic"}
+"""What the summary calls the actions of a Run that disturb a member."""
 
 
 class CannotBeRecorded(Exception):
@@ -53,7 +57,14 @@ def record_running(url: str, plan: Plan, out: str, security: Security | None = N
 
 
 def _summarize(server: str, counts: Mapping[str, int]) -> str:
-    return f"{server}, " + ", ".join(f"{name} {count:,}" for name, count in sorted(counts.items()))
+    text = f"recorded {format_count(counts.get('invoke', 0), 'request')} to {server}"
+    if unknown := counts.get("unknown"):
+        text += f" ({unknown:,} with an unknown outcome)"
+    if responses := counts.get("watch_response"):
+        text += f" and {format_count(responses, 'watch response')}"
+    if faults := [format_count(counts[action], noun) for action, noun in FAULT_NOUNS.items() if counts.get(action)]:
+        text += f"; its members had {', '.join(faults)}"
+    return text
 
 
 def _record(etcd: str, plan: Plan, format_: str, scenario: str | None, file: BinaryIO) -> RecordingSummary:
@@ -64,7 +75,7 @@ def _record(etcd: str, plan: Plan, format_: str, scenario: str | None, file: Bin
     if format_ == "etcd-answers":
         if plan.members > 1 or plan.clients > 1 or plan.faults:
             raise CannotBeRecorded("--format etcd-answers expects one client, one member and no faults")
-        return RecordingSummary(f"etcd {record_answers(etcd, plan, file)}, {plan.operations:,} requests")
+        return RecordingSummary(_summarize(f"etcd {record_answers(etcd, plan, file)}", {"invoke": plan.operations}))
     version, counts = record_run(etcd, plan, file)
     return RecordingSummary(_summarize(f"etcd {version}", counts))
 
@@ -74,7 +85,7 @@ def _record_scenario(etcd: str, name: str, file: BinaryIO) -> RecordingSummary:
     if scenario is None:
         raise CannotBeRecorded(f"--scenario: expected one of {', '.join(SCENARIOS)}, got {name}")
     is_reproduced = scenario.record(name, etcd, file)
+    outcome = "reproduced" if is_reproduced else "not reproduced"
     return RecordingSummary(
-        f"etcd {read_etcd_version(etcd)}, {name} ({scenario.about}): {'reproduced' if is_reproduced else 'not reproduced'}",
-        is_reproduced,
+        f"the known bug {name} is {outcome} on etcd {read_etcd_version(etcd)}: {scenario.about}", is_reproduced
     )

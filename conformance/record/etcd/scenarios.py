@@ -225,17 +225,17 @@ SCENARIOS = {
         _make_case_recorder(put_without_previous, lambda case: case.get("after_restart_on_same_data") == DIES_AGAIN),
     ),
     "two-changes-open-range": Scenario(
-        "one revision deletes and puts a key: the check misses a range to the end",
+        "etcd accepts a transaction that changes a key twice, by a put and a deletion of all keys from it on",
         ALL,
         _make_case_recorder(two_changes_open_range, _is_accepted),
     ),
     "two-changes-nested": Scenario(
-        "one revision puts and deletes a key: the check misses a later nested deletion",
+        "etcd accepts a transaction that changes a key twice, by a put and a later nested deletion",
         ALL,
         _make_case_recorder(two_changes_nested, _is_accepted),
     ),
     "live-key-compacted": Scenario(
-        "after such a revision a compaction removes a live key: a read crashes the member, then the key is lost",
+        "a compaction removes a live key that one revision has changed twice: a read crashes the member, then the key is lost",
         ALL - {Version.V3_4},
         _make_case_recorder(
             live_key_compacted,

@@ -287,7 +287,7 @@ def test_a_limit_is_unknown(limits: Limits, which: str) -> None:
     result = fields(check_file(str(GOOD), None, limits))
     assert (result["verdict"], result["property"], result["properties"]) == ("unknown", None, {})
     assert f"{which} limit of" in result["message"]
-    assert "events were accepted" in result["message"]
+    assert (result["message"].endswith(" reached"), result["events"]) == (True, 0)
 
 
 @pytest.mark.long

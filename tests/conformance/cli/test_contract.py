@@ -158,7 +158,7 @@ def test_control_characters_of_the_input_do_not_reach_the_terminal(capsys: pytes
 
 def test_the_event_that_is_wrong_has_a_line() -> None:
     """Events are counted from the first one, lines from the header."""
-    assert "  line 77: event 76, which violates durable_state\n" in run("check", BAD).stdout
+    assert "  line 77: the violation happens here\n" in run("check", BAD).stdout
 
 
 def test_an_output_folder_that_cannot_be_made_is_invalid(tmp_path: Path) -> None:

@@ -46,7 +46,7 @@ def save_path(folder, *arguments):
     ("search", "word", "advice"),
     [
         (["register-two-servers"], "VIOLATED", "next: change the system"),
-        (["raft-vote-granted-twice"], "VIOLATED", "a path through a model"),
+        (["raft-vote-granted-twice"], "VIOLATED", "not from a real system"),
         (["failover", "--forbid", "more_pods", "--set", "workload=replicaset", "fault=pause"], "HAZARD", "prevented by: "),
     ],
     ids=["bug", "raft", "hazard"],

@@ -135,7 +135,7 @@ def test_the_plugin(tmp_path: Path) -> None:
         "test_its_own_failure_counts",
     ], done.stdout
     failures = done.stdout.partition("short test summary")[0]  # in CI the summary has whole messages too
-    assert failures.count("durable_state: event 76, node 3") == 2
+    assert failures.count("durable_state: node 3 has restarted") == 2
     assert "assert 1 == 2" in done.stdout
 
 

@@ -147,7 +147,7 @@ def test_holds_says_what_was_covered(scripted: Any) -> None:
     runs = scripted(lambda *_: None)
     found = result().require("same_state")
     assert (found.tests, found.groups, runs[KILL], runs["no fault (reverse)"]) == (TESTS, [], 1, 3)
-    assert found.message.startswith("the operator withstands 11 single faults at 2 writes and 1 step, with the built-in")
+    assert found.message.startswith("the operator withstands 11 faults injected one at a time at 2 writes and 1 step of the")
     assert f"({TESTS - 2} tests with faults, 2 without)" in found.message
     assert [*found.not_judged] == ["no_denied_request"]
     assert "faults:   a crash before a write, a crash after a write, a failed write, " in found.text

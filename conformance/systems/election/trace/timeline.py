@@ -19,7 +19,7 @@ FATES: dict[Fault, str] = {
     "lost": "it is applied, but the connection is reset before the response",
     "late-request": "it is delayed on its way",
     "late-response": "it is served, but the response is delayed",
-    "hanging": "the connection is silent",
+    "hanging": "it hangs, and no response ever comes",
     "stalled": "the API server does not respond",
 }
 """What each fault does to a request."""
@@ -52,7 +52,7 @@ def build_timeline(trace: Trace, end_ms: int, expiry: tuple[int, str] | None = N
     for time_ms, line, text in rows:
         met[text] += 1
         if met[text] == counts[text]:
-            kept.append((time_ms, line, text + (f" (last of {counts[text]})" if counts[text] > 1 else "")))
+            kept.append((time_ms, line, text + (f" (the last of {counts[text]} times)" if counts[text] > 1 else "")))
         elif met[text] == 1 and line not in renewals:
             kept.append((time_ms, line, text))
     if expiry:

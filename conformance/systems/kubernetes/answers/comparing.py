@@ -1,8 +1,8 @@
 """Base classes for the checkers that compare a recording of a real Kubernetes component with the reference.
 
 The checkers of the API server, the scheduler and the controllers each have one property: that both sides agree. `Mismatch`
-reports a difference as "line N: WHERE: expected X, got Y", where X is the reference's value. `ComparingChecker` lets the
-property hold only if something was actually compared, so that an empty recording cannot pass.
+reports a difference with its line, its place, and the value of each side. `ComparingChecker` lets the property hold only if
+something was actually compared, so that an empty recording cannot pass.
 """
 
 from __future__ import annotations
@@ -15,6 +15,9 @@ from kubeproof.conformance.run.details.evidence import Evidence
 from kubeproof.conformance.run.format import Named, Rejected
 from kubeproof.conformance.run.verdict import shortened
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.comparison import format_compared_value
+
+MODEL = "kubeproof's model of Kubernetes"
+"""What messages call the reference."""
 
 
 class Agreement(NamedTuple):
@@ -31,11 +34,14 @@ class Mismatch(Rejected):
         self, same: Agreement, line: int, where: Iterable[str], place: CheckDetails, expected: object, seen: object
     ) -> None:
         self._line = line
-        self._facts = place | CheckDetails(
-            line=line, expected=shortened(format_compared_value(expected)), seen=shortened(format_compared_value(seen))
-        )
-        self._what = f"{': '.join(filter(None, where))}: expected {self._facts.expected}, got {self._facts.seen}"
+        ours, theirs = (shortened(format_compared_value(value)) for value in (expected, seen))
+        self._facts = place | CheckDetails(line=line, expected=ours, seen=theirs)
+        self._what = f"{': '.join(filter(None, where))}: {self.contrast(ours, theirs)}"
         super().__init__(same.id, self._what)
+
+    def contrast(self, expected: str, seen: str) -> str:
+        """Say which side has which value."""
+        return f"the recording has {seen}, but {MODEL} has {expected}"
 
     @property
     def message(self) -> str:

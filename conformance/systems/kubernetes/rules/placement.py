@@ -207,11 +207,12 @@ def nodes_are_selected(pod: Object, node: Object, _cache: SchedulerCache) -> Che
         wanted = f"its required node affinity {_format_node_terms(at(pod, 'spec', 'affinity', 'nodeAffinity', REQUIRED))}"
     else:
         wanted = f"its nodeSelector {_format_labels(selector)}"
-    return Mismatch(f"a node that matches {wanted}", f"{name(node)} with the labels {_format_labels(labels(node))}")
+    has = f" with the labels {_format_labels(labels(node))}" if labels(node) else ", which has no labels"
+    return Mismatch(f"a node that matches {wanted}", f"{name(node)}{has}")
 
 
 def _format_labels(given: Object) -> str:
-    return ",".join(f"{key}={value}" for key, value in given.items()) or "(none)"
+    return ",".join(f"{key}={value}" for key, value in given.items())
 
 
 def _format_node_terms(selector: Object) -> str:

@@ -76,7 +76,7 @@ def judge(recordings: Sequence[Recording], limits: Limits, *, merges: bool, cloc
 
 def _advise(cluster: FactCluster, violation: WrongEvent) -> str:
     if violation.property == DURABLE_STATE.id and not cluster.defers_writes:
-        return "each write counts as durable once it is printed; if the library defers its writes, print `stored` too"
+        return "if the library writes to disk later than it logs a change, let it also log the fact `stored` after each write"
     if violation.guard == APPLIES_COMMITTED and violation.field == "args.index" and not cluster.has_real_order:
         return "if the hook for commit may print after that for apply, leave it out"
     return ""

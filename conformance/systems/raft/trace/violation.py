@@ -94,22 +94,18 @@ class WrongEvent(Rejected):
     @property
     def message(self) -> str:
         """One sentence for people."""
-        if self.happened:
-            who = f"node {self.node}"
-            sentence = who + self.reason[2:] if self.reason.startswith("it ") else f"{who}: {self.reason}"
-            if self.guard == VOTED_FOR_NO_OTHER:  # its reasons name the voter and both votes
-                return self.reason if self.reason.startswith(who) else sentence
-            if not self.expected or self.property == NO_PANIC.id:
-                return sentence
-            return f"{sentence}; expected {self.expected}, got {self.seen}"
-        return f"event {self.event}, {self._describe_difference()}; the {self.event - 1} events before are accepted{self.proviso}"
+        return self._describe_difference() + self.proviso
 
     def _describe_difference(self) -> str:
-        if self.property == NO_PANIC.id:
-            return f"node {self.node}: {self.reason}"
+        who = f"node {self.node}"
+        sentence = who + self.reason[2:] if self.reason.startswith("it ") else f"{who}: {self.reason}"
+        if self.guard == VOTED_FOR_NO_OTHER:  # its reasons name the voter and both votes
+            return self.reason if self.reason.startswith(who) else sentence
+        if not self.expected or self.property == NO_PANIC.id:
+            return sentence
         name, comma, detail = self.field.partition(",")
-        field = f"{FIELD_WORDS[name]}{comma}{detail}: " if name in FIELD_WORDS else ""
-        return f"node {self.node}: {self.reason}; {field}expected {self.expected}, got {self.seen}"
+        field = f"{FIELD_WORDS[name]}{comma}{detail}: " if name in FIELD_WORDS and not self.happened else ""
+        return f"{sentence}; {field}expected {self.expected}, got {self.seen}"
 
     def details(self, path: str | None) -> reported.RejectionDetails:
         """Return the violation as details of a result. `path` is the file of the trace."""

@@ -35,6 +35,8 @@ from kubeproof.impl.store.requests import LeaseGrantRequest, LeaseTimeToLiveResp
 
 UNAVAILABLE = 14
 """gRPC's code for a connection that was closed before the response."""
+MODEL = "kubeproof's model of etcd"
+"""What messages call the reference."""
 
 
 class AnswersProperty(NamedTuple):
@@ -63,7 +65,7 @@ class OtherAnswer(Rejected):
     def message(self) -> str:
         """One sentence for people."""
         location = "" if self._file is None else f" at {self._file}:{self._line}"
-        before = "; the responses before are as expected" if self._accepted else ""
+        before = "; all earlier responses agree" if self._accepted else ""
         return f"{self._where}{location}: {self._what}{before}"
 
     def details(self, path: str) -> RejectionDetails:
@@ -79,7 +81,21 @@ class OtherAnswer(Rejected):
 
     @property
     def _what(self) -> str:
-        return f"{self._field}: expected {self._expected}, got {self._seen}"
+        return _contrast(Difference(self._field, self._expected, self._seen))
+
+
+def _contrast(difference: Difference) -> str:
+    """Say what the recorded store has done, and what the reference does."""
+    field, expected, seen = difference
+    if field == "server_died" and seen == format_value(True):
+        return f"the store crashes, but {MODEL} does not"
+    if field == "server_died":
+        return f"the store keeps running, but {MODEL} crashes"
+    if field == "err" and seen == NOTHING:
+        return f"the store accepts the request, but {MODEL} fails it with {expected}"
+    if field == "err" and expected == NOTHING:
+        return f"{MODEL} accepts the request, but the store fails it with {seen}"
+    return f"the store sends {seen} in {field}, but {MODEL} sends {expected}"
 
 
 class CannotBeReplayed(CannotBeJudged):
@@ -216,7 +232,7 @@ class Replay:
             field, expected, got = difference
             raise CannotBeReplayed(
                 f"expected a trace that starts with an empty store, but {where} shows earlier use: "
-                f"{field}: expected {shortened(expected)}, got {shortened(got)}"
+                f"{_contrast(Difference(field, shortened(expected), shortened(got)))}"
             )
 
 

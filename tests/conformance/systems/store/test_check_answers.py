@@ -280,7 +280,7 @@ def test_overlay(tmp_path: Path) -> None:
     assert overlay(tmp_path, ANSWERED).verdict is Verdict.HOLDS
     result = overlay(tmp_path)
     assert (result.verdict, result.details["line"]) == (Verdict.VIOLATED, None)
-    assert f"request 2 (Range) at {tmp_path}/x.ndjson:4: err: expected nothing" in result.message
+    assert f"request 2 (Range) at {tmp_path}/x.ndjson:4: kubeproof's model of etcd accepts the request" in result.message
     result = overlay(tmp_path, ANSWERED | {"resp": ok(3)})
     assert (result.verdict, result.details["line"], result.details["field"]) == (Verdict.VIOLATED, 2, "resp.kvs[0]")
 
@@ -327,11 +327,20 @@ def test_cases(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("broken", "message"),
     [
-        (case(PUT, PUT), "case c, step 1 (Put): resp.header.revision: expected 3, got 2"),
-        (case(PUT, died=True), "case c: server_died: expected false, got true"),
-        (case(PUT, DEADLY | {"resp": ok(3)}), "case c, step 1 (Txn): err: expected code 14: the server panics ("),
-        (case(PUT, DEADLY | GONE), "case c: server_died: expected true, got false"),
-        (case(PUT | {"resp": None} | GONE), "case c, step 0 (Put): err: expected nothing, got code 14"),
+        (
+            case(PUT, PUT),
+            "case c, step 1 (Put): the store sends 2 in resp.header.revision, but kubeproof's model of etcd sends 3",
+        ),
+        (case(PUT, died=True), "case c: the store crashes, but kubeproof's model of etcd does not"),
+        (
+            case(PUT, DEADLY | {"resp": ok(3)}),
+            "(Txn): the store accepts the request, but kubeproof's model of etcd fails it with code 14: the server panics (",
+        ),
+        (case(PUT, DEADLY | GONE), "case c: the store keeps running, but kubeproof's model of etcd crashes"),
+        (
+            case(PUT | {"resp": None} | GONE),
+            "case c, step 0 (Put): kubeproof's model of etcd accepts the request, but the store fails it with code 14",
+        ),
     ],
 )
 def test_broken_cases(tmp_path: Path, broken: Line, message: str) -> None:

@@ -13,7 +13,7 @@ from typing import NamedTuple
 from kubeproof.conformance.run.details.check import CheckDetails, ClientOperation
 from kubeproof.conformance.run.details.evidence import Evidence
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.comparison import Described, Difference
-from kubeproof.conformance.systems.kubernetes.answers.comparing import Agreement, Mismatch
+from kubeproof.conformance.systems.kubernetes.answers.comparing import MODEL, Agreement, Mismatch
 from kubeproof.conformance.systems.kubernetes.objects.confidential import Concealer, split_path
 
 SAME_ANSWERS = Agreement("same_answers", "Every response is one that the reference may give.")
@@ -39,9 +39,30 @@ class ResponseMismatch(Mismatch):
         expected, seen = (
             value if isinstance(value, Described) else concealer.conceal(value, split_path(field), kind) for value in values
         )
-        super().__init__(SAME_ANSWERS, line, (request, field), CheckDetails(request=request, field=field), expected, seen)
+        self._difference = difference
+        super().__init__(SAME_ANSWERS, line, (request,), CheckDetails(request=request, field=field), expected, seen)
         self._asked = RecordedRequest(line, request)
         self._excluded_by = excluded_by
+
+    def contrast(self, expected: str, seen: str) -> str:
+        """Say what the server has sent, and what the reference sends."""
+        if self._difference.expected is None and self._difference.field in ("webhook", "event"):
+            expected = "none"
+        match self._difference:
+            case Difference("code"):
+                return f"the server responds with the status code {seen}, but {MODEL} with {expected}"
+            case Difference("wrong"):
+                return f"the recording lists {seen} as a wrong response, but {MODEL} allows it"
+            case Difference("webhook", seen=None):
+                return f"the server responds without waiting for the webhook {expected}, which {MODEL} calls"
+            case Difference("webhook"):
+                return f"the server calls the webhook {seen}, but {MODEL} calls {expected}"
+            case Difference("event", seen=None):
+                return f"the server sends no watch event, but {MODEL} sends {expected}"
+            case Difference("event"):
+                return f"the server sends the watch event {seen}, but {MODEL} sends {expected}"
+        path = self._difference.field.removeprefix("answer").removeprefix(".")
+        return f"the server sends {seen}{f' in {path}' if path else ''}, but {MODEL} sends {expected}"
 
     def details(self, path: str) -> CheckDetails:
         """Return the details for the result."""

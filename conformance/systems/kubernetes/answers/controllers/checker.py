@@ -37,6 +37,7 @@ from kubeproof.conformance.systems.kubernetes.answers.controllers.writes import 
 from kubeproof.conformance.systems.kubernetes.host.cluster import Cluster
 from kubeproof.conformance.systems.kubernetes.host.driver import Unrest
 from kubeproof.conformance.systems.kubernetes.objects.fields import items, uid
+from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
 from kubeproof.impl.apiserver.messages import Response
 from kubeproof.impl.client.manager import ControllerManager
@@ -77,7 +78,7 @@ class Difference(Mismatch):
 
     def __init__(self, line: int, step: int, object_: str, field: str, expected: object, seen: object) -> None:
         place = CheckDetails(step=step, object=object_, field=field)
-        super().__init__(SAME_AT_REST, line, (f"step {step}", object_, field), place, expected, seen)
+        super().__init__(SAME_AT_REST, line, (f"after step {step}", object_, field), place, expected, seen)
 
 
 class ControllersChecker(ComparingChecker):
@@ -159,7 +160,9 @@ class ControllersChecker(ComparingChecker):
         expected_rejections = [(response.code, response.body.get("reason")) for response in rejections]
         recorded_rejections = [(fact.line.answer.code, fact.line.answer.reason) for fact in step.facts if fact.line.answer]
         if expected_rejections != recorded_rejections:
-            yield Difference(line, step.number, "answer", "", Described(expected_rejections), Described(recorded_rejections))
+            yield Difference(
+                line, step.number, "answer", "", *map(_describe_rejections, (expected_rejections, recorded_rejections))
+            )
         if self._user.cloud:
             yield from _compare_cloud(self._user.cloud, step, varies)
         # These objects existed only in some repetitions on the real cluster.
@@ -186,10 +189,14 @@ class ControllersChecker(ComparingChecker):
         got = sum(orders.values(), Counter[Change]())
         for change in sorted({*expected, *got}):
             if expected[change] != got[change] and str(change) not in varies:
-                times = [Described(f"{count[change]} times") for count in (expected, got)]
+                times = [Described(format_count(count[change], "such write")) for count in (expected, got)]
                 yield Difference(line, step.number, str(change), "", *times)
         if not varies and (wrong := find_misordered_change(changes, orders)):
             yield Difference(line, step.number, "order of changes", "", *[Described(str(side)) for side in wrong])
+
+
+def _describe_rejections(rejections: Iterable[tuple[object, object]]) -> Described:
+    return Described(" and ".join(f"the rejection {code} {reason}" for code, reason in rejections) or "no rejection")
 
 
 def _add_recorded_fields(form: Any, whole: Any, recorded: Any) -> Any:

@@ -88,7 +88,7 @@ class Workloads:
         elif event.content and event.verb == "create":
             heading = "the new object"
         elif event.content and event.verb not in ("patch", "delete"):
-            heading = "the object; no earlier version was found"
+            heading = "the whole object, since no earlier version was found"
         else:
             heading = "the request"
             after = event.request

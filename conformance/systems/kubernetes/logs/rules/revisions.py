@@ -37,6 +37,14 @@ SOURCES = {
     facts.WATCH: "a watch",
     facts.ETCD: "etcd",
 }
+SECOND_SOURCES = {
+    facts.WRITE: "the response to another write",
+    facts.GET: "another get",
+    facts.LIST: "another list",
+    facts.WATCH: "another watch",
+    facts.ETCD: "another event of etcd",
+}
+"""How the second of two lines from the same kind of source is called."""
 
 
 class Revisions(Rule):
@@ -143,9 +151,8 @@ class Revisions(Rule):
 
     def _report(self, first: Sighting, second: Sighting, field: str, one: str, other: str) -> None:
         what = f"{describe_named_object(second.resource, second.name)} at resourceVersion {second.at}"
-        where, elsewhere = SOURCES[first.source], SOURCES[second.source]
-        if where == elsewhere:
-            elsewhere = elsewhere.replace("a ", "another ")
+        where = SOURCES[first.source]
+        elsewhere = (SECOND_SOURCES if first.source == second.source else SOURCES)[second.source]
         self.violated(
             "bind_once" if field == "spec.nodeName" else choose_violated_property(first, second),
             first,

@@ -25,7 +25,7 @@ from kubeproof.models.logic.specification import Specification
 
 ELECTION = "election"
 """It has no oracle. Each Lease is translated to a trace, for which a run is searched (translation/)."""
-CHOSEN = f"the components get the benefit of the doubt where the logs are silent, and --spec NAME says how; {ANY_LAG}"
+CHOSEN = f"what no log shows is assumed in favour of the components: for example, {ANY_LAG}"
 _ORACLES: tuple[WriteOracle | VersionOracle, ...] = (*OF_WRITES, *OF_VERSIONS)
 _NEEDS = {oracle.name: oracle.needs for oracle in _ORACLES}
 

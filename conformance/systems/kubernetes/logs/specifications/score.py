@@ -118,7 +118,8 @@ class Score:
             account.checked.append(FOLLOWS)
         if self._counts.accepted:
             noun = "other write" if self._violations or self._doubted else "write"
-            explained = f"the specification {name} allows {format_count(self._counts.accepted, noun)}"
+            verb = "follows" if self._counts.accepted == 1 else "follow"
+            explained = f"{format_count(self._counts.accepted, noun)} {verb} the specification {name}"
             remarks = [explained, *remarks, *self.notes]
         details = CheckDetails(spec=name, actions=actions, specifications={name: self._counts})
         return CheckedTrace(files.events, account, remarks=remarks, details=details)

@@ -222,7 +222,7 @@ def test_advice_fits_a_managed_cluster(provider, export, tmp_path):
     own = print_result(logs, tmp_path)
     logs.audit = export(logs.audit)
     managed = print_result(logs, tmp_path)
-    for advice in "audit rule", "etcdutl":
+    for advice in "give kube-apiserver the audit policy", "etcdutl":
         assert advice in own
         assert advice not in managed
     assert f"the audit policy of {provider} is fixed" in managed

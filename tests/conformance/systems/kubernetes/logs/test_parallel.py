@@ -193,7 +193,7 @@ def test_the_time_limit_ends_the_workers(tmp_path, monkeypatch):
     monkeypatch.setattr(parallel, "_summarise", lambda *_: signal.pause())
     monkeypatch.setattr(Processes, "start", start_too_late)
     result = check_file(str(save(tmp_path, TEXT)), None, limits, jobs=2)
-    assert (result.verdict, result.message) == (Verdict.UNKNOWN, "time limit of 60 s reached; 0 events were accepted")
+    assert (result.verdict, result.message) == (Verdict.UNKNOWN, "time limit of 60 s reached")
     assert [worker._process.exitcode for worker in workers] == [-signal.SIGTERM] * 2
 
 

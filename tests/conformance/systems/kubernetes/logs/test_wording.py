@@ -38,7 +38,9 @@ def watch_pod(*nodes):
 def test_holds_says_how_far_it_reaches(tell):
     first, second, *_ = tell(watch_pod("a", "a")).splitlines()
     count = first.partition(" properties checked")[0].split()[-1]
-    assert second.strip() == f"nothing violates the {count} properties that these events suffice to check"
+    assert second.strip() == f"nothing violates the {count} properties that these events suffice to check: " + (
+        "for example, no pod moves to another node, and each watch delivers its events in order"
+    )
 
 
 def test_an_accepted_write_is_not_called_rejected(tell):
@@ -104,8 +106,10 @@ def test_a_folder_without_logs_says_how_to_find_out_why(tmp_path):
 
 def test_a_long_list_of_ids_follows_its_reason(tell):
     text = tell(watch_pod("a", "b"), "-v")
-    assert re.search(r"not checked: \d+ properties: the logs have no write of the kind in question \(\w+, ", text)
-    assert re.search(r"audit rule to check \d+ properties: \{level", text)
+    assert re.search(
+        r"were not checked, and why:\n(.*\n)* +\d+ properties: the logs have no write of the kind in question \(\w+, ", text
+    )
+    assert text.index("--audit-policy") < text.index("summary: ") < text.index("were not checked, and why:")
 
 
 def test_a_shortened_string_keeps_its_closing_quote():

@@ -506,7 +506,7 @@ def test_a_result_tells_it(tmp_path: Path) -> None:
     result = check_file(str(path), None, Limits())
     assert result.as_json()["guard"] == {"spec": "raft", "action": "grant_vote", "guard": "voted_for_no_other"}
     assert re.fullmatch(r"it votes for node \d in term \d after it has voted for node \d", str(result.as_json()["reason"]))
-    assert "rejected by raft.grant_vote: guard voted_for_no_other fails" in present(result).format_text()[2]
+    assert "this breaks the rule raft.grant_vote.voted_for_no_other, which says: The" in present(result).format_text()[2]
 
 
 def test_a_result_without_guard_does_not() -> None:

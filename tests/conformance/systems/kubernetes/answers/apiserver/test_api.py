@@ -153,7 +153,11 @@ def test_answers_of_other_versions_are_judged_with_a_remark(tmp_path: Path) -> N
     path, remark = tmp_path / "x", "the responses are those of Kubernetes v1.3.1, the reference gives those of v1.36"
     for number, message in (
         (0, ""),
-        (5, "line 7: request 5: GET /api/v1/namespaces/default/configmaps: code: expected 200, got 7; "),
+        (
+            5,
+            "line 7: request 5: GET /api/v1/namespaces/default/configmaps: "
+            "the server responds with the status code 7, but kubeproof's model of Kubernetes with 200; ",
+        ),
     ):
         lines = [deepcopy(line) for line in LINES]
         lines[number]["code"] = 7 if number else 201

@@ -120,7 +120,7 @@ def test_a_right_answer_among_the_wrong_ones_is_found(tmp_path: Path) -> None:
     steps = [read(listed(6), "List", "/pods", listed(5), listed(4), recursive=True, resourceVersion="5")]
     result = check(tmp_path / "x", *steps)
     assert (result.verdict, result.details["line"]) == (Verdict.VIOLATED, len(WRITES) + 2)
-    assert result.message.startswith("line 7: read: List /pods: wrong: expected an incorrect response, got")
+    assert result.message.startswith("line 7: read: List /pods: the recording lists ")
 
 
 @pytest.mark.long
@@ -270,4 +270,7 @@ def test_the_token_of_the_cache_continues_a_list(tmp_path):
 
 def test_a_missing_element_is_named(tmp_path):
     result = check(tmp_path / "x", read(listed(6, items=NEW), recursive=True))
-    assert result.message.endswith('answer.object.items[2]: expected {"name": "c", "resourceVersion": "6"}, got nothing')
+    assert result.message.endswith(
+        "the server sends nothing in object.items[2], but kubeproof's model of Kubernetes sends "
+        '{"name": "c", "resourceVersion": "6"}'
+    )

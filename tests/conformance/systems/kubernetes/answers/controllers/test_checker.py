@@ -71,6 +71,10 @@ def check(folder: Path, lines: list[Line]) -> Result:
     return check_file(str(path), None, Limits())
 
 
+def contrast(expected: object, seen: object) -> str:
+    return f"the recording has {seen}, but kubeproof's model of Kubernetes has {expected}"
+
+
 def changed(number: int, change: Callable[[Line], object]) -> list[Line]:
     """The lines with one of them changed. They are counted from 1."""
     lines = deepcopy(LINES)
@@ -87,13 +91,16 @@ def test_the_same_work_holds(tmp_path: Path) -> None:
     [
         (
             changed(6, lambda line: line["object"]["status"].update(readyReplicas=1)),
-            "line 6: step 1: ReplicaSet/demo/web: status.readyReplicas: expected 2, got 1",
+            f"line 6: after step 1: ReplicaSet/demo/web: status.readyReplicas: {contrast(2, 1)}",
         ),
-        (changed(11, lambda line: line["object"].update(since=1)), "line 11: step 2: Pod/demo/web-~2: since: expected 2, got 1"),
-        (LINES[:4] + LINES[5:], "line 2: step 1: Pod/demo/web-~2: expected this object, got nothing"),
+        (
+            changed(11, lambda line: line["object"].update(since=1)),
+            f"line 11: after step 2: Pod/demo/web-~2: since: {contrast(2, 1)}",
+        ),
+        (LINES[:4] + LINES[5:], f"line 2: after step 1: Pod/demo/web-~2: {contrast('this object', 'nothing')}"),
         (
             changed(9, lambda line: line["write"].update(times=2)),
-            "line 7: step 2: replicaset-controller: create Pod web-~: expected 1 times, got 2 times",
+            "line 7: after step 2: replicaset-controller: create Pod web-~: " + contrast("1 such write", "2 such writes"),
         ),
         (changed(8, lambda line: line["answer"].update(code=403)), "line 7: step 2: answer: "),
     ],
@@ -210,9 +217,9 @@ def test_a_uid_that_a_step_has_made_up_may_be_recorded_as_it_is(tmp_path):
 @pytest.mark.parametrize(
     ("owners", "message"),
     [
-        ([BOSS | {"uid": "124"}], '[0].uid: expected "123", got "124"'),
-        ([BOSS | {"name": "c"}], '[0].name: expected "b", got "c"'),
-        ([BOSS, {"name": "c"}], '[1]: expected nothing, got {"name": "c"}'),
+        ([BOSS | {"uid": "124"}], "[0].uid: " + contrast('"123"', '"124"')),
+        ([BOSS | {"name": "c"}], "[0].name: " + contrast('"b"', '"c"')),
+        ([BOSS, {"name": "c"}], "[1]: " + contrast("nothing", '{"name": "c"}')),
     ],
 )
 def test_the_element_that_differs_is_named(tmp_path, owners, message):

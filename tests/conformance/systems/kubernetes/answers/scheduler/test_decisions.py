@@ -119,7 +119,7 @@ def test_a_wrong_decision_is_named(tmp_path, number, place, value, node, plugin,
 
 def test_a_wrong_decision_is_said_in_words(tmp_path):
     result = check(tmp_path / "decisions", changed(0, "expect/best", ["small"]))
-    assert result.message.startswith(f"line 2: {CASES[0]['case']}: the best nodes for the pod: expected large, got small")
+    assert result.message.startswith(f"line 2: {CASES[0]['case']}: the best nodes for the pod: the recording has small, but ")
 
 
 @pytest.mark.parametrize(
