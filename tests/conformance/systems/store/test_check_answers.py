@@ -334,7 +334,8 @@ def test_cases(tmp_path: Path) -> None:
         (case(PUT, died=True), "case c: the store crashes, but kubeproof's model of etcd does not"),
         (
             case(PUT, DEADLY | {"resp": ok(3)}),
-            "(Txn): the store accepts the request, but kubeproof's model of etcd fails it with code 14: the server panics (",
+            "case c, step 1 (Txn): the store accepts the request, but kubeproof's model of etcd fails it with "
+            "code 14: the server panics (",
         ),
         (case(PUT, DEADLY | GONE), "case c: the store keeps running, but kubeproof's model of etcd crashes"),
         (

@@ -102,7 +102,10 @@ def test_the_same_work_holds(tmp_path: Path) -> None:
             changed(9, lambda line: line["write"].update(times=2)),
             "line 7: after step 2: replicaset-controller: create Pod web-~: " + contrast("1 such write", "2 such writes"),
         ),
-        (changed(8, lambda line: line["answer"].update(code=403)), "line 7: step 2: answer: "),
+        (
+            changed(8, lambda line: line["answer"].update(code=403)),
+            "line 7: after step 2: answer: the recording has the rejection 403 NotFound, but ",
+        ),
     ],
 )
 def test_each_difference_is_found(tmp_path: Path, lines: list[Line], message: str) -> None:
