@@ -34,7 +34,7 @@ def test_check() -> None:
     assert (checked.verdict, checked.property, checked.line, checked.events) == ("violated", "durable_state", 77, 76)
     assert checked.evidence[0].line == 61
     assert checked.properties["election_safety"] == "holds"
-    with pytest.raises(AssertionError, match="durable_state: event 76"):
+    with pytest.raises(AssertionError, match="durable_state: node 3 has"):
         checked.require()
     assert not kubeproof.check("absent").holds
     assert kubeproof.check(ROOT / "traces/good-plain.ndjson").require().holds
@@ -45,7 +45,7 @@ def test_only_what_holds_is_true() -> None:
     assert kubeproof.check(good)
     assert not kubeproof.check(good, time_limit_s=1e-9)
     assert not kubeproof.check("absent")
-    with pytest.raises(AssertionError, match="<Checked violated: durable_state: event 76"):
+    with pytest.raises(AssertionError, match="<Checked violated: durable_state: node 3 has"):
         assert kubeproof.check(BAD)
     assert [verdict for verdict in kubeproof.Verdict if Result("input", "check", verdict)] == ["holds"]
 
