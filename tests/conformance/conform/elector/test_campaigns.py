@@ -272,7 +272,7 @@ def test_a_finding_has_a_timeline_the_seconds_and_a_text_for_upstream(tmp_path):
     assert "driver-1  LEADING" in (tmp_path / "partition-silent.log").read_text()
     assert "the election library" in present(result).advise()
     assert "such as a paused leader. Broken by: no_deadline" in "\n".join(present(result).format_text())
-    assert "guard gives_up_in_time fails" in "\n".join(present(result).format_text())
+    assert "this breaks the rule election.time_passes.gives_up_in_time" in "\n".join(present(result).format_text())
 
 
 def test_a_leader_that_waits_for_its_successor_is_late_by_a_clear_margin():
