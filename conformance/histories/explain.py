@@ -39,10 +39,19 @@ class Explanation(NamedTuple):
     prefix: list[Operation]
     """A legal order of the operations before `stuck` returned."""
 
+    def find_last_change(self, model: Model) -> Operation | None:
+        """If no core was found, return the last operation before `stuck` that is not known to be a read."""
+        if self.core:
+            return None
+        changes = [each for each in self.prefix if each.end < self.stuck.call and not model.is_read(each.request, each.answer)]
+        return max(changes, key=lambda operation: operation.end, default=None)
+
     def format_reason(self, model: Model) -> str:
         """Return the explanation as one sentence."""
         text = f"{describe_operation(model, self.stuck)} cannot be linearized"
         text += ": no order of the operations that fits their times gives this result"
+        if change := self.find_last_change(model):
+            return f"{text}; the last update that had returned before it began is {describe_operation(model, change)}"
         if self.conflict is None:
             return text
         text += f"; it conflicts with {describe_operation(model, self.conflict)}"

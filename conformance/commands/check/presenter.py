@@ -39,13 +39,15 @@ FOR_OWN_SERVER = "this trace is of kubeproof's own API server: unless the file w
 FOR_COMPONENTS = "look for the bug in the component that has made this write"
 FOR_RAFT = "look for the bug in the Raft library or its storage, unless the trace has lost or reordered a line"
 FOR_STORES = "report this to the makers of the store, unless the clients have logged a request or a response wrongly"
+FOR_HISTORIES = f"check that the clients ask for linearizable reads, as others may be stale; if they do, {FOR_STORES}"
 FOR_ANSWERS = (
     "the recording differs from what kubeproof expects of Kubernetes: make sure that the program is of this release, and report "
     "it to its makers"
 )
 BY_FORMAT = {
     **dict.fromkeys(("etcd-raft", "raft-facts"), FOR_RAFT),
-    **dict.fromkeys(("etcd-report", "porcupine-etcd", "porcupine-kv", "jepsen-edn", "jepsen-json", "jepsen-store"), FOR_STORES),
+    **dict.fromkeys(("porcupine-etcd", "porcupine-kv", "jepsen-edn", "jepsen-json", "jepsen-store"), FOR_HISTORIES),
+    "etcd-report": FOR_STORES,
     "etcdctl": "take a second sample; if that confirms it, back up each member before you replace one",
     "etcd-answers": "the store responds differently from etcd: report this to its makers",
     "kubernetes-answers": FOR_ANSWERS,
@@ -209,6 +211,8 @@ class CheckPresenter(Presenter[CheckDetails]):
             count = len(list_unchecked(self.result))
             rows = indent(list_unchecked_reasons(self.result), "  ")
             lines = detail([f"these {count} properties were not checked, and why:", *rows], "unchecked property", count)
+        if self.result.verdict is Verdict.HOLDS and len(checked := list_checked(self.result)) > 1:
+            lines = [*detail([f"checked: {', '.join(checked)}; `kubeproof help ID` explains each"]), *lines]
         if self.details.actions and self.details.format != "specification":  # Those who write steps have this in the message.
             from kubeproof.conformance.validation.checking import list_actions
 

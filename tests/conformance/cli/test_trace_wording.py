@@ -101,3 +101,22 @@ def test_a_recording_of_etcd_is_summarized_in_words():
 def test_an_option_for_logs_is_named_as_the_one_to_omit():
     done = run(["check", "traces/good-plain.ndjson", "--always", "mine=true"], ROOT)
     assert "got a saved trace of raft: check it without --always and --eventually" in done.stdout
+
+
+def test_verbose_names_the_checked_properties():
+    assert "checked: election_safety, " in run(["check", "traces/good-plain.ndjson", "-v"], ROOT).stdout
+
+
+def test_a_stale_read_without_a_small_conflict_is_told_with_the_last_update(tmp_path, monkeypatch):
+    monkeypatch.setattr("kubeproof.conformance.histories.explain.LARGEST_CORE", 0)
+    steps = [("write", 1, 1), ("write", 2, 2), ("read", None, 2), ("read", None, 1)]
+    entries = [
+        {"process": 0, "type": kind, "f": name, "value": value}
+        for name, sent, returned in steps
+        for kind, value in (("invoke", sent), ("ok", returned))
+    ]
+    (tmp_path / "history.json").write_text("\n".join(map(json.dumps, entries)))
+    text = kubeproof.check(tmp_path / "history.json").text
+    assert "the last update that had returned before it began is write(2) by process 0" in text
+    assert "line 3: write(2) by process 0" in text
+    assert "check that the clients ask for linearizable reads" in text

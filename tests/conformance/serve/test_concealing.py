@@ -296,7 +296,7 @@ def test_the_verdict_on_a_command_does_not_depend_on_hidden_values(tmp_path, kee
     options = ["--api-only", "--apply", str(manifest), "--out", str(run), *["--keep-values"] * keeps_values]
     result = CliRunner().invoke(serve, [*options, "--", sys.executable, "-c", ""], standalone_mode=False)
     assert (result.return_value, "HOLDS" in result.output) == (0, True)
-    assert ("needs its hidden values" in result.output) != keeps_values
+    assert ("without which it cannot be checked later; --keep-values" in result.output) != keeps_values
     assert bool(find_traces(run.read_bytes())) == keeps_values
     assert check_file(str(run), None, Limits()).verdict == ("holds" if keeps_values else "unknown")
 
