@@ -79,7 +79,7 @@ def test_a_terminal_has_the_words_of_a_pipe_in_rows_that_fit(command, columns):
 def test_unchecked_properties_are_counted_and_verbose_has_their_reasons():
     command = "check docs/tutorial/misplaced-pod.ndjson"
     unchecked = json.loads(run(f"{command} --json").stdout)["not_judged"]
-    assert run(command).stdout.splitlines()[-1].startswith(f"-v also prints: {len(unchecked)} unchecked properties")
+    assert run(command).stdout.splitlines()[-1] == f"-v also prints: 1 assumption, {len(unchecked)} unchecked properties"
     text = run(f"{command} -v").stdout
     assert all(name in text and reason in text for name, reason in unchecked.items())
 
