@@ -17,6 +17,8 @@ from contextlib import redirect_stdout
 from dataclasses import replace
 from functools import partial
 
+from msgspec import UNSET
+
 from kubeproof.conformance.run.decision import Account, decide, report_gap
 from kubeproof.conformance.run.details.placement import (
     NodeRejection,
@@ -118,10 +120,11 @@ def place(
     _require_admitted(installed, workloads)
     account = _build_account(installed)
     example = _choose_example(installed)
-    texts = _summarize(account, example, installed, workloads)
-    omissions = _list_omissions(installed, [*cluster, *manifest], decoder)
-    message = " ".join([texts[0], *[f"({note})" for note in (*texts[1:], *omissions)]])
+    summary, *notes = _summarize(account, example, installed, workloads)
+    notes += _list_omissions(installed, [*cluster, *manifest], decoder)
+    message = " ".join([summary, *[f"({note})" for note in notes]])
     details = _explain_decision(example) if example else PlacementDetails()
+    details.notes = notes or UNSET
     details.pods = [
         PlacedPod(str(attempt.workload), _name_pod(attempt), attempt.decision.node or None)
         for attempt in installed.attempts.values()
@@ -262,7 +265,7 @@ def _name_pod(attempt: Attempt) -> str:
 
 def _describe_attempt(attempt: Attempt) -> str:
     decision = attempt.decision
-    text = _explain_pending(decision)
+    text = " ".join(_explain_pending(decision)).rstrip()
     preemption = decision.post_filter and decision.post_filter.chosen
     if decision.node:
         named = decision.best[:NAMED_MAX]
@@ -274,11 +277,11 @@ def _describe_attempt(attempt: Attempt) -> str:
     return text
 
 
-def _explain_pending(decision: Decision) -> str:
-    """Return the scheduler's message, without its remark on devices."""
+def _explain_pending(decision: Decision) -> tuple[str, str]:
+    """Return the scheduler's message, without its remark on devices: why no node fits, and what it has tried then."""
     reasons = decision.post_filter.reasons if decision.post_filter else ()
     attempts = ", ".join(reason for reason in reasons if reason != NO_DEVICES)
-    return f"{decision._replace(post_filter=None).message} {attempts}".rstrip()
+    return decision._replace(post_filter=None).message, attempts
 
 
 def _list_omissions(installed: Installed, objects: Sequence[Found], decoder: Decoder) -> Iterator[str]:
@@ -287,7 +290,7 @@ def _list_omissions(installed: Installed, objects: Sequence[Found], decoder: Dec
     needed = ["pods", *[resource for field, resources in NEEDED.items() if f'"{field}"' in specs for resource in resources]]
     present = {found.kind.plural for found in objects}
     if missing := [resource for resource in needed if resource not in present]:
-        yield f"the files have no {', '.join(missing)}, which may change the result"
+        yield f"the files have no {' and no '.join(missing)}; if the cluster has some, add them, as they may change the result"
     namespaces = sorted({found.ref.namespace for found in objects if found.kind.name == "Pod" and found.is_saved})
     if "namespaces" not in present and "kube-system" in namespaces and len(namespaces) <= 2:  # `cluster-info dump` without -A
         yield f"the files have no pods outside of {join_with_and(namespaces)}"
@@ -304,6 +307,7 @@ def _explain_decision(attempt: Attempt) -> PlacementDetails:
         for index, node in enumerate(decision.feasible)
         if decision.scores
     }
+    why_pending, post_filter = (UNSET, UNSET) if decision.node else _explain_pending(decision)
     return PlacementDetails(
         pod=_name_pod(attempt),
         node=decision.node or None,
@@ -311,6 +315,8 @@ def _explain_decision(attempt: Attempt) -> PlacementDetails:
         refused={name: _describe_rejection(status) for name, status in decision.rejected.items()},
         scores=scores,
         preemption=_describe_preemption(decision),
+        why_pending=why_pending,
+        post_filter=post_filter,
     )
 
 

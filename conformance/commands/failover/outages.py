@@ -43,8 +43,6 @@ ACCEPTED = "accepted"
 PERMANENT = "permanent"
 HAZARDS_HEAD = "hazards, which Kubernetes allows during such failures, and which do not change the verdict:"
 NO_FIX = "no setting that was tried helps"
-VOLUME_CONFLICT = "didn't match PersistentVolume's node affinity"
-"""The scheduler's words for a node that cannot use a pod's volume."""
 NAMED_MAX = 3
 WORKLOAD_COLUMNS_MAX = 4
 CELL_WIDTH_MIN = 14
@@ -350,7 +348,9 @@ def _lacks_fix(excess: Excess) -> bool:
 
 
 def _advise_without_fix(excess: Excess) -> str:
-    if VOLUME_CONFLICT in excess.cause:
+    from kubeproof.impl.scheduler.plugins.volume_binding import NOT_NEAR  # The command starts without the scheduler.
+
+    if NOT_NEAR in excess.cause:
         return (
             f"{NO_FIX}: the pod can run only where its PersistentVolume is, such as in one zone; "
             "use storage that the remaining nodes can attach"

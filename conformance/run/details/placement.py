@@ -66,6 +66,12 @@ class PlacementDetails(Details):
     """For each other node, the score of each plugin, and their `total`."""
     preemption: Preemption | UnsetType | None = UNSET
     """The evictions that would help; null if the pod fits or none helps."""
+    why_pending: str | UnsetType = UNSET
+    """If it fits on no node, the start of the scheduler's message, such as "0/3 nodes are available: ..."."""
+    post_filter: str | UnsetType = UNSET
+    """The rest of that message, about the attempts to make room."""
+    notes: list[str] | UnsetType = UNSET
+    """How many replicas were placed, what the files lack, and what was ignored."""
     pods: list[PlacedPod] = field(default_factory=list)
     """All new pods."""
     ignored: dict[str, int] = field(default_factory=dict)

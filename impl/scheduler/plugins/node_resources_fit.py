@@ -31,6 +31,7 @@ from kubeproof.impl.scheduler.plugins.requests import (
 )
 from kubeproof.impl.scheduler.plugins.scoring_strategies import DEFAULT_STRATEGY, ScoringStrategy, strategy_of
 
+TOO_MANY_PODS = "Too many pods"
 SCORED = "NodeResourcesFit/scored"
 Requested = tuple[tuple[str, int], ...]
 """Resources with their amounts."""
@@ -137,7 +138,7 @@ def _free(node: NodeInfo) -> Amounts:
 
 @cache
 def _status(missing: tuple[str, ...], is_too_small: bool) -> Status:
-    reasons = tuple(["Too many pods" if name == "pods" else f"Insufficient {name}" for name in missing])
+    reasons = tuple([TOO_MANY_PODS if name == "pods" else f"Insufficient {name}" for name in missing])
     return Status(Code.UNRESOLVABLE if is_too_small else Code.UNSCHEDULABLE, reasons)
 
 

@@ -265,13 +265,13 @@ WANTED = {"accessModes": ["ReadWriteOnce"], "storageClassName": "fast", "resourc
         (
             [URGENT],
             pod("web", "2", priorityClassName="urgent"),
-            "pod default/web is not schedulable: 0/1 nodes",
-            "next: to avoid that eviction, change the pod or the nodes",
+            "pod default/web fits on no node, so the scheduler evicts ",
+            "next: to avoid the eviction, lower the pod's requests",
         ),
         (
             [saved(new("ResourceQuota", "few", spec={"hard": {"pods": "2"}}))],
             workload(spec=PLAIN, replicas=2),
-            "a pod is not schedulable: the API server rejects a pod of Deployment web",
+            "the API server rejects a pod of Deployment web",
             "next: change the workload, or the object for which the API server rejects its pod",
         ),
         (

@@ -10,7 +10,11 @@ import yaml
 from click.testing import CliRunner
 
 from kubeproof.conformance.cli.main import cli
+from kubeproof.conformance.commands.schedule.advice import list_remedies
 from kubeproof.conformance.commands.schedule.presenter import format_table
+from kubeproof.conformance.commands.table import present
+from kubeproof.conformance.report.lines import list_brief
+from kubeproof.conformance.run.details.placement import NodeRejection
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput, Verdict
 from kubeproof.conformance.schedule.placement import place
@@ -70,7 +74,38 @@ def test_the_advice_for_a_missing_claim_names_claims(tmp_path):
     volumes = [{"name": "data", "persistentVolumeClaim": {"claimName": "data"}}]
     (tmp_path / "cluster.json").write_text(json.dumps(listed(node("small"), pod("waits", volumes=volumes))))
     done = CliRunner().invoke(cli, ["schedule", "--cluster", str(tmp_path / "cluster.json"), "--pod", "waits"])
-    assert "next: check the pod's volumes and PersistentVolumeClaims" in done.stdout
+    assert "next: give the pod PersistentVolumeClaims that exist" in done.stdout
+    assert "not found. not found" not in done.stdout
+
+
+@pytest.mark.parametrize(
+    ("nodes", "outcome"),
+    [
+        ([node("a")], "can be scheduled: it goes to node a"),
+        ([node("a"), node("b", "64")], "can be scheduled: it goes to node b, which has the highest score"),
+        ([node("node-1"), node("node-2")], "can be scheduled: it goes to node-1 or node-2, which are equally good"),
+        ([*map(node, "abcd")], "can be scheduled: it goes to node a or one of 3 others that are equally good"),
+        ([node("a", "1m")], "stays Pending: it fits on no node, and the scheduler evicts no pod for it"),
+    ],
+)
+def test_the_first_sentence_says_what_happens_to_the_pod(tmp_path, nodes, outcome):
+    assert present(placed(tmp_path, json.dumps([*nodes, pod("waits")]))).state_outcome() == f"pod default/waits {outcome}"
+
+
+@pytest.mark.parametrize(("count", "has_summary"), [(3, False), (4, True)])
+def test_only_a_long_table_has_the_schedulers_summary(tmp_path, count, has_summary):
+    result = placed(tmp_path, json.dumps([*[node(f"n{number}", "1m") for number in range(count)], pod("waits")]))
+    summary = f"the scheduler says: 0/{count} nodes are available: {count} Insufficient cpu."
+    assert (summary in map(str.strip, list_brief(present(result).format_text()))) == has_summary
+
+
+def test_each_reason_has_one_remedy():
+    full = NodeRejection("NodeResourcesFit", "", ["Too many pods", "Insufficient cpu", "Insufficient memory"])
+    assert list_remedies([full, full, NodeRejection("Teams", "", ["another team"])]) == [
+        "add a node, or raise maxPods of a kubelet",
+        "lower the pod's requests, or add a node with room for them",
+        "change what the plugin Teams rejects",
+    ]
 
 
 def test_many_nodes_with_the_same_reason_share_a_row(tmp_path):
@@ -90,9 +125,7 @@ def test_a_manifest_gets_defaults_and_its_priority(tmp_path):
         "best": ["only"],
         "candidates": [{"node": "only", "victims": ["default/old"], "pdbViolations": 0}],
     }
-    assert format_table(result.details)[-1].endswith(
-        "NodeResourcesFit: Insufficient cpu; the pod would fit after evicting default/old"
-    )
+    assert format_table(result.details)[-1].endswith("NodeResourcesFit: Insufficient cpu; a preemption here evicts default/old")
 
 
 def test_a_pod_with_only_a_uid_gets_its_priority(tmp_path):
@@ -214,7 +247,8 @@ def test_what_the_files_lack_is_named(tmp_path):
     volumes = [{"name": "data", "persistentVolumeClaim": {"claimName": "data"}}]
     result = placed(tmp_path, json.dumps(listed(*NODES, pod("waits", volumes=volumes))))
     assert result.verdict is Verdict.VIOLATED
-    assert result.message.endswith("(the files have no persistentvolumeclaims, persistentvolumes, which may change the result)")
+    assert result.message.endswith(f"({result.details.notes[0]})")
+    assert result.details.notes[0].startswith("the files have no persistentvolumeclaims and no persistentvolumes; if the cluster")
 
 
 @pytest.mark.long

@@ -22,6 +22,8 @@ from kubeproof.conformance.systems.kubernetes.objects.references import Json, Re
 from kubeproof.impl.apiserver import quantities
 from kubeproof.impl.apiserver.label_selectors import selector_of
 from kubeproof.impl.apiserver.patches.merge import merged
+from kubeproof.impl.scheduler.plugins.node_resources_fit import TOO_MANY_PODS
+from kubeproof.impl.scheduler.plugins.volume_binding import NOT_NEAR
 
 BUDGET = "PodDisruptionBudget"
 PREFERRED = "preferredDuringSchedulingIgnoredDuringExecution"
@@ -118,10 +120,10 @@ class _Case:
                 what = f"remove nodeName from {format_ref(ref)}"
                 drawback = "its pods may run on any node"
                 yield self._patch_pod_spec(ref, what, {"nodeName": None}, drawback)
-            is_full = "Insufficient" in messages or "Too many pods" in messages
+            is_full = "Insufficient" in messages or TOO_MANY_PODS in messages
             if is_full:
                 yield from self._raise_priority(ref)
-            if "PersistentVolume's node affinity" in messages:
+            if NOT_NEAR in messages:
                 if "anti-affinity" in messages:  # Two pods may have their volumes in a zone that has no node to spare.
                     yield from self._spread(ref, ZONE)
                 yield self._add_node_to_each_zone()
