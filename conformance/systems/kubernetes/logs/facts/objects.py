@@ -69,6 +69,7 @@ _GROUPS = {
 }
 KINDS = {guess_resource(name, ""): Kind(name, group) for group, names in _GROUPS.items() for name in names.split()}
 """By resource, the kinds that rules about controllers read. Secrets and ConfigMaps are not among them: logs should omit them."""
+_NOUNS = {resource: kind.name for resource, kind in KINDS.items()} | {"pods": "pod", "leases": "Lease"}
 _WITH_STATUS = (
     "Pod Node Namespace Service ReplicationController ResourceQuota PersistentVolume PersistentVolumeClaim Deployment ReplicaSet "
     "StatefulSet DaemonSet Job CronJob HorizontalPodAutoscaler PodDisruptionBudget VolumeAttachment"
@@ -103,8 +104,9 @@ def is_trimmed_request(body: object, subresource: str) -> bool:
 
 
 def describe_named_object(resource: str, name: str) -> str:
-    """Return how messages refer to an object, such as "pods default/web"."""
-    return f"{resource} {name.removeprefix('/')}"
+    """Return how messages refer to an object, such as "pod default/web". Without a known kind, it has its resource."""
+    noun = _NOUNS.get(resource, resource) if name else resource
+    return f"{noun} {name.removeprefix('/')}"
 
 
 class Fields(Struct, rename="camel", gc=False, frozen=True):

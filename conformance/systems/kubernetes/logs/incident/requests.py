@@ -16,6 +16,7 @@ from typing import NamedTuple
 from msgspec import structs
 
 from kubeproof.conformance.run.details.check import Incident, TimelineLane, TimelineMark
+from kubeproof.conformance.systems.kubernetes.logs.facts.objects import describe_named_object
 from kubeproof.conformance.systems.kubernetes.logs.incident.events import Event, decode_body, read_events
 from kubeproof.conformance.systems.kubernetes.logs.incident.failures import FailedRequests, Failures
 from kubeproof.conformance.systems.kubernetes.logs.incident.timeline import Place, Severity
@@ -124,7 +125,7 @@ class _Drawing:
         """Mark the first of some failed requests. Those of a start get no sentence."""
         event = failures.first
         status = f"{event.code} {PHRASES.get(event.code, '')}".strip()
-        target = f"{event.target.resource} {format_name(event.target)}".strip()
+        target = describe_named_object(event.target.resource, format_name(event.target)).strip()
         what = f"{_name_sender(event)} cannot {event.verb} {target}: {status}"
         if failures.total > 1:
             what += f" ({failures.total:,} such responses in {format_time_span(failures.end - event.time)})"

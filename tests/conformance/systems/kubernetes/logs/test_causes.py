@@ -214,7 +214,7 @@ def test_a_violation_opens_the_report_even_if_its_log_is_gone(tmp_path):
 def test_failed_requests_of_an_audit_log_are_quoted(tmp_path):
     result = check_audit_log(tmp_path, [make_request(second, "patch", "web-5d-a", "", 403) for second in (1, 2)])
     what, _, why = summarize(result)
-    assert what == "At 23:59:31 UTC, ann cannot patch pods shop/web-5d-a: 403 Forbidden (2 such responses in 1.0 s)."
+    assert what == "At 23:59:31 UTC, ann cannot patch pod shop/web-5d-a: 403 Forbidden (2 such responses in 1.0 s)."
     assert FORBIDDEN in why
 
 

@@ -103,7 +103,7 @@ def test_an_unconfirmed_write_is_unknown_and_named(tmp_path):
     found = kubeproof.check(logs.save(tmp_path, ("audit.log",)))
     assert (found.verdict, found.properties[SURPLUS]) == ("unknown", "unknown")
     assert f"audit.log:5: {SURPLUS}: replicaset-controller creates Pod team/b" in print_result(logs, tmp_path)
-    assert "may lack a recent version of pods team/a" in print_result(logs, tmp_path)
+    assert "may lack a recent version of pod team/a" in print_result(logs, tmp_path)
 
 
 def test_a_binding_does_not_make_an_unknown_pod_known():

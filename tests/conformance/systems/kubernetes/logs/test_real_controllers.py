@@ -58,7 +58,7 @@ def test_a_rollout_beyond_its_surge_is_found_at_its_line(monkeypatch, jobs):
     write = violation.evidence[0]
     event = json.loads(files[write.file].splitlines()[write.line - 1])
     assert (violation.property, event["objectRef"]["resource"]) == ("surge_is_kept", "replicasets")
-    assert violation.evidence[1].what.startswith("the state of deployments default/")
+    assert violation.evidence[1].what.startswith("the state of Deployment default/")
     assert event["userAgent"].endswith("deployment-controller")
 
 
