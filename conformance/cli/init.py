@@ -24,7 +24,7 @@ from kubeproof.conformance.report.results import make_printable
 from kubeproof.conformance.run.files import write_atomically
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
-from kubeproof.conformance.systems.kubernetes.objects.sentences import join_with_and
+from kubeproof.conformance.systems.kubernetes.objects.sentences import join_with_and, name_application
 
 if TYPE_CHECKING:
     from kubeproof.conformance.systems.kubernetes.inputs.applications import Application
@@ -48,6 +48,8 @@ FOUND = {
 }
 """What the files under each key of the configuration are."""
 FILES_SHOWN = 4
+ESCAPED = re.compile(r"\[([*?[])\]")
+"""A character of a file's name as glob.escape writes it."""
 BALANCER_FILE = re.compile(r"haproxy.*\.cfg|keepalived.*\.conf")
 EXAMPLES = Path(__file__).with_name("examples")
 """The inputs of the README."""
@@ -84,14 +86,15 @@ def init(examples: bool) -> int:
         print_text([make_printable(f"found {_describe_application(application)}") for application in applications])
     for key, patterns in _find_inputs(folder).items():
         text += f"{key} = {json.dumps(patterns, ensure_ascii=False)}\n"
-        print_text([make_printable(f"found {FOUND[key]}: {', '.join(patterns)}")])
+        shown = [ESCAPED.sub(r"\1", pattern) for pattern in patterns]
+        print_text([make_printable(f"found {FOUND[key]}: {', '.join(shown)}")])
     text += _write_plan(folder, is_gitops=any(application.owner for application in applications))
     if text:
         _append(folder / name, f"{TABLE}\n{text}" if name == FILE else text)
         print_text([f"wrote the configuration to {name}", "next: run `kubeproof verify`"])
         return 0
     _append(folder / FILE, f"{TABLE}\n{RECORDINGS}")
-    print_text(["found no manifests, operator, description of a control plane, plan or trace"])
+    print_text(["found nothing to check yet, such as manifests, an operator or traces"])
     print_text([f"wrote the table {TABLE} to {FILE}; `kubeproof verify` fails until that table names a file that exists"])
     print_text(["next: add your files to that table, or run `kubeproof init --examples` to get some"])
     return 0
@@ -99,7 +102,7 @@ def init(examples: bool) -> int:
 
 def _describe_application(application: Application) -> str:
     if application.owner:
-        return f"what Flux or Argo CD deploys as {application.name}"
+        return f"what Flux or Argo CD deploys as {name_application(application.name)}"
     if application.chart:
         return f"the Helm chart {application.name}"
     if application.kustomization:
@@ -131,15 +134,12 @@ def _find_inputs(root: Path) -> dict[str, list[str]]:
         wrong_files.SCHEDULER_PLAN: "conform.scheduler.plans",
     }
     found: dict[str, list[str]] = {}
+    parts = []
     tree = read_tree(root, Limits())
     for path in map(str, (*tree.files, *[file for file in tree.others if BALANCER_FILE.search(file.name)])):
         kind = wrong_files.recognise(path, Limits())
         if kind is wrong_files.PLANE_PART:
-            # Nothing tells which of these files belong to one cluster.
-            advice = (
-                "to check it, describe the cluster in YAML and name it under `from` (`kubeproof help control-plane-files.md`)"
-            )
-            print_text([make_printable(f"{path} looks like {kind.noun}: {advice}")])
+            parts.append(path)
         if kind is None or kind not in keys:
             continue
         try:
@@ -151,6 +151,9 @@ def _find_inputs(root: Path) -> dict[str, list[str]]:
             print_text([make_printable(f"{path} looks like {kind.noun}, but is not added: {error}")])
         else:
             found.setdefault(keys[kind], []).append(glob.escape(path))
+    if parts:  # Nothing tells which of these files belong to one cluster.
+        advice = "describe the cluster in a YAML file that lists them under `from` (`kubeproof help control-plane-files.md`)"
+        print_text([make_printable(f"found settings of a control plane in {join_with_and(parts)}; to check them, {advice}")])
     if traces := _find_traces(root):
         found["check"] = traces
     return found
@@ -177,16 +180,16 @@ def _write_plan(folder: Path, *, is_gitops: bool) -> str:
     try:
         plan = generate_first_plan(folder)
     except NoPlan as reason:
-        print_text([make_printable(f"no plan for an operator is written: {reason}")])
+        print_text([make_printable(f"no test of an operator is set up: {reason}")])
         return ""
     if plan is None:
         return ""
     # A repository that deploys a cluster has the manifests of many controllers, and seldom builds one of them.
     if is_gitops and not ((folder / plan.executable).exists() or (folder / "config/crd").is_dir()):
-        print_text(
-            [f"no plan for an operator is written: Flux or Argo CD deploys this repository, and it has no {plan.executable}"]
-        )
+        reason = f"Flux or Argo CD deploys this repository, and it has no {plan.executable}, so it seems to build none"
+        print_text([f"no test of an operator is set up: {reason}"])
         return ""
+    print_text([make_printable(f"found an operator, which `kubeproof verify` tests with {PLAN}; build {plan.executable} first")])
     if not (folder / PLAN).exists():
         if plan.setup and not (folder / SETUP).exists():
             _append(folder / SETUP, plan.setup)
@@ -194,8 +197,7 @@ def _write_plan(folder: Path, *, is_gitops: bool) -> str:
         _append(folder / PLAN, plan.text)
         print_text([f"wrote {PLAN}, which installs the operator, and creates and changes its samples"])
         for note in plan.notes:
-            print_text([make_printable(f"{PLAN}: {note}")])
-    print_text([make_printable(f"found an operator, which `kubeproof verify` tests with {PLAN}; build {plan.executable} first")])
+            print_text([make_printable(f"to do in {PLAN}: {note}")])
     return plan.configuration
 
 

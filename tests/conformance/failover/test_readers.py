@@ -378,7 +378,9 @@ def test_what_is_not_understood_is_a_gap(text, gap):
 def test_init_names_these_files():
     Path("haproxy.cfg").write_text(HAPROXY)
     Path("config.yaml").write_text(files.K3S)
-    assert CliRunner().invoke(cli, ["init"]).output.count("name it under `from`") == 2
+    output = CliRunner().invoke(cli, ["init"]).output
+    assert "found settings of a control plane in config.yaml and haproxy.cfg; " in output
+    assert output.count("lists them under `from`") == 1
 
 
 @pytest.mark.parametrize(

@@ -194,7 +194,9 @@ def test_init_finds_every_kind_of_input():
     shutil.copy(ROOT / "traces/good-plain.ndjson", "traces")
     shutil.copy(ROOT / "docs/tutorial/api.yaml", ".")
     shutil.copy(COMPONENTS["scheduler"].find_plans()["binding"], ".")
-    assert "dns.yaml looks like the description of a control plane, but is not added" in invoke("init").stdout
+    text = invoke("init").stdout
+    assert "dns.yaml looks like the description of a control plane, but is not added" in text
+    assert "control planes: prod[1].yaml\n" in text
     assert read_table(Path()) == {
         "manifests": [{"files": ["."]}],
         "failover": ["prod[[]1].yaml"],

@@ -204,5 +204,6 @@ def test_a_repository_that_deploys_a_cluster_is_not_taken_for_an_operator(tmp_pa
     (tmp_path / "config").rename(tmp_path / "deploy")
     (tmp_path / "main.py").write_text("import kopf")
     (tmp_path / "release.yaml").write_text(make_remote_release("1.0.0") if is_gitops else "")
-    commands.run(["init"], tmp_path)
+    text = commands.run(["init"], tmp_path).stdout
+    assert ("no test of an operator is set up: Flux or Argo CD deploys this repository" in text) == is_gitops
     assert ("operators =" in (tmp_path / "kubeproof.toml").read_text()) != is_gitops
