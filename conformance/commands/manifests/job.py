@@ -76,8 +76,8 @@ def collect_results(subject: str, check: Callable[[Limits], list[Result]], limit
         return [report_gap(subject, "manifests", Gap(GapKind.INTERNAL_ERROR, report_internal_error(error)))]
 
 
-def generate_event_jobs(results: Sequence[Result], subject: str | None) -> Iterator[Job]:
-    """Yield a job that prints each result. Results name their application unless it is `subject`; `verify` has none."""
+def generate_event_jobs(results: Sequence[Result], subject: str = "") -> Iterator[Job]:
+    """Yield a job that prints each result. Results name their application unless it is `subject`, which the user has typed."""
     causes = find_causes(results)
     obstacles = find_obstacles(results)
     for result in results:

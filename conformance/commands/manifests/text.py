@@ -7,13 +7,15 @@ only the first few are printed step by step. Notes, assumptions and patches are 
 
 from __future__ import annotations
 
+import os
 import re
 import shlex
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import partial
+from typing import NamedTuple
 
 from kubeproof.conformance.commands.manifests.causes import Cause, Obstacle, Symptom, find_causes, find_obstacles, find_warnings
-from kubeproof.conformance.commands.manifests.wording import CLAIMS, name_event, state_claims
+from kubeproof.conformance.commands.manifests.wording import OCCASIONS, join_claims, name_claims, name_event, state_claims
 from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.lines import INDENT, abridge, detail, indent, keep_first, keep_whole, set_layout, wrap
 from kubeproof.conformance.report.results import format_time, format_verdict, make_printable
@@ -37,19 +39,23 @@ BRIEF_STEPS_MAX = 6
 REMARKS_MAX = 8
 BRIEF_REMARKS_MAX = 2
 """So many of each kind keep the default output on one screen."""
-SEARCH_FAILOVERS = "next: `kubeproof failover FILE --search` also tries paused leaders and lost responses, and prints the steps"
+HAZARDS_TITLE = "with other faults, such as a paused leader, Kubernetes allows these hazards, which fail no check"
 
 
 def choose_heading(result: Result, violated: Sequence[str] | None = None) -> Heading:
     """Return the first word of a result, or of those of its properties that are `violated` for one cause."""
     if result.verdict is Verdict.HOLDS and isinstance(result.details, ManifestsDetails) and result.details.hazards:
         return Heading.HAZARD
-    if result.verdict is Verdict.VIOLATED:
-        from kubeproof.conformance.systems.kubernetes.manifests.traffic import HAZARDS
-
-        if (names := violated or list_violated(result)) and HAZARDS.keys() >= {*names}:
-            return Heading.FAILING_HAZARD
+    if result.verdict is Verdict.VIOLATED and _is_hazard(violated or list_violated(result)):
+        return Heading.FAILING_HAZARD
     return Heading[result.verdict.name]
+
+
+def _is_hazard(violated: Sequence[str]) -> bool:
+    """Return whether there are violated properties, and each is a hazard that the user has forbidden."""
+    from kubeproof.conformance.systems.kubernetes.manifests.traffic import HAZARDS
+
+    return bool(violated) and HAZARDS.keys() >= {*violated}
 
 
 def format_manifests_result(
@@ -65,7 +71,9 @@ def format_manifests_result(
     """
     details = result.details
     if isinstance(details, BaseDetails):
-        title = f"{format_verdict(result.verdict)}  {result.subject}  ({format_coverage([result])})"
+        # The comparison says nothing of the change, so it does not hold.
+        title = "COMPARED  with the base" if result else f"{format_verdict(result.verdict)}  {result.subject}"
+        title += f"  ({format_coverage([result])})"
         return [title, *format_comparison(result), *indent(gap.reason for gap in result.gaps)]
     if not isinstance(details, ManifestsDetails):  # the input could not be read
         return [
@@ -81,63 +89,72 @@ def format_manifests_result(
     if named := [*(details.hazards or ())] if heading is Heading.HAZARD else violated or held:
         title += make_printable(f": {', '.join(named)}")
     lines = _explain_gaps(result, obstacles) if result.verdict is Verdict.UNKNOWN else []
-    if heading is Heading.HAZARD:
-        lines += _format_hazards(details, held)
-    elif heading is Heading.HOLDS:
-        lines += _state_held(details, held)
+    if result.verdict is Verdict.HOLDS:
+        lines += _state_held(result, held)
     if details.violations:
         incidents = [line for cause in _list_incidents(result) for line in _format_cause(cause, is_told=True, steps_max=None)]
         lines += abridge(incidents, _format_event_causes(result, find_causes([result]) if causes is None else causes))
+    if details.hazards:
+        lines += [f"{HAZARDS_TITLE}:", *indent(_describe_hazards(details), "  ")]
     exceptions = _list_exceptions(details, has_closing_notes=causes is not None)
     lines += detail(exceptions)
     if result.verdict is Verdict.VIOLATED:
         undecided = [name for name in list_unchecked(result) if name in (details.properties or ())]
         if undecided:
-            lines += _explain_gaps(result, obstacles, f"unknown: {join_with_and(undecided)}: ")
+            lines += _explain_gaps(result, obstacles, f"it is unknown whether {name_claims(undecided)}: ")
     if "failover" in re.split("[+,]", details.event):
-        lines.append(SEARCH_FAILOVERS)
+        lines.append(_advise_search(result.subject, has_hazards=bool(details.hazards)))
     return [f"{title}  ({figures})", *indent(lines)]
 
 
-def _state_held(event: ManifestsDetails, held: Sequence[str]) -> Iterator[str]:
+def _state_held(result: Result, held: Sequence[str]) -> Iterator[str]:
     """Yield what an event guarantees. An accepted violation comes first, since the verdict hides it."""
+    event = result.get_details(ManifestsDetails)
     messages = [*dict.fromkeys(each.message for each in event.accepted_violations)]
     if messages:
         more = f" (and {len(messages) - 1:,} more)" if len(messages) > 1 else ""
         yield f"this can happen, but is accepted: {messages[0]}{more}"
     if claims := state_claims(held):
+        if event.event in OCCASIONS and _has_searched(result):
+            claims = f"{OCCASIONS[event.event]}: {claims}"
         yield f"apart from that, {claims}" if messages else claims
 
 
 def _list_exceptions(event: ManifestsDetails, *, has_closing_notes: bool) -> list[str]:
     """Return what the verdict of an event does not cover. If the closing notes give the reasons, only name the properties."""
-    unchecked = _explain_unchecked(event)
     if not has_closing_notes:
-        return [*[f"not checked: {text}" for text in unchecked], *[f"accepted: {text}" for text in _list_accepted(event)]]
+        unchecked = [f"not checked: {text}" for text in _explain_unchecked([event])]
+        return [*unchecked, *[f"accepted: {text}" for text in _list_accepted(event)]]
     names = {
-        "not checked": [text.partition(": ")[0] for text in unchecked],
+        "not checked": [*_select_unchecked(event)],
         "accepted violations": [*dict.fromkeys(each.property for each in event.accepted_violations)],
     }
     return [f"{label}: {join_with_and(own)} (see below)" for label, own in names.items() if own]
 
 
-def _format_hazards(details: ManifestsDetails, held: Sequence[str]) -> Iterator[str]:
-    """Yield what holds if a leader crashes, and what other faults can do."""
+def _describe_hazards(event: ManifestsDetails) -> list[str]:
+    """Return what other faults than a crash can do to which workloads."""
+    if not event.hazards:
+        return []
     from kubeproof.conformance.systems.kubernetes.model.failover.properties import HAZARDS
 
-    yield f"these hold if a leader crashes: {'; '.join(CLAIMS.get(name, name) for name in held)}"
-    yield "with other faults too, such as a paused leader, Kubernetes allows these hazards, which fail no check:"
-    for name, workloads in (details.hazards or {}).items():
-        yield f"  {name}: {HAZARDS[name].sentence} ({_name_applications(workloads)})"
+    return [f"{name}: {HAZARDS[name].sentence} ({_name_applications(workloads)})" for name, workloads in event.hazards.items()]
+
+
+def _advise_search(subject: str, *, has_hazards: bool) -> str:
+    command = f"`kubeproof failover {shlex.quote(subject) if os.path.isfile(subject) else 'FILE'} --search`"
+    if has_hazards:
+        return f"next: {command} prints the steps to each hazard, and what prevents it"
+    return f"next: {command} also tries paused leaders and lost responses"
 
 
 def explain_missing_hazards(event: ManifestsDetails) -> list[str]:
     """Return why a failover may have hazards that its result does not name."""
     if event.hazards_incomplete:
-        return [f"the search for the hazards of a failover has stopped: {event.hazards_incomplete}; raise the limit"]
+        return [f"the search for the hazards of a failover has stopped: {event.hazards_incomplete}; raise the limit to find all"]
     if event.hazards_states_max:
         most = f"{event.hazards_states_max:,} states"
-        return [f"the search for hazards stops after {most}, and can miss some; `kubeproof failover FILE --search` goes further"]
+        return [f"the search for hazards stops after {most}, and can miss some; `kubeproof failover --search` goes further"]
     return []
 
 
@@ -202,26 +219,45 @@ def format_coverage(results: Sequence[Result]) -> str:
     return ""
 
 
+class _Pass(NamedTuple):
+    """What has passed for an application. Those with equal passes share a line."""
+
+    events: tuple[str, ...]
+    has_accepted: bool
+
+
 def list_passed_events(results: Sequence[Result]) -> list[str]:
-    """Return a line for the applications in which the same checks have passed."""
-    events: dict[str, dict[str, None]] = {}
+    """Return a line for the applications in which the same checks have passed, with what that guarantees."""
+    own: dict[tuple[str, bool, bool], list[Result]] = {}
     for result in results:
         if result and isinstance(result.details, ManifestsDetails):
-            events.setdefault(result.subject, {}).update(dict.fromkeys(_name_passed(result)))
-    subjects: dict[str, list[str]] = {}
-    for subject, names in events.items():
-        subjects.setdefault(join_with_and(names), []).append(subject)
-    return [f"passed for {_name_applications(names)}: {text}" for text, names in subjects.items()]
+            key = result.subject, _has_searched(result), bool(result.details.accepted_violations)
+            own.setdefault(key, []).append(result)
+    alike: dict[_Pass, list[Result]] = {}
+    for (_, has_searched, has_accepted), passed in own.items():
+        events = [result.get_details(ManifestsDetails).event for result in passed if has_searched]
+        alike.setdefault(_Pass(tuple(dict.fromkeys(events)), has_accepted), []).extend(passed)
+    return [_state_pass(kind, passed) for kind, passed in alike.items()]
 
 
-def _name_passed(result: Result) -> list[str]:
-    """Return the event of a result that holds. If its search has no verdict, return only what was checked instead."""
+def _has_searched(result: Result) -> bool:
+    """Return whether the search of an event has a verdict, and not only the review of its manifests."""
     from kubeproof.conformance.systems.kubernetes.manifests.properties import PROPERTIES
 
-    held = list_checked(result)
-    if PROPERTIES.keys().isdisjoint(held):
-        return ["the rendering" if name == "rendered" else name for name in held]
-    return [name_event(result.get_details(ManifestsDetails).event)]
+    return not PROPERTIES.keys().isdisjoint(list_checked(result))
+
+
+def _state_pass(kind: _Pass, results: Sequence[Result]) -> str:
+    """Return the line for some results that hold. It claims no property that one of them has not checked."""
+    unchecked = {name for result in results for name in list_unchecked(result)}
+    held = [*dict.fromkeys(name for result in results for name in list_checked(result) if name not in unchecked)]
+    start = f"passed for {_name_applications([result.subject for result in results])}"
+    if kind.has_accepted:
+        start += ", apart from the accepted violations below"
+    if not kind.events:
+        return f"{start}: only that {join_claims(held)}"
+    events = join_with_and(map(name_event, kind.events))
+    return f"{start}: {events} ({claims})" if (claims := state_claims(held)) else f"{start}: {events}"
 
 
 def format_comparison(result: Result) -> list[str]:
@@ -242,8 +278,8 @@ def _format_warnings(results: Sequence[Result]) -> list[str]:
 
 
 def _list_plain_notes(event: ManifestsDetails) -> list[str]:
-    """Return the notes without the warnings, which are the last ones."""
-    return event.notes[: len(event.notes) - len(event.warnings)]
+    """Return the notes without that on hazards, which is the first, and the warnings, which are the last ones."""
+    return event.notes[bool(event.hazards) : len(event.notes) - len(event.warnings)]
 
 
 def format_closing_notes(results: Sequence[Result], *, has_warnings: bool = True, is_configured: bool = False) -> list[str]:
@@ -254,22 +290,49 @@ def format_closing_notes(results: Sequence[Result], *, has_warnings: bool = True
     no_suggestions = spell_option("no_suggestions", is_configured=is_configured)
     collect = partial(_collect_remarks, results)
     releases = collect(lambda event: [f"the cluster runs Kubernetes {event.release} (see --release)"] if event.release else [])
-    assumptions = collect(lambda event: event.assumptions_made)
+    specific = collect(lambda event: [text for text in event.assumptions_made if text not in event.assumptions_of_search])
+    general = collect(lambda event: event.assumptions_of_search)
     has_unsought_fixes = any(
-        violation.steps and violation.suggestions_complete is None
+        (violation.steps or _is_hazard([violation.property])) and violation.suggestions_complete is None
         for cause in find_causes(results)
         for violation in cause.violations
     )
+    told = _join_told(results)
+    omissions = collect(lambda event: [text for text in event.not_modelled if text not in told])
     return [
         *(_format_warnings(results) if has_warnings else ()),
         *_format_remarks("Incomplete", collect(explain_missing_hazards), "more limit"),
         *_format_remarks("Accepted violations", collect(_list_accepted), "more accepted violation"),
-        *_format_remarks("Not checked", collect(_explain_unchecked), "more unchecked property"),
-        *_format_remarks("Notes", collect(_list_plain_notes), "more note"),
-        *_format_remarks("Assumptions", assumptions + releases, "more assumption"),
-        *_format_remarks("Not modelled", collect(lambda event: event.not_modelled), "more unmodelled part"),
+        *_format_remarks("Not checked", _collect_unchecked(results), "more unchecked property"),
+        *_format_remarks("Notes", collect(_list_plain_notes), "more note", single="Note"),
+        *_format_assumptions(specific, general + releases),
+        *_format_remarks("Not modelled", omissions, "more unmodelled part"),
         *([f"next: to get a tested fix, run it again without {no_suggestions}"] if has_unsought_fixes else ()),
     ]
+
+
+def format_hazards(results: Sequence[Result]) -> list[str]:
+    """Return the hazards of failovers, for a summary that lacks the results of their events."""
+    return _format_remarks(
+        HAZARDS_TITLE[0].upper() + HAZARDS_TITLE[1:], _collect_remarks(results, _describe_hazards), "more hazard"
+    )
+
+
+def _format_assumptions(specific: Sequence[str], general: Sequence[str]) -> list[str]:
+    """Return the assumptions. By default only the first few about the input are printed, and not those of every search."""
+    whole = _format_remarks("Assumptions", [*specific, *general], "")
+    shown = specific[:BRIEF_REMARKS_MAX]
+    brief = _format_remarks("Assumptions", shown, "", single="Assumption")
+    return abridge(whole, brief, "more assumption" if shown else "assumption", len(specific) + len(general) - len(shown))
+
+
+def _join_told(results: Sequence[Result]) -> str:
+    """Return the reasons for `unknown` and the unchecked changes as one text. What it names need not be listed again."""
+    told = {gap.reason for result in results for gap in result.gaps}
+    for result in results:
+        if isinstance(result.details, BaseDetails):
+            told.update(result.details.not_modelled[:REMARKS_MAX])
+    return "\n".join(told)
 
 
 def format_patches(results: Sequence[Result]) -> list[str]:
@@ -284,7 +347,8 @@ def format_patches(results: Sequence[Result]) -> list[str]:
 def _format_suggestions(suggestions: Sequence[Suggestion]) -> Iterator[str]:
     patches = {_get_change(each): _describe_suggestion(each) for each in suggestions if each.patch}
     if patches:
-        yield from ("", "What to change (each was explored on its own: it fixes its violation, and causes no other):")
+        yield from detail([""])
+        yield "What to change (each was checked on its own: it fixes its violation, and causes no other):"
     # Patches are not indented, so that they can be pasted into a manifest, or saved for kustomize and `kubectl patch`.
     for patch, what in patches.items():
         yield "---"
@@ -296,14 +360,32 @@ def _format_comment(text: str) -> str:
     return set_layout(f"# {text}", lambda width: [f"# {row}" for row in wrap(text, width - 2, hanging=0)])
 
 
-def _explain_unchecked(event: ManifestsDetails) -> list[str]:
+def _select_unchecked(event: ManifestsDetails) -> dict[str, str]:
     """Return why properties have no verdict. Those that are `unknown` or accepted have their reasons elsewhere."""
-    return [
-        f"{name}: {why}"
+    return {
+        name: why
         for name, why in (event.not_judged or {}).items()
         if name not in (event.properties or ())
         and not any(each.property == name and why.endswith(each.reason) for each in event.accepted_violations)
-    ]
+    }
+
+
+def _explain_unchecked(events: Sequence[ManifestsDetails]) -> list[str]:
+    """Return each reason why properties have no verdict in some events, after those properties."""
+    names: dict[str, dict[str, None]] = {}
+    for event in events:
+        for name, why in _select_unchecked(event).items():
+            names.setdefault(why, {})[name] = None
+    return [f"that {name_claims(own)}: {why}" for why, own in names.items()]
+
+
+def _collect_unchecked(results: Sequence[Result]) -> list[str]:
+    """Return each reason why properties have no verdict once for all events of an application."""
+    events: dict[str, list[ManifestsDetails]] = {}
+    for result in results:
+        if isinstance(result.details, ManifestsDetails):
+            events.setdefault(result.subject, []).append(result.details)
+    return _merge_remarks({subject: _explain_unchecked(own) for subject, own in events.items()})
 
 
 def _list_accepted(event: ManifestsDetails) -> list[str]:
@@ -312,14 +394,19 @@ def _list_accepted(event: ManifestsDetails) -> list[str]:
 
 def _collect_remarks(results: Sequence[Result], select: Callable[[ManifestsDetails], Sequence[str]]) -> list[str]:
     """Return each remark once, with its applications unless it is about all."""
-    subjects: dict[str, list[str]] = {}
-    explored = set()
+    remarks: dict[str, list[str]] = {}
     for result in results:
         if isinstance(result.details, ManifestsDetails):
-            explored.add(result.subject)
-            for text in select(result.details):
-                subjects.setdefault(text, []).append(result.subject)
-    return [text if {*names} == explored else f"{text} [{_name_applications(names)}]" for text, names in subjects.items()]
+            remarks.setdefault(result.subject, []).extend(select(result.details))
+    return _merge_remarks(remarks)
+
+
+def _merge_remarks(remarks: Mapping[str, Sequence[str]]) -> list[str]:
+    subjects: dict[str, list[str]] = {}
+    for subject, texts in remarks.items():
+        for text in texts:
+            subjects.setdefault(text, []).append(subject)
+    return [text if {*names} == {*remarks} else f"{text} [{_name_applications(names)}]" for text, names in subjects.items()]
 
 
 def _name_applications(subjects: Sequence[str]) -> str:
@@ -327,12 +414,13 @@ def _name_applications(subjects: Sequence[str]) -> str:
     return join_with_and([first, *others] if len(others) < 2 else [first, format_count(len(others), "other")])
 
 
-def _format_remarks(title: str, remarks: Sequence[str], noun: str) -> list[str]:
+def _format_remarks(title: str, remarks: Sequence[str], noun: str, single: str = "") -> list[str]:
+    """Return a list with its title. By default, an only remark shares a line with the title `single`, if that is given."""
     if not remarks:
         return []
     texts = [*map(make_printable, remarks)]
-    items = [f"  - {text}" for text in texts]
-    return [*detail([""]), f"{title}:", *keep_first(items, BRIEF_REMARKS_MAX, noun)]
+    lines = [*detail([""]), f"{title}:", *keep_first([f"  - {text}" for text in texts], BRIEF_REMARKS_MAX, noun)]
+    return abridge(lines, [f"{single}: {texts[0]}"]) if single and len(texts) == 1 else lines
 
 
 def _truncate(texts: list[str]) -> list[str]:
@@ -343,7 +431,11 @@ def _truncate(texts: list[str]) -> list[str]:
 
 def _get_change(suggestion: Suggestion) -> str:
     """Return the values of a suggestion if it has some, since the user of a chart cannot edit what it renders."""
-    return f"# merge into the values of the chart\n{suggestion.values}" if suggestion.values else suggestion.patch
+    return (
+        f"# for the same effect, merge into the values of the chart\n{suggestion.values}"
+        if suggestion.values
+        else suggestion.patch
+    )
 
 
 def _list_incidents(result: Result) -> list[Cause]:
@@ -434,6 +526,8 @@ def _describe_suggestion(suggestion: Suggestion) -> str:
 def _format_place(place: Place) -> str:
     file = "standard input" if place.file == "-" else place.file
     where = f"{file}:{place.line}" if place.line else file
+    if file.startswith("--"):
+        where = f"given with {file}"
     return f"{place.what} ({', '.join(filter(None, (where, place.source)))})"
 
 

@@ -146,7 +146,7 @@ def _print_summary(report: Report, jobs: Iterable[Job], limits: Callable[[], Lim
     for presenter in list_single_failures(presenters):
         report.show(presenter)
     results = [presenter.result for presenter in presenters]
-    report.omitted["passed check"] += sum(map(bool, list_checks(results)))
+    report.omitted["passed check"] += sum(present(result).has_passed for result in list_checks(results))
     report.annotate(*[presenter for presenter in presenters if presenter.result.kind == "failover"])
     report.print_lines(format_ending(results))
     return report.end(presenters, format_patches(results))

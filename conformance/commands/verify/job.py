@@ -53,7 +53,7 @@ def choose_project(options: VerifyOptions) -> Project | None:
     if options.base:
         return Project(manifests=["."])
     if options.release:
-        advice = "omit it or --shipped" if options.shipped else "run `kubeproof init` first"
+        advice = "--shipped uses none, so omit one of the two options" if options.shipped else "run `kubeproof init` first"
         raise reject_option("--release", f"--release needs a configuration: {advice}")
     return None
 
@@ -114,7 +114,7 @@ class Verification:
         """Yield all jobs. Each must have run before the next is requested."""
         execution = self._execution
         if self._project.manifests:
-            yield from generate_event_jobs([*check_entries(self._project, self._options, execution)], None)
+            yield from generate_event_jobs([*check_entries(self._project, self._options, execution)])
         for is_remote, planned in groupby(self._planned, lambda pair: self._is_remote(pair[0])):
             jobs = chain.from_iterable(starmap(_attribute_jobs, planned))
             if is_remote:

@@ -20,6 +20,7 @@ from kubeproof.conformance.commands.manifests.text import (
     format_comparison,
     format_coverage,
     format_failures,
+    format_hazards,
     format_patches,
     list_passed_events,
     list_warnings,
@@ -34,7 +35,7 @@ from kubeproof.conformance.report.results import format_verdict, make_printable
 from kubeproof.conformance.run.decision import Account, decide
 from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.details.manifests import BaseDetails, ManifestsDetails
-from kubeproof.conformance.run.properties import list_outside, list_violated
+from kubeproof.conformance.run.properties import list_checked, list_outside, list_violated
 from kubeproof.conformance.run.verdict import SEVERITY, Result, Verdict
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count, join_with_and
 
@@ -65,14 +66,21 @@ def format_group(name: str, results: Sequence[Result], seconds: float, remarks: 
     worst = max(counts, key=SEVERITY.__getitem__, default=decide(Account()).verdict)
     coverage = format_coverage(results)
     # Beside a number of applications, a bare count would seem to be of applications, too.
-    others = "".join(
-        f", {format_count(count, 'check') if coverage else count} {verdict}"
-        for verdict, count in counts.items()
-        if verdict is not Verdict.HOLDS
-    )
+    failures = _count_failures(presenters)
+    others = "".join(f", {format_count(count, 'check') if coverage else count} {word}" for word, count in failures.items())
     coverage = coverage or f"{counts[Verdict.HOLDS]} of {len(results)} hold"
     label = "SKIPPED " if is_skipped(results) else format_verdict(_choose_heading(presenters, worst) if shows_hazards else worst)
     return f"{label}  {name}  ({coverage}{others}, {seconds:.1f} s)  {make_printable('; '.join(remarks))}".rstrip()
+
+
+def _count_failures(presenters: Iterable[AnyPresenter]) -> Counter[str]:
+    """Count the results that have not passed, by what has happened to them."""
+    failed = [presenter for presenter in presenters if not presenter.has_passed]
+    return Counter("without the expected violation" if _has_missed(each) else str(each.ci_verdict) for each in failed)
+
+
+def _has_missed(presenter: AnyPresenter) -> bool:
+    return presenter.ci_verdict is Verdict.VIOLATED and presenter.heading is Heading.MISSED
 
 
 def _choose_heading(presenters: Sequence[AnyPresenter], worst: Verdict) -> Heading:
@@ -82,6 +90,8 @@ def _choose_heading(presenters: Sequence[AnyPresenter], worst: Verdict) -> Headi
         return Heading.HAZARD
     if worst is Verdict.VIOLATED and all(presenter.heading is Heading.FAILING_HAZARD for presenter in deciding):
         return Heading.FAILING_HAZARD
+    if deciding and all(map(_has_missed, deciding)):
+        return Heading.MISSED
     for heading in (Heading.CONDITIONAL, Heading.REPRODUCED):
         if any(presenter.heading is heading for presenter in deciding):
             return heading
@@ -108,7 +118,10 @@ def _state_news(presenter: AnyPresenter) -> str:
         return f"these hazards can happen, but fail no check: {hazards}"
     if unmet := list_unmet(presenter.result):
         return f"only if you assume {join_with_and(unmet)}, which Kubernetes does not guarantee"
-    return presenter.state_outcome()
+    outcome = presenter.state_outcome()
+    if not outcome and isinstance(presenter.details, CheckDetails) and (count := len(list_checked(presenter.result))):
+        return f"it violates none of the {count} checked properties" if count > 1 else "the only checked property holds"
+    return outcome
 
 
 def _format_comparisons(results: Sequence[Result]) -> list[str]:
@@ -158,6 +171,7 @@ def _summarize_failovers(results: Sequence[Result]) -> Iterator[str]:
 def _summarize_manifests(results: Sequence[Result], *, has_warnings: bool = True) -> Iterator[str]:
     manifests = [result for result in results if result.kind == "manifests"]
     yield from format_failures(manifests)
+    yield from format_hazards(manifests)
     yield from format_closing_notes(manifests, has_warnings=has_warnings, is_configured=True)
 
 
@@ -202,7 +216,7 @@ def format_total(results: Sequence[Result]) -> str:
     if is_skipped(results):
         return "nothing was checked"
     results = list_checks(results)
-    counts = Counter(present(result).ci_verdict for result in results)
-    passed = counts[Verdict.HOLDS]
-    others = "".join(f", {count} {verdict}" for verdict, count in counts.items() if verdict is not Verdict.HOLDS)
+    failures = _count_failures(map(present, results))
+    passed = len(results) - failures.total()
+    others = "".join(f", {count} {word}" for word, count in failures.items())
     return f"{passed} of {len(results)} {'check' if len(results) == 1 else 'checks'} passed{others}"

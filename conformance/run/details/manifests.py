@@ -161,6 +161,8 @@ class ManifestsDetails(EvidenceDetails):
     """The notes that CI shows at their lines, such as what a change takes away. `what` is the text."""
     assumptions_made: list[str] = field(default_factory=list)
     """What was assumed where the manifests do not decide."""
+    assumptions_of_search: list[str] = field(default_factory=list)
+    """Those of `assumptions_made` that the search makes, and not the reading of the input."""
     not_modelled: list[str] = field(default_factory=list)
     """What the input has, but the search does not consider."""
     release: str | UnsetType = UNSET

@@ -71,7 +71,7 @@ def test_static_invariants_name_their_offender_and_add_no_state():
     [plain], [result] = (
         kubeproof.manifests("web.yaml", events=["rollout"], invariants=given, out="runs") for given in ({}, FIRST)
     )
-    assert result.message == "the invariant pinned is false for Deployment web, at main: pin the image"
+    assert result.message == "the invariant pinned is false for Deployment web, in its entry named main: pin the image"
     assert result.distinct == plain.distinct
     assert invoke(f"replay {result.counterexample}")[0] == 0
 

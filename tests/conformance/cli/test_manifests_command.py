@@ -80,7 +80,7 @@ def test_invariants(when, most, verdict):
         ("--always true", "--always: expected NAME=CEL"),
         ("--always available=true", "a property has this one already"),
         ("""--always 'a=objects("endpointslices") == []'""", "got 'endpointslices'"),
-        ("""--eventually 'a=objects("pods")[7].kind == ""'""", "--eventually: a.eventually: the expression fails"),
+        ("""--eventually 'a=objects("pods")[7].kind == ""'""", "--eventually: a: the expression fails"),
         ("--from absent.yaml", "absent.yaml: cannot be read"),
         ("--out web.yaml/runs", "--out: cannot create"),
     ],

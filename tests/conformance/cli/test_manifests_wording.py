@@ -1,24 +1,31 @@
 """What `manifests`, `verify` and `schedule` print is clear without the manual."""
 
 import re
+from collections import Counter
 from dataclasses import replace
 from pathlib import Path
 
 import pytest
+import yaml
 from msgspec import structs
 
 from kubeproof.conformance.cli.init import EXAMPLES
-from kubeproof.conformance.commands.manifests.text import format_closing_notes, format_manifests_result
+from kubeproof.conformance.commands.manifests.text import format_closing_notes, format_hazards, format_manifests_result
 from kubeproof.conformance.commands.manifests.wording import CLAIMS
 from kubeproof.conformance.commands.verify.summary import format_total
+from kubeproof.conformance.report.lines import select_brief
 from kubeproof.conformance.run.decision import Account, decide
 from kubeproof.conformance.run.details.manifests import AcceptedViolation, BaseDetails
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Result, Verdict
 from kubeproof.conformance.systems.kubernetes.manifests.checking import check_applications
+from kubeproof.conformance.systems.kubernetes.manifests.incidents.narratives import narrate_step
+from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Placement, Step, Write
 from kubeproof.conformance.systems.kubernetes.manifests.properties import PROPERTIES
 from kubeproof.conformance.systems.kubernetes.manifests.settings import Settings, spell_option
 from kubeproof.conformance.systems.kubernetes.manifests.wiring import WIRING
+from kubeproof.conformance.systems.kubernetes.objects.references import Ref
+from kubeproof.conformance.systems.kubernetes.objects.sentences import name_application
 from tests.commands import run
 from tests.conformance.cli.test_pull_requests import git
 
@@ -38,7 +45,7 @@ def test_each_property_of_the_search_has_words():
 
 def test_an_event_that_holds_says_what_that_means():
     text = run(["manifests", API, "--event", "install", "--jobs", "1"]).stdout
-    assert text.splitlines()[1].strip() == "no pod stays Pending; the cluster can settle"
+    assert text.splitlines()[1].strip() == "during the installation: no pod stays Pending; no controller is stuck in a loop"
     assert "next:" not in text
 
 
@@ -59,7 +66,8 @@ def test_verify_names_what_has_passed(tmp_path):
     (tmp_path / "api.yaml").write_text(Path(API).read_text())
     (tmp_path / "kubeproof.toml").write_text('manifests = { files = ".", events = ["install", "drain"] }')
     text = run(["verify", "--jobs", "1"], tmp_path).stdout
-    assert text.splitlines()[1].strip() == "passed for this folder: install and drain"
+    claims = "no pod stays Pending; no controller is stuck in a loop; drains finish"
+    assert text.splitlines()[1].strip() == f"passed for this folder: install and drain ({claims})"
 
 
 @pytest.mark.parametrize(
@@ -83,12 +91,15 @@ def test_verify_advises_no_option_that_it_lacks(tmp_path, flags):
     (tmp_path / "api.yaml").write_text(f"{Path(API).read_text().replace('replicas: 3', 'replicas: 1')}---\n{service}")
     (tmp_path / "kubeproof.toml").write_text('manifests = { files = ".", events = ["drain", "zone_loss"], zones = 1 }')
     text = run(["verify", "--jobs", "1", *flags], tmp_path).stdout
-    assert "raise the number of zones" in text
+    assert "raise the number of zones (`zones` under `manifests`)" in text
     assert "`single_replicas = true` under `manifests` counts it" in text
     assert not re.findall("--(?:zones|single-replicas|forbid)", text)
 
 
-@pytest.mark.parametrize(("flags", "advice"), [([], "run `kubeproof init` first"), (["--shipped"], "omit it or --shipped")])
+@pytest.mark.parametrize(
+    ("flags", "advice"),
+    [([], "run `kubeproof init` first"), (["--shipped"], "--shipped uses none, so omit one of the two options")],
+)
 def test_a_release_needs_a_configuration(tmp_path, flags, advice):
     done = run(["verify", "--release", "1.34", *flags], tmp_path)
     assert (done.returncode, f"--release needs a configuration: {advice}" in done.stderr) == (3, True)
@@ -115,7 +126,10 @@ def test_an_event_has_not_passed_if_only_its_rendering_has(tmp_path, monkeypatch
         git(*command)
     Path("api.yaml").write_text(Path(API).read_text().replace("api:1.0", "api:1.1"))
     Path("cache.yaml").write_text("{apiVersion: example.com/v1, kind: Cache, metadata: {name: a}, spec: {replicas: 2}}")
-    assert "passed for this folder: the rendering\n" in run(["verify", "--base", "HEAD", "--jobs", "1"]).stdout
+    text = run(["verify", "--base", "HEAD", "--jobs", "1"]).stdout
+    assert "passed for this folder: only that the manifests can be rendered\n" in text
+    assert text.count("Cache a is not modelled") == 1
+    assert "\nCOMPARED  with the base  (1 of 1 " in run(["verify", "--base", "HEAD", "--jobs", "1", "-v"]).stdout
 
 
 @pytest.fixture(scope="module")
@@ -132,7 +146,9 @@ def accept_available(result, reason, why_unchecked):
 
 def test_an_accepted_violation_hides_no_other_reason_for_a_missing_verdict(installed):
     other = "it fails for Deployment db, which is only roughly modelled"
-    assert f"  - available: {other}" in format_closing_notes([accept_available(installed, "known", other)])
+    assert f"  - that Services keep a ready pod (available): {other}" in format_closing_notes(
+        [accept_available(installed, "known", other)]
+    )
     assert "Not checked:" not in format_closing_notes([accept_available(installed, "known", "its violation is accepted: known")])
 
 
@@ -140,7 +156,7 @@ def test_an_accepted_violation_precedes_what_holds_and_has_its_reason_once(insta
     result = accept_available(installed, "known", "its violation is accepted: known")
     assert [line.strip() for line in format_manifests_result(result, causes=[])[1:]] == [
         "this can happen, but is accepted: Service api has no ready pod",
-        "apart from that, no pod stays Pending; the cluster can settle",
+        "apart from that, during the installation: no pod stays Pending; no controller is stuck in a loop",
         "accepted violations: available (see below)",
     ]
     assert format_manifests_result(result)[-1].strip() == "accepted: available: Service api has no ready pod (known)"
@@ -158,4 +174,37 @@ def test_an_error_without_steps_has_a_fix(tmp_path):
     (tmp_path / "job.yaml").write_text(JOB)
     lines = run(["manifests", "job.yaml", "--event", "install", "--jobs", "1"], tmp_path).stdout.splitlines()
     assert "containers_created: Job migrate: " in lines[1]
-    assert lines[3].strip() == "fix: correct spec.template.spec.containers[0].image"
+    assert lines[3].strip().startswith("fix: write the image as [REGISTRY/]NAME[:TAG][@DIGEST]")
+    assert "  - that no pod stays Pending (pods_placed): Job migrate must be fixed first" in lines
+
+
+@pytest.mark.long
+def test_the_example_of_the_readme_fits_a_screen():
+    done = run(["manifests", str(EXAMPLES / "chart.yaml"), "--nodes", "3", "--event", "rollout", "--jobs", "1"])
+    assert len(done.stdout.splitlines()) <= 24
+    patch = yaml.safe_load(done.stdout.partition("\n---\n")[2])
+    assert patch["spec"] == {"strategy": {"rollingUpdate": {"maxSurge": 0, "maxUnavailable": 1}}}
+
+
+def test_only_assumptions_about_the_input_are_printed_by_default(installed):
+    lines = format_closing_notes([installed])
+    omitted = Counter()
+    [assumption] = select_brief(lines, omitted)
+    assert assumption.startswith("Assumption: the cluster has 6 nodes in 3 zones (each zone has a spare one)")
+    assert omitted["more assumption"] == sum(line.startswith("  - ") for line in lines) - 1
+
+
+def test_a_summary_says_what_each_hazard_of_a_failover_is(installed):
+    result = replace(installed, details=structs.replace(installed.details, hazards={"more_pods": ["Deployment api"]}))
+    assert re.fullmatch(r"  - more_pods: There .+ \(Deployment api\)", format_hazards([result])[-1])
+
+
+def test_a_rejected_eviction_says_why_the_budget_is_in_the_way():
+    message = "The disruption budget web needs 1 healthy pods and has 1 currently"
+    write = Write("reject_eviction", Ref("Pod", "default", "web-1"), detail=message)
+    sentence = narrate_step(Step("drain", "drain", (write,), Placement((), ()), ""))
+    assert sentence.endswith("rejected: the disruption budget web needs 1 healthy pod and has 1, so none may go")
+
+
+def test_an_owner_in_the_current_folder_is_named_without_it():
+    assert name_application("HelmRelease web (.)") == "HelmRelease web"

@@ -33,7 +33,7 @@ def kubeproof(folder: Path, *arguments: str) -> subprocess.CompletedProcess[str]
 
 @pytest.mark.long
 def test_a_new_repository(tmp_path: Path) -> None:
-    assert "found no manifests" in kubeproof(tmp_path, "init").stdout
+    assert "found nothing to check yet" in kubeproof(tmp_path, "init").stdout
     assert kubeproof(tmp_path, "verify").returncode == 3
     (tmp_path / "traces").mkdir()
     shutil.copy(ROOT / "traces/good-plain.ndjson", tmp_path / "traces/example.ndjson")
@@ -84,7 +84,7 @@ def test_failures_follow_a_line_for_each_group(tmp_path: Path) -> None:
     traces, explorations, failure, total, rest = [line for line in done.stdout.splitlines() if not line.startswith(" ")]
     assert traces.startswith("VIOLATED  traces  (1 of 2 hold, 1 violated, ")
     assert re.search(r"  not checked: \d+ properties \(-v says why\)", traces)
-    assert "\n          passed: good-plain.ndjson" in done.stdout
+    assert re.search(r"\n          passed: good-plain.ndjson: .*\d+ (checked )?properties", done.stdout)
     assert "\n          passed: pause.yaml: these hazards can happen, but fail no check: more_pods: " in done.stdout
     assert explorations.startswith("HAZARD    explorations  (1 of 1 hold, ")
     assert "  hazards reachable: more_pods, two_leaders; release: Kubernetes " in explorations
@@ -100,7 +100,8 @@ def test_a_missed_violation_is_a_failure(tmp_path: Path) -> None:
     (tmp_path / "own.yaml").write_text("system: two-phase-commit\nexpected: violated\nsize: {managers: 1}\n")
     (tmp_path / "kubeproof.toml").write_text('explore = ["own.yaml"]\n')
     done = kubeproof(tmp_path, "verify")
-    assert (done.returncode, done.stdout.startswith("VIOLATED  explorations  (0 of 1 hold")) == (1, True)
+    assert (done.returncode, done.stdout.startswith("MISSED    explorations  (0 of 1 hold")) == (1, True)
+    assert done.stdout.endswith("0 of 1 check passed, 1 without the expected violation\n")
     assert "expected a violation of a property, found none" in done.stdout
 
 

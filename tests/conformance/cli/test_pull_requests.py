@@ -227,6 +227,9 @@ def test_a_reason_stands_once_and_what_is_not_checked_has_one():
     write({"web.yaml": SINGLE.replace("image: ", "image: other-")})
     output = CliRunner().invoke(cli, ["verify", "--base", "HEAD"], env={"GITHUB_ACTIONS": None}).output
     assert "drain_ends: the drain waits for ever for a pod of Deployment web (the deployed version has it, too)" in output
+    assert "passed for this folder: install (no pod stays Pending; no controller is stuck in a loop)\n" in output
+    assert "passed for this folder, apart from the accepted violations below: drain (" in output
+    assert output.count("Cache a") == 1
 
 
 def test_one_finding_at_the_budget_that_another_application_adds(monkeypatch):
@@ -238,7 +241,7 @@ def test_one_finding_at_the_budget_that_another_application_adds(monkeypatch):
     assert annotated_places() == [("budget/budget.yaml", 2)]
     assert done.output.count("::error file=budget/budget.yaml,line=2,") == done.output.count("::error") == 1
     summary = Path("out.md").read_text()
-    assert (summary.count("drain_ends: "), summary.count("Assumptions"), "during: drain, upgrade" in summary) == (1, 1, True)
+    assert (summary.count("drain_ends: "), summary.count("Assumption"), "during: drain, upgrade" in summary) == (1, 1, True)
     assert len(summary.splitlines()) <= 40
 
 

@@ -252,7 +252,7 @@ def _describe(invariant: Invariant, offence: _Offence, owners: Mapping[Ref, Ref]
             ref = make_ref(value)
             names.append(str(ref) if owners.get(ref, ref) == ref else f"a {ref.kind} of {owners[ref]}")
         elif isinstance(value, dict) and "name" in value:
-            names.append(f"at {value['name']}")
+            names.append(f"in its entry named {value['name']}")
     text = f"the invariant {invariant.name} is false"
     if names:
         text += f" for {', '.join(names)}"

@@ -105,7 +105,7 @@ def read_expression(invariant: Invariant, given: Any, line_of: LineOf) -> Invari
             raise invariant.make_error(f"expected either {ALWAYS} or {EVENTUALLY}, got {len(given)} fields")
         [(when, given)] = given.items()
         line = line_of(invariant.name, when)
-        field = f"{invariant.field}.{when}"
+        field = invariant.field if invariant.file == f"--{when}" else f"{invariant.field}.{when}"  # An option has no such key.
         invariant = replace(invariant, is_eventual=when == EVENTUALLY, line=line, field=field)
         if when not in (ALWAYS, EVENTUALLY):
             raise invariant.make_error(explain_unknown_key(str(when), (ALWAYS, EVENTUALLY)))

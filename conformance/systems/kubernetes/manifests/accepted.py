@@ -102,9 +102,9 @@ def format_entry(property_: str, ref: Ref | None) -> str:
     return f'{{ {pairs}, reason = "REASON" }}'
 
 
-def advise_acceptance(property_: str, ref: Ref | None) -> str:
-    """Return the sentence that tells how to accept a property of one object."""
-    purpose = "To pass without checking it" if property_ == LEFT_OUT else "If that is intended"
+def advise_acceptance(property_: str, ref: Ref | None, purpose: str = "") -> str:
+    """Return the sentence that tells how to accept a property of one object. It starts with the `purpose` of that."""
+    purpose = purpose or ("To pass without checking it" if property_ == LEFT_OUT else "If that is intended")
     return f"{purpose}, add to kubeproof.toml `accept = [{format_entry(property_, ref)}]`"
 
 

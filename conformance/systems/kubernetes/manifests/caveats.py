@@ -50,7 +50,8 @@ def explain_impossible(inventory: Inventory, stages: Sequence[Stage]) -> str:
     if not workloads:
         return "it needs a workload, and the input has none"
     if "zone_loss" in events and len({node["metadata"]["labels"].get(ZONE) for node in inventory.nodes} - {None, ""}) < 2:
-        return "it needs nodes in at least two zones: raise the number of zones, or add such Nodes to the input"
+        setting = "`zones` under `manifests`" if inventory.problem.is_configured else "--zones"
+        return f"it needs nodes in at least two zones: raise the number of zones ({setting}), or add such Nodes to the input"
     if "scale" in events and not any(workload.limits for workload in workloads):
         return "it needs a workload with a HorizontalPodAutoscaler, and the input has none"
     has_hooks = any(workload.is_recurring and workload.order.upgrade for workload in workloads)

@@ -19,7 +19,8 @@ def require_accepted(ref: Ref, error: NotReplaced, accepted: Sequence[Acceptance
     """Return a rejected update as a fact if the user accepts it. Raises NotReplaced."""
     file, line, problem = error.args
     if not any(entry.covers(OBJECTS_ACCEPTED, "", [ref]) for entry in accepted):
-        raise NotReplaced(file, line, f"{problem}. {advise_acceptance(OBJECTS_ACCEPTED, ref)}", source=error.source)
+        advice = advise_acceptance(OBJECTS_ACCEPTED, ref, "If you replace it by hand before the release")
+        raise NotReplaced(file, line, f"{problem}. {advice}", source=error.source)
     return make_fact(OBJECTS_ACCEPTED, ref, Location(file, line or 1), problem.removeprefix(f"{ref}: "), "replaced")
 
 

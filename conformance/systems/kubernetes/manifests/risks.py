@@ -129,7 +129,9 @@ def _explain(risks: Sequence[Risk]) -> str:
     first = risks[0]
     name = first.accepted_as
     ref = first.target or first.ref
-    return (
-        f'{"; ".join(texts)}. If that is intended, accept `{name}`: annotate {first.ref} with `{ANNOTATION}: "{name}: REASON"`, '
-        f"or add to kubeproof.toml `accept = [{format_entry(name, ref)}]`"
-    )
+    how = f"add to kubeproof.toml `accept = [{format_entry(name, ref)}]`"
+    if name != WITHDRAWN:  # What a change removes may have no manifest left.
+        how = f'annotate {first.ref} with `{ANNOTATION}: "{name}: REASON"`, or {how}'
+    if first.effect is Effect.GAP:
+        return f"{'; '.join(texts)}. To pass without checking that, {how}"
+    return f"{'; '.join(texts)}. This does not pass, since you forbid `{name}`. If it is intended, {how}"

@@ -75,7 +75,7 @@ def find_counterexamples(inventory: Inventory, event: str, hazard: str) -> Itera
     """Yield a counterexample without steps for each workload that has a hazard."""
     for (name, ref), service in find_hazards(inventory).items():
         if name == hazard:
-            violation: Violation = Finding(name, f"{ref} {HAZARDS[name]} ({service})", objects=(ref,))
+            violation: Violation = Finding(name, f"{ref}, behind {service}, {HAZARDS[name]}", objects=(ref,))
             yield build_static_counterexample(inventory, event, violation, (ref,))
 
 

@@ -309,4 +309,4 @@ def shorten_scheduler_message(message: str) -> str:
 
 def name_application(subject: str) -> str:
     """Return the name of an application in a line of text, where a single dot would look like a full stop."""
-    return "this folder" if subject == "." else subject
+    return "this folder" if subject == "." else subject.removesuffix(" (.)")

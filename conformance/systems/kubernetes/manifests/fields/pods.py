@@ -70,7 +70,7 @@ def lacks_os_selector(use: Use) -> object:
     return use.value != use.pod.get("nodeSelector", {}).get("kubernetes.io/os", "linux")
 
 
-@violates(CONTAINERS_CREATED)
+@violates(CONTAINERS_CREATED, "write the image as [REGISTRY/]NAME[:TAG][@DIGEST], with NAME in lower case and no empty part")
 def is_invalid_image(use: Use) -> object:
     """The kubelet cannot parse this name of an image."""
     # See applyDefaultImageTag in pkg/kubelet/images/image_manager.go.
@@ -103,7 +103,7 @@ def is_huge_request(use: Use) -> object:
     return is_huge and not use.version.list_kind("Node")
 
 
-@violates(CONTAINERS_CREATED)
+@violates(CONTAINERS_CREATED, "give the hook a port number, or the name of one of the container's ports")
 def fails_post_start(use: Use) -> object:
     """The container lacks this port, and the kubelet kills a container whose postStart hook fails."""
     port = use.value.get("httpGet", {}).get("port")
@@ -120,7 +120,7 @@ def names_other_controller(use: Use) -> object:
     return use.value != "kubernetes.io/job-controller"
 
 
-@violates(CONTAINERS_CREATED)
+@violates(CONTAINERS_CREATED, "define the variable under `env` of the container")
 def lacks_variable(use: Use) -> object:
     """The container lacks a variable of this expression, without which the kubelet does not create it."""
     container = use.get_parent(3)
@@ -128,7 +128,7 @@ def lacks_variable(use: Use) -> object:
     return "envFrom" not in container and not names.issuperset(re.findall(r"\$\((\w+)\)", use.value))
 
 
-@violates(NAMES_RESOLVE)
+@violates(NAMES_RESOLVE, "set subPath to a file that the volume has, or add that file to it")
 def lacks_sub_path(use: Use) -> object:
     """Its ConfigMap or Secret has no such file, so the kubelet mounts an empty folder instead."""
     # See makeMounts in pkg/kubelet/kubelet_pods.go.
@@ -145,7 +145,7 @@ def lacks_sub_path(use: Use) -> object:
     return False
 
 
-@violates(OBJECTS_ACCEPTED)
+@violates(OBJECTS_ACCEPTED, "keep only one definition of the variable")
 def repeats_variable(use: Use) -> object:
     """A variable is defined twice, which the server-side apply of Flux rejects."""
     return use.deployer.tool == "flux" and len({variable["name"] for variable in use.value}) < len(use.value)

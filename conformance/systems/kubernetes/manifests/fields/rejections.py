@@ -65,12 +65,13 @@ def _report_defects(server: Alone, decoder: Decoder, ref: Ref, manifest: Manifes
         certain = _list_defects(admission.start_server(Release.V1_34), decoder, ref, manifest)
     for defect in defects:
         file, line, problem = defect.error.args
+        fix = "remove that field, or correct its name or indentation" if defect.is_unknown else ""
         if ref.kind == "Secret":
-            problem = "expected texts with valid keys, in base64 under data, and the keys of its type"
+            problem = "a value is no string or not in base64 under `data`, a key is invalid, or its type requires another key"
+            fix = "correct that; `kubectl apply --dry-run=server` says which it is, but may print a value"
         text = f"it cannot be applied: {problem.removeprefix(f'{manifest}: ')}"
         location = Location(file, line or 1)
         if any(defect.cause == other.cause for other in certain):
-            fix = "correct the field at this line"
             yield make_fact(OBJECTS_ACCEPTED, ref, location, text, defect.cause, fix=fix)
         else:
             text += "; an earlier Kubernetes accepts it, so give --release"

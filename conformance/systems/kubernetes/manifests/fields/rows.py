@@ -72,26 +72,33 @@ class Unmodelled:
     in_dumps: bool = True
     """False if a cluster that runs the object has shown that it works."""
     effect: Effect = Effect.GAP
+    fix: str = ""
+    """What removes a certain violation."""
 
 
 Row = Modelled | Irrelevant | Assumed | Unmodelled
 
 
 def unmodelled(
-    properties: tuple[str, ...] = START, events: tuple[str, ...] = (), *, in_dumps: bool = False, effect: Effect = Effect.GAP
+    properties: tuple[str, ...] = START,
+    events: tuple[str, ...] = (),
+    *,
+    in_dumps: bool = False,
+    effect: Effect = Effect.GAP,
+    fix: str = "",
 ) -> Callable[[Callable[[Use], object]], Unmodelled]:
     """Turn a condition into the row for the uses that meet it. Its docstring is the reason that users read."""
 
     def make_row(condition: Callable[[Use], object]) -> Unmodelled:
         sentence = str(condition.__doc__).removesuffix(".")
-        return Unmodelled(sentence[0].lower() + sentence[1:], condition, properties, events, in_dumps, effect)
+        return Unmodelled(sentence[0].lower() + sentence[1:], condition, properties, events, in_dumps, effect, fix)
 
     return make_row
 
 
-def violates(property_: str) -> Callable[[Callable[[Use], object]], Unmodelled]:
+def violates(property_: str, fix: str) -> Callable[[Callable[[Use], object]], Unmodelled]:
     """Turn a condition into the row for the uses that certainly violate a property."""
-    return unmodelled((property_,), effect=Effect.FACT)
+    return unmodelled((property_,), effect=Effect.FACT, fix=fix)
 
 
 def list_containers(pod: Json) -> list[Json]:

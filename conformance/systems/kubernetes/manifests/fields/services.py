@@ -31,7 +31,7 @@ def is_local_without_daemon(use: Use) -> object:
     return use.value == "Local" and any(found.kind.name != "DaemonSet" for found in use.version.selected[use.ref])
 
 
-@violates(OBJECTS_ACCEPTED)
+@violates(OBJECTS_ACCEPTED, "choose another nodePort, or omit it so that a free one is assigned")
 def shares_node_port(use: Use) -> object:
     """The API server rejects a node port that another Service has."""
     for found in use.version.list_kind("Service"):

@@ -59,7 +59,7 @@ def shares_single_disk(use: Use) -> object:
     return _find_class(use, spec).get("provisioner") in SINGLE_NODE
 
 
-@violates(CONTAINERS_CREATED)
+@violates(CONTAINERS_CREATED, "use volumeDevices for a claim with volumeMode: Block, and volumeMounts for any other")
 def mismatches_mode(use: Use) -> object:
     """The kubelet starts no container that mounts a block volume, or that takes a file system for a device."""
     claims = {claim["metadata"].get("name"): claim for claim in use.owner["spec"].get("volumeClaimTemplates", ())}

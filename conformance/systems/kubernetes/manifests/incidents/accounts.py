@@ -38,9 +38,9 @@ REASON = "the deployed version has it, too"
 UNFINISHED = "the search of the deployed version did not finish, and needs a longer --time-limit"
 
 LOSSES = {
-    "available": "an outage that no scheduling could prevent",
-    "budget_kept": "a broken budget that no scheduling could keep",
-    "pods_placed": "a missing pod that no scheduling could replace",
+    "available": "an outage that no placement of the pods could prevent",
+    "budget_kept": "a broken budget that no placement of the pods could keep",
+    "pods_placed": "a lost pod that Kubernetes cannot replace",
 }
 """What is only a note, by the property that it would violate (losses.py)."""
 
@@ -161,7 +161,7 @@ def _account_for_facts(outcome: Outcome, inputs: Inputs, inherited: Collection[H
         if finding.excuse:
             account.outside[name] = _describe_acceptance(risk.ref, finding.excuse.effect)
         elif name in (OBJECTS_ACCEPTED, CONTAINERS_CREATED):
-            account.outside |= {other: f"the search assumes {name}" for other in outcome.checked if other in START}
+            account.outside |= {other: f"{risk.ref} must be fixed first" for other in outcome.checked if other in START}
     return account
 
 
@@ -185,7 +185,7 @@ def _list_outside(outcome: Outcome, *, is_configured: bool) -> Iterator[tuple[st
     if outcome.is_blocked:
         for name in OF_CONVERGED_STATES:
             if name in outcome.checked:
-                yield name, "the blocked upgrade leaves a node cordoned; the event drain checks what that does to other workloads"
+                yield name, "the upgrade is stuck with a node cordoned; the event drain checks the other workloads in that state"
     if outcome.outages:
         names = abbreviate_names([*map(str, outcome.outages)])
         option = spell_option("single_replicas", is_configured=is_configured)

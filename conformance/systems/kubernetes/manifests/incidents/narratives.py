@@ -7,6 +7,7 @@ happens in them. Each step also carries the nodes and pods that it has changed, 
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator, Sequence
 from itertools import groupby
 
@@ -25,6 +26,8 @@ from kubeproof.conformance.systems.kubernetes.objects.sentences import (
 INSTALL = "install"
 NAMES_SHOWN = 12
 """A sentence names this many pods or nodes, and counts the others."""
+BUDGET_REFUSAL = re.compile(r"The disruption budget (\S+) needs (\d+) healthy pods and has (\d+) currently")
+"""The message of kube-apiserver."""
 ACTORS = {
     "drain": "kubectl drain",
     "deployer": "the deployment tool",
@@ -149,7 +152,7 @@ def _describe_happenings(writes: Sequence[Write]) -> Iterator[str]:
 def _describe_happening(write: Write) -> str:
     match write.verb:
         case "reject_eviction":
-            return f"the eviction of {write.target.name} is rejected: {write.detail}"
+            return f"the eviction of {write.target.name} is rejected: {_explain_refusal(write.detail)}"
         case "reject_create":
             return f"a new pod of {_format_short(write.target)} is rejected: {write.detail}"
         case "reject_request":
@@ -165,6 +168,14 @@ def _describe_happening(write: Write) -> str:
         case "cordon" | "uncordon":
             return f"{_format_short(write.target)} is {write.verb}ed"
     return f"{_format_short(write.target)} is {write.verb}"
+
+
+def _explain_refusal(message: str) -> str:
+    """Return why an eviction is rejected. "Needs 1 and has 1", as the API server puts it, sounds as if all were well."""
+    if not (match := BUDGET_REFUSAL.fullmatch(message)):
+        return message
+    name, needed, healthy = match.groups()
+    return f"the disruption budget {name} needs {format_count(int(needed), 'healthy pod')} and has {healthy}, so none may go"
 
 
 def _describe_failure(writes: Sequence[Write]) -> str:

@@ -119,6 +119,7 @@ def check_manifests(
         chart=RenderedChart(chart.folder, [*chart.values]) if chart else None,
         notes=[*inputs.notes, *_format_notes(dict.fromkeys([*notes, *exploration.notes]))],
         assumptions_made=[*dict.fromkeys([*inputs.assumptions, *exploration.assumptions])],
+        assumptions_of_search=[*exploration.assumptions],
         not_modelled=[*dict.fromkeys([*inputs.not_modelled, *remarks, *_format_notes(exploration.not_modelled), *omitted])],
     )
     basis.notes += [warning.what for warning in basis.warnings]

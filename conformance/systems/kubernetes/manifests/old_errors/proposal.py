@@ -51,7 +51,8 @@ class Proposal:
                         make_fact(property_, ref, Location(where, line or 1), problem.removeprefix(f"{ref}: "), "invalid")
                     )
                 return f"which is accepted ({entry.reason})"
-        raise InvalidInput(where, line, f"{problem.rstrip('.')}. {advise_acceptance(property_, ref)}", source=error.source)
+        advice = advise_acceptance(property_, ref, "To pass without checking it")
+        raise InvalidInput(where, line, f"{problem.rstrip('.')}. {advice}", source=error.source)
 
 
 def list_causes(error: InvalidInput) -> frozenset[Hashable]:

@@ -271,7 +271,7 @@ def test_an_event_that_cannot_happen_has_no_verdict() -> None:
     found = outcome([*b.nodes(2, zones=1), b.workload("web", 1)], "zone_loss")
     assert (found.properties, found.reasons) == (
         {},
-        ("it needs nodes in at least two zones: raise the number of zones, or add such Nodes to the input",),
+        ("it needs nodes in at least two zones: raise the number of zones (--zones), or add such Nodes to the input",),
     )
 
 

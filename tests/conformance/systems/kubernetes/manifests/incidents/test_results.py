@@ -47,7 +47,7 @@ def test_a_stuck_rollout_names_the_workload_the_steps_and_the_schedulers_message
         "1. the user ",
         "the ReplicaSet controller creates pod web-4",
         "pod web-4 is Pending: 0/3 nodes are available: 3 node(s) didn't match pod anti-affinity rules",
-        "Assumptions:",
+        "Assumption: the cluster has 3 nodes",
     ]
     assert re.search(".*".join(map(re.escape, parts)), text, re.DOTALL), text
     assert text.count("1. the user ") == 1, "two properties that fail by the same steps are one incident"
