@@ -15,6 +15,7 @@ import msgspec
 from msgspec import Raw, Struct
 
 from kubeproof.conformance.systems.kubernetes.objects.amounts import Amounts, sum_pod_resources
+from kubeproof.conformance.systems.kubernetes.objects.sentences import format_object_name
 
 EVENTS = "events"
 """Events are often kept in another etcd, so their versions are not compared with those of other resources."""
@@ -69,7 +70,7 @@ _GROUPS = {
 }
 KINDS = {guess_resource(name, ""): Kind(name, group) for group, names in _GROUPS.items() for name in names.split()}
 """By resource, the kinds that rules about controllers read. Secrets and ConfigMaps are not among them: logs should omit them."""
-_NOUNS = {resource: kind.name for resource, kind in KINDS.items()} | {"pods": "pod", "leases": "Lease"}
+_KIND_NAMES = {resource: kind.name for resource, kind in KINDS.items()} | {"leases": "Lease"}
 _WITH_STATUS = (
     "Pod Node Namespace Service ReplicationController ResourceQuota PersistentVolume PersistentVolumeClaim Deployment ReplicaSet "
     "StatefulSet DaemonSet Job CronJob HorizontalPodAutoscaler PodDisruptionBudget VolumeAttachment"
@@ -103,10 +104,15 @@ def is_trimmed_request(body: object, subresource: str) -> bool:
     return not body or "spec" in list_trimmed_parts(body)
 
 
+def name_kind(resource: str) -> str:
+    """Return the kind of a resource, or the resource itself if that is unknown."""
+    return _KIND_NAMES.get(resource, resource)
+
+
 def describe_named_object(resource: str, name: str) -> str:
-    """Return how messages refer to an object, such as "pod default/web". Without a known kind, it has its resource."""
-    noun = _NOUNS.get(resource, resource) if name else resource
-    return f"{noun} {name.removeprefix('/')}"
+    """Return how messages refer to an object, such as "pod default/web". Without a name, it is the whole resource."""
+    name = name.removeprefix("/")
+    return format_object_name(name_kind(resource), name) if name else resource
 
 
 class Fields(Struct, rename="camel", gc=False, frozen=True):

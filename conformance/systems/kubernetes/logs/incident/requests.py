@@ -16,7 +16,7 @@ from typing import NamedTuple
 from msgspec import structs
 
 from kubeproof.conformance.run.details.check import Incident, TimelineLane, TimelineMark
-from kubeproof.conformance.systems.kubernetes.logs.facts.objects import describe_named_object
+from kubeproof.conformance.systems.kubernetes.logs.facts.objects import describe_named_object, name_kind
 from kubeproof.conformance.systems.kubernetes.logs.incident.events import Event, decode_body, read_events
 from kubeproof.conformance.systems.kubernetes.logs.incident.failures import FailedRequests, Failures
 from kubeproof.conformance.systems.kubernetes.logs.incident.timeline import Place, Severity
@@ -125,7 +125,7 @@ class _Drawing:
         """Mark the first of some failed requests. Those of a start get no sentence."""
         event = failures.first
         status = f"{event.code} {PHRASES.get(event.code, '')}".strip()
-        target = describe_named_object(event.target.resource, format_name(event.target)).strip()
+        target = describe_named_object(event.target.resource, format_name(event.target))
         what = f"{_name_sender(event)} cannot {event.verb} {target}: {status}"
         if failures.total > 1:
             what += f" ({failures.total:,} such responses in {format_time_span(failures.end - event.time)})"
@@ -191,4 +191,4 @@ def _describe_write(event: Event) -> str:
     verb = "patches" if event.verb == "patch" else f"{event.verb}s"
     if event.subresource:
         verb = _PHRASES.get(event.subresource, f"{verb} the {event.subresource} of")
-    return f"{_name_sender(event)} {verb} {event.kind or event.target.resource} {format_name(event.target)}"
+    return f"{_name_sender(event)} {verb} {event.kind or name_kind(event.target.resource)} {format_name(event.target)}"

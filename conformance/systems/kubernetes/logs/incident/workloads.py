@@ -12,6 +12,7 @@ from collections.abc import Iterable
 from functools import cached_property
 from http import HTTPStatus
 
+from kubeproof.conformance.systems.kubernetes.logs.facts.objects import name_kind
 from kubeproof.conformance.systems.kubernetes.logs.incident.diffs import diff_objects
 from kubeproof.conformance.systems.kubernetes.logs.incident.events import Event, Target, decode_body
 
@@ -51,7 +52,7 @@ class Workloads:
     def name_workload(self, event: Event) -> str:
         """Return the topmost controller of an event's object, such as "Deployment shop/web", or else the object itself."""
         target = event.target
-        kind = target.resource
+        kind = name_kind(target.resource)
         for _ in range(MAX_OWNERS):
             versions = [version for version in self._by_target.get(target, ()) if version.content]
             if not versions:
