@@ -1,6 +1,7 @@
 """`kubeproof failover` also spells `explore failover` and `failover-time`."""
 
 import json
+from pathlib import Path
 
 import click
 import pytest
@@ -10,6 +11,7 @@ from kubeproof.conformance.cli.main import cli
 from kubeproof.conformance.commands.explore import cli as explore
 from tests.conformance.failover.clusters import make_zones, write
 
+ROOT = Path(__file__).parents[3]
 ALL_FAULTS = "fault=crash,pause,partition,apiserver,etcd-leader,machine,restore,node"
 
 
@@ -165,6 +167,12 @@ def test_a_search_that_holds_says_what_holds():
     text = read_text("--search", "--set", "fault=none", "deletions=0", "--forbid", "more_pods", "--always", "any=true")
     assert "bounds below, no pod is bound twice, no write overwrites a newer one, the workload can always recover, " in text
     assert "the property any holds and the hazard more_pods cannot happen" in text
+
+
+def test_a_file_for_another_command_is_named_as_that():
+    text = read_text(str(ROOT / "conformance/cli/examples/raft.log"))
+    assert "which `kubeproof failover` does not read" in text
+    assert "expected" not in text
 
 
 def test_ci_is_pointed_to_the_first_of_several_files(tmp_path, monkeypatch):
