@@ -40,6 +40,9 @@ def replay(folder: str, commit: str) -> float:
 
 def main() -> None:
     """Replay the commits of each repository."""
+    if not sys.argv[2:]:  # as in `make benchmark`
+        print("skipped: name a number of commits, and git repositories with manifests")
+        return
     count, *repositories = sys.argv[1:]
     seconds = []
     for repository in repositories:
