@@ -81,6 +81,8 @@ class TimelineMark(Struct, omit_defaults=True):
     """In a report, the fields of a write, as the lines of a diff."""
     cause: str = ""
     """A sentence about what another line shows of its cause, such as a sync of the disk that spans an election."""
+    duration_s: float = 0.0
+    """How long the time with a stale leader, or without a leader, has lasted that ends with it."""
 
     def describe(self) -> str:
         """Return what happened, with the quoted error."""

@@ -82,7 +82,8 @@ def draw_beliefs(
             why = "its clock is behind, or it was paused" if is_coordinated else "it was paused or stalled"
             what = f"{name} does not give up Lease {lease} until {after}: {why}"
             weight, severity = (Weight.WRONG, Severity.VIOLATION) if last in wrong else (Weight.LEADER, Severity.OUTAGE)
-            timeline.add(name, make_mark(last, weight, what, severity, subject).attribute_to(_list_last_errors(belief)))
+            mark = make_mark(last, weight, what, severity, subject)._replace(duration_s=last.time - successor.first.time)
+            timeline.add(name, mark.attribute_to(_list_last_errors(belief)))
         elif belief.is_given_up and last.kind is Kind.STOPS:
             what = f"{name} is shut down while it holds Lease {lease}"
             timeline.add(name, make_mark(last, Weight.FAULT, what, Severity.FAULT, subject, Depth.STOP))

@@ -51,7 +51,7 @@ def summarize_incident(incident: Incident, violation: str) -> list[str]:
     return [
         f"At {_format_time(main)} UTC, {_PROPERTY.sub('', main.what).rstrip('.')}.",
         f"This affects {_join([mark.subject for mark in episode + stale_writes])}.",
-        _describe_cause(main, _find_sign(main, incident)),
+        _describe_cause(main, _find_sign(main, incident)) + _describe_longest(main, incident),
     ]
 
 
@@ -100,6 +100,15 @@ def _describe_cause(main: TimelineMark, sign: TimelineMark | None) -> str:
         return f"{stated}."
     link = ", and" if main.error and main.depth > Depth.TIMEOUT else "; this may be related:"
     return f"{stated}{link} at {_format_time(sign)} {sign.describe()} ({PurePath(sign.file).name}:{sign.line})."
+
+
+def _describe_longest(main: TimelineMark, incident: Incident) -> str:
+    """Return a sentence about the longest time with a stale leader or without one, if that of the main event is shorter."""
+    marks = [mark for lane in incident.lanes for mark in lane.marks if main.duration_s or mark.severity == main.severity]
+    longest = max(marks, key=lambda mark: mark.duration_s)
+    if round(longest.duration_s, 1) <= round(main.duration_s, 1):
+        return ""
+    return f" The longest incident is another one: at {_format_time(longest)} {_PROPERTY.sub('', longest.what)}."
 
 
 def _format_time(mark: TimelineMark) -> str:

@@ -92,15 +92,18 @@ def _compute_sync_end(sync: Entry) -> float:
 
 
 def _describe_stall(cluster: Cluster, leader: Witness, successor: Witness, index: _Index) -> str:
-    """Return what a leader's own log shows of a sync that spans the election of its successor, if there is one."""
+    """Return what a leader's own log shows of a sync that spans the election of its successor, if there is one.
+
+    etcd measures a sync by the clock, so one during which its process is paused looks the same as one of a slow disk.
+    """
     sync = index.find_sync(leader.leader, successor.entry.time)
     if sync is None or leader.leader == successor.leader:
         return ""
     before_s = successor.entry.time - (_compute_sync_end(sync) - sync.duration_s)
     return (
-        f"The log of {cluster.name_member(leader.leader)} shows a slow disk: one sync took {format_time_span(sync.duration_s)}, "
+        f"The log of {cluster.name_member(leader.leader)} shows a sync that took {format_time_span(sync.duration_s)}, "
         f"and began {format_time_span(before_s)} before the election "
-        f"({PurePath(sync.log.path).name}:{sync.longest_line or sync.line})"
+        f"({PurePath(sync.log.path).name}:{sync.longest_line or sync.line}): a slow disk, or a pause of the process"
     )
 
 
@@ -187,15 +190,21 @@ def _draw_election(
         lost = None  # With two leaders of one term, the loss of one proves no time without a leader.
     elif previous is not None and previous.leader != witness.leader:
         what += f" instead of {cluster.name_member(previous.leader)}"
-    if lost is not None and (seconds := witness.entry.time - lost.time) >= 0.005:
+    seconds = witness.entry.time - lost.time if lost else 0.0
+    if lost is not None and seconds >= 0.005:
         gap = f"at least {format_time_span(seconds)} without a leader"
         timeline.add("no Raft leader", Band(lost.time, witness.entry.time, "gap", gap, (lost.log.path, lost.line)))
         what += f", after {gap}"
     stall = ""
     if previous is not None and (stall := _describe_stall(cluster, previous, witness, index)):
-        what += f", while {cluster.name_member(previous.leader)} waits for its disk"
+        what += f", during a long sync of {cluster.name_member(previous.leader)}"
     severity = Severity.FAILOVER if previous else Severity.NONE
-    timeline.add(name, make_mark(witness.entry, Weight.LEADER, what, severity, cluster.title)._replace(cause=stall))
+    timeline.add(
+        name,
+        make_mark(witness.entry, Weight.LEADER, what, severity, cluster.title)._replace(
+            cause=stall, duration_s=max(0.0, seconds)
+        ),
+    )
 
 
 def _find_last_loss(previous: Witness, witness: Witness, index: _Index) -> Entry | None:
@@ -223,16 +232,16 @@ def _draw_term(cluster: Cluster, witness: Witness, following: Witness | None, in
             end = cut_off.time
             timeline.add(name, make_mark(cut_off, Weight.FAULT, f"{name}, the leader, becomes unreachable", depth=Depth.STOP))
     elif following is not None and own_end is not None and own_end.time - following.entry.time > LATE_S:
-        delay = format_time_span(own_end.time - following.entry.time)
+        delay_s = own_end.time - following.entry.time
         successor = cluster.name_member(following.leader)
         timeline.add(
             name, Band(end, own_end.time, "former", f"stale leader of term {witness.term}", (own_end.log.path, own_end.line))
         )
-        if stall := _describe_stall(cluster, witness, following, index):
-            what = f"{name} was waiting for its disk when {successor} was elected, and does not step down until {delay} later"
-        else:
-            what = f"{name} does not step down until {delay} after {successor} was elected: it was paused, stalled or partitioned"
-        timeline.add(name, make_mark(own_end, Weight.LEADER, what, Severity.OUTAGE, cluster.title)._replace(cause=stall))
+        stall = _describe_stall(cluster, witness, following, index)
+        why = "it was paused, or its disk stalled" if stall else "it was paused, stalled or partitioned"
+        what = f"{name} does not step down until {format_time_span(delay_s)} after {successor} was elected: {why}"
+        mark = make_mark(own_end, Weight.LEADER, what, Severity.OUTAGE, cluster.title)
+        timeline.add(name, mark._replace(cause=stall, duration_s=delay_s))
     timeline.add(name, Band(start, end, "leader", f"term {witness.term}", place))
     return cut_off
 

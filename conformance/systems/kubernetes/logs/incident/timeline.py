@@ -77,6 +77,7 @@ class Mark(NamedTuple):
     error: str = ""
     depth: Depth = Depth.NONE
     cause: str = ""
+    duration_s: float = 0.0
 
     def attribute_to(self, entries: Sequence[Entry]) -> Mark:
         """Return this mark with the error of some lines that explains most."""
@@ -148,7 +149,18 @@ def _export_mark(mark: Mark) -> TimelineMark:
     severity = mark.severity or _USUAL_SEVERITY.get(mark.weight, Severity.NONE)
     subject = mark.subject if severity else ""
     depth = int(mark.depth)
-    return TimelineMark(mark.time, mark.what, *mark.place, kind, int(severity), subject, mark.error, depth, cause=mark.cause)
+    return TimelineMark(
+        mark.time,
+        mark.what,
+        *mark.place,
+        kind,
+        int(severity),
+        subject,
+        mark.error,
+        depth,
+        cause=mark.cause,
+        duration_s=mark.duration_s,
+    )
 
 
 def make_mark(

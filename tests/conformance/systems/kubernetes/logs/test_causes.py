@@ -391,15 +391,18 @@ def stall(folder, syncs, member="a", steps_down=25):
 @pytest.mark.parametrize("earlier", [[], [(11, "1.5s")]])
 def test_a_sync_that_spans_the_election_comes_first(tmp_path, earlier):
     what, _, why = summarize(stall(tmp_path, [*earlier, (18, "5s")], steps_down=19))
-    assert what.endswith("cp-a was waiting for its disk when cp-b was elected, and does not step down until 4.0 s later.")
+    assert what.endswith("cp-a does not step down until 4.0 s after cp-b was elected: it was paused, or its disk stalled.")
     place = f"cp-a.log:{7 + len(earlier)}"
-    assert why == f"The log of cp-a shows a slow disk: one sync took 5.0 s, and began 2.0 s before the election ({place})."
+    assert why == (
+        f"The log of cp-a shows a sync that took 5.0 s, and began 2.0 s before the election ({place}): "
+        "a slow disk, or a pause of the process."
+    )
 
 
 def test_a_sync_is_also_named_if_the_leader_steps_down_soon(tmp_path):
     what, _, why = summarize(stall(tmp_path, [(16, "3s")], steps_down=16))
-    assert what.endswith("instead of cp-a, while cp-a waits for its disk.")
-    assert why.startswith("The log of cp-a shows a slow disk")
+    assert what.endswith("instead of cp-a, during a long sync of cp-a.")
+    assert why.startswith("The log of cp-a shows a sync that took 3.0 s")
 
 
 @pytest.mark.parametrize(
@@ -410,6 +413,13 @@ def test_another_sync_explains_no_election(tmp_path, syncs, member):
     what, _, why = summarize(stall(tmp_path, syncs, member))
     assert what.endswith("it was paused, stalled or partitioned.")
     assert why.startswith("The logs state no cause")
+
+
+@pytest.mark.parametrize(("steps_down", "is_named"), [(45, False), (60, True)])
+def test_the_summary_names_a_later_incident_that_is_longer(tmp_path, steps_down, is_named):
+    what, _, why = summarize(saved(tmp_path, cluster(a=wins(40, "a", 4), b=follows(steps_down, "b", "a", 4))))
+    assert "cp-a does not step down until 10.0 s" in what
+    assert ("The longest incident" in why, "cp-b does not step down until 20.0 s" in why) == (is_named, is_named)
 
 
 def test_the_page_counts_checks_and_properties_in_words(tmp_path):
