@@ -28,6 +28,7 @@ from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 from kubeproof.conformance.systems.kubernetes.objects.sentences import name_application
 from tests.commands import run
 from tests.conformance.cli.test_pull_requests import git
+from tests.conformance.systems.kubernetes.manifests.incidents import shops
 
 DOCS = Path(__file__).parents[3] / "docs"
 API = str(DOCS / "tutorial/api.yaml")
@@ -208,3 +209,27 @@ def test_a_rejected_eviction_says_why_the_budget_is_in_the_way():
 
 def test_an_owner_in_the_current_folder_is_named_without_it():
     assert name_application("HelmRelease web (.)") == "HelmRelease web"
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("policy", ["Fail", "Ignore"])
+def test_an_uncounted_outage_names_the_webhook_that_fails_closed(tmp_path, policy):
+    webhook = {
+        "name": "check.example.com",
+        "failurePolicy": policy,
+        "sideEffects": "None",
+        "admissionReviewVersions": ["v1"],
+        "clientConfig": {"service": {"namespace": "default", "name": "web", "port": 80}},
+        "rules": [
+            {"apiGroups": ["networking.k8s.io"], "apiVersions": ["v1"], "operations": ["CREATE"], "resources": ["ingresses"]}
+        ],
+    }
+    head = {
+        "apiVersion": "admissionregistration.k8s.io/v1",
+        "kind": "ValidatingWebhookConfiguration",
+        "metadata": {"name": "check"},
+    }
+    file = shops.saved(tmp_path, [shops.workload(replicas=1), shops.service(), head | {"webhooks": [webhook]}])
+    text = shops.kubeproof("manifests", file, "--event", "node_loss", "--jobs", 1)[1]
+    assert "the outage of a single pod is not counted" in text
+    assert ("rejects the requests that need the webhook check.example.com" in text) == (policy == "Fail")

@@ -66,6 +66,20 @@ class Webhook(NamedTuple):
     """None if it is called at a URL."""
 
 
+def find_fail_closed(objects: Sequence[Json]) -> dict[Webhook, Json]:
+    """Return the webhooks among some objects that fail closed, with their definitions."""
+    definitions: dict[Webhook, Json] = {}
+    for configuration in objects:
+        if configuration["kind"] not in WEBHOOKS:
+            continue
+        for definition in configuration.get("webhooks") or ():
+            if definition.get("failurePolicy", "Fail") == "Fail":
+                service = definition["clientConfig"].get("service")
+                ref = Ref("Service", service["namespace"], service["name"]) if service else None
+                definitions[Webhook(make_ref(configuration), definition["name"], ref)] = definition
+    return definitions
+
+
 class Webhooks:
     """The webhooks of an input that fail closed."""
 
@@ -73,15 +87,7 @@ class Webhooks:
         self._release = release
         self._objects = objects
         self._limits = limits
-        self.definitions: dict[Webhook, Json] = {}
-        for configuration in objects:
-            if configuration["kind"] not in WEBHOOKS:
-                continue
-            for definition in configuration.get("webhooks") or ():
-                if definition.get("failurePolicy", "Fail") == "Fail":
-                    service = definition["clientConfig"].get("service")
-                    ref = Ref("Service", service["namespace"], service["name"]) if service else None
-                    self.definitions[Webhook(make_ref(configuration), definition["name"], ref)] = definition
+        self.definitions = find_fail_closed(objects)
 
     def find_intercepted(self, webhook: Webhook, workload: Workload, pod: Json) -> set[Operation]:
         """Return the requests for a workload and one of its pods that a webhook intercepts."""

@@ -14,6 +14,7 @@ from kubeproof.conformance.run.findings import Finding, accept
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.systems.kubernetes.inputs.custom import LeftOut
 from kubeproof.conformance.systems.kubernetes.manifests.accepted import LEFT_OUT, advise_acceptance
+from kubeproof.conformance.systems.kubernetes.manifests.cluster.webhooks import find_fail_closed
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.inherited import Inheritance
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.narratives import abbreviate_names, format_ref
 from kubeproof.conformance.systems.kubernetes.manifests.left_out import depends_on, find_unaccepted, report_left_out
@@ -49,7 +50,9 @@ def build_account(
     outcome: Outcome, inputs: Inputs, inheritance: Inheritance, *, only_new: bool, is_configured: bool = False
 ) -> Account:
     """Return the account of an event. With `only_new`, the risks and omissions of the deployed version are no gaps."""
-    account = Account([*outcome.checked], gaps=[*inputs.gaps], outside=dict(_list_outside(outcome, is_configured=is_configured)))
+    account = Account(
+        [*outcome.checked], gaps=[*inputs.gaps], outside=dict(_list_outside(outcome, inputs, is_configured=is_configured))
+    )
     for gap in outcome.gaps:
         account.extend(_account_for_search(outcome, inputs, gap) if only_new else Account(gaps=[gap]))
     inherited = inputs.inherited if only_new else ()
@@ -180,7 +183,7 @@ def _exclude_search(outcome: Outcome, reason: str) -> Account:
     return Account([RENDERED], outside={name: reason for name in outcome.checked if name in PROPERTIES})
 
 
-def _list_outside(outcome: Outcome, *, is_configured: bool) -> Iterator[tuple[str, str]]:
+def _list_outside(outcome: Outcome, inputs: Inputs, *, is_configured: bool) -> Iterator[tuple[str, str]]:
     """Yield the properties of which the search guarantees only a part, each with the reason."""
     if outcome.is_blocked:
         for name in OF_CONVERGED_STATES:
@@ -189,7 +192,10 @@ def _list_outside(outcome: Outcome, *, is_configured: bool) -> Iterator[tuple[st
     if outcome.outages:
         names = abbreviate_names([*map(str, outcome.outages)])
         option = spell_option("single_replicas", is_configured=is_configured)
-        yield "available", f"the outage of a single pod is not counted for {names}; {option} counts it"
+        harm = ""
+        if webhooks := [webhook.name for webhook in find_fail_closed(inputs.objects) if webhook.service in outcome.outages]:
+            harm = f", although the API server then rejects the requests that need the webhook {abbreviate_names(webhooks)}"
+        yield "available", f"the outage of a single pod is not counted for {names}{harm}; {option} counts it"
     for name in dict.fromkeys(loss.property for loss in outcome.losses if loss.property in outcome.checked):
         names = abbreviate_names([*dict.fromkeys(str(loss.subject) for loss in outcome.losses if loss.property == name)])
         option = spell_option("strict", is_configured=is_configured)
