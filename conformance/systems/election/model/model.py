@@ -10,6 +10,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from fractions import Fraction
+from functools import partial
 from itertools import product
 from typing import Any, TypeVar
 
@@ -42,6 +43,7 @@ from kubeproof.conformance.systems.election.model.labels import (
     SIGNAL_LABELS,
 )
 from kubeproof.conformance.systems.election.model.lease import Lease, LeaseComponent, Resource, ResourceComponent
+from kubeproof.conformance.systems.election.model.narration import narrate
 from kubeproof.conformance.systems.election.model.renaming import IDENTITIES, rename
 from kubeproof.conformance.systems.election.model.verbs import VERBS, word_tick
 from kubeproof.conformance.systems.election.model.zones import build_zone_model
@@ -238,6 +240,7 @@ def model(
         names.append("resource")
         labels += RESOURCE_LABELS
     ticking = tuple(_generate_ticks(candidates, slow=slow_clocks > 0, costs=TICKS if keeps_wall_clocks else None))
+    verbs = VERBS | {tick.name: word_tick(_list_slow(tick.parts)) for tick in ticking}
     by_ticks = Model(
         election,
         tuple(names),
@@ -269,7 +272,8 @@ def model(
         eventually=(properties.LED_IN_THE_END,) if progress else (),
         labels=tuple(labels),
         describe=Describe(relative=not writes),
-        verbs=VERBS | {tick.name: word_tick(_list_slow(tick.parts)) for tick in ticking},
+        verbs=verbs,
+        narrate=partial(narrate, verbs, names),
         bounds={"writes": writes},
         faults=(CRASHES, FAILURES, PAUSES),
     )

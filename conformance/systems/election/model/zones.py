@@ -311,6 +311,7 @@ def build_zone_model(model: Model, timers: Callable[[int, Local], Iterable[Timer
         sometimes=tuple(_lift_to_zones(witness, any) for witness in model.sometimes),
         may_end=None if model.may_end is None else lambda zone: model.may_end(*zone.state.locals),  # type: ignore[misc]
         describe=zones.describe,
+        narrate=None,
         verbs=verbs | {joint.name: "time passes" for joint in model.joint_events},
     )
 

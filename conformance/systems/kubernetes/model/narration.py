@@ -10,6 +10,7 @@ from __future__ import annotations
 import json
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any
+from urllib.parse import unquote
 
 from kubeproof.conformance.explore.system import Action, Event, Local, Message, Narrated
 from kubeproof.conformance.systems.kubernetes.model.api import MAINTENANCE, Api, Got, Sent, Stored
@@ -135,7 +136,7 @@ def _describe_writes(system: Programs, before: tuple[Local, ...], action: Action
             if sent.method == MAINTENANCE:
                 writes.append(Clause("run", f"`{sent.url}`", "on the API server"))
             elif sent.method == "GET":
-                reads.append(Clause("read", sent.url, f"(status {response.code})"))
+                reads.append(Clause("read", unquote(sent.url), f"(status {response.code})"))
             elif response.code >= 400 or step.state == state:
                 writes += filter(
                     None, [sentences.describe_write_request(sent.to_request(), Response(response.code, response.body))]

@@ -101,11 +101,12 @@ def test_a_counterexample_is_readable() -> None:
     evidence = result.details["evidence"]
     assert isinstance(evidence, list)
     lines = [each["what"] for each in evidence]
-    assert "1. candidate a starts (a: requests the lease, get in flight)" in lines
-    assert any("candidate a is paused (a: paused, is leader" in line for line in lines)
-    assert any("remembers lease v1 of a, age" in line for line in lines)
+    assert "1. candidate a starts: a sends a get of the Lease" in lines
+    assert any(line.endswith("candidate a is paused") for line in lines)
+    assert any("b has seen no renewal for a whole lease duration" in line for line in lines)
+    assert any("the Lease goes to b; b becomes leader" in line for line in lines)
     assert "the work of candidate a writes to the resource" in lines[-1]
-    assert "written with token 2, then by a former leader" in lines[-1]
+    assert "it is accepted, although a later leader has written already" in lines[-1]
 
 
 @pytest.mark.long
