@@ -165,7 +165,8 @@ class UnboundedModel:
 
 def make_missing_step_error(taken: int, number: MoveNumber) -> InvalidInput:
     """Return the error for a path that names no step after so many have been taken."""
-    return InvalidInput("path", None, f"step {taken + 1}: expected the number of a possible step, got {number}")
+    problem = f"step {taken + 1}: expected the number of a possible step, got {number}"
+    return InvalidInput("path", None, f"{problem}; the path was edited or is of another version, so take its steps anew")
 
 
 def _build(scenario: Scenario, size: Mapping[str, int]) -> Model | None:

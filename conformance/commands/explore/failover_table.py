@@ -13,6 +13,7 @@ from kubeproof.conformance.commands.explore.hazards import list_reachable_hazard
 from kubeproof.conformance.run.verdict import Result, Verdict
 from kubeproof.conformance.systems.kubernetes.model.failover.faults import NONE
 from kubeproof.conformance.systems.kubernetes.model.failover.properties import HAZARDS
+from kubeproof.conformance.systems.kubernetes.objects.sentences import join_with_and
 
 Cells = Mapping[tuple[str, str], Result]
 """The results by their workloads and faults."""
@@ -23,7 +24,7 @@ def make_rows(cells: Cells) -> list[Sequence[str]]:
     causes = defaultdict[tuple[str, str], list[str]](list)
     for (workload, fault), result in cells.items():
         for hazard in _list_ids(result):
-            causes[hazard, workload].append(_name_mix(fault))
+            causes[hazard, workload].append(join_with_and(fault.split(",")))
     return _merge_workloads({key: ["no fault is needed"] if NONE in faults else faults for key, faults in causes.items()})
 
 
@@ -51,10 +52,6 @@ def describe_hazards(results: Iterable[Result]) -> list[tuple[str, str]]:
     """Return the id and the sentence of each hazard that is reachable."""
     sentences = {hazard.id: hazard.sentence for result in results for hazard in list_reachable_hazards(result)}
     return [(id_, sentences[id_]) for id_ in HAZARDS if id_ in sentences]
-
-
-def _name_mix(fault: str) -> str:
-    return f"{fault.replace(',', ' or ')} (searched together)" if "," in fault else fault
 
 
 def _merge_workloads(causes: Mapping[tuple[str, str], Sequence[str]]) -> list[Sequence[str]]:

@@ -37,9 +37,12 @@ def format_overview(table: Table, results: Sequence[Result]) -> list[str]:
     hazards = describe_hazards(results)
     figures = f"{format_count(len(results), 'search')}, Kubernetes {table.release.label.partition(':')[0]}"
     rows = make_rows(singles)
+    # A search with several kinds does not tell which of them a hazard needs.
+    is_mix = any("," in fault for _, fault in singles)
+    faults = "when these faults are allowed together" if is_mix else "after any of these faults"
     return [
         f"{format_verdict(_choose_heading(results))}  {make_printable(table.name)}  ({figures})  {_summarize(results)}",
-        *(tabulate([("hazard", "workloads", "after any of these faults"), *rows], heads=1) if rows else ()),
+        *(tabulate([("hazard", "workloads", faults), *rows], heads=1) if rows else ()),
         *_format_pairs(cells),
         *(("", *tabulate_hazards(hazards), "") if hazards else ()),
         *abridge([line for result in results for line in present(result).format_text()], _format_violations(cells)),

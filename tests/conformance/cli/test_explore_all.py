@@ -107,11 +107,9 @@ def test_what_has_no_table_is_refused(arguments, problem):
 @pytest.mark.long
 def test_a_mix_is_one_column(tmp_path):
     done = explore_all(tmp_path, *SMALL, "fault=pause,restore", "faults=2", "nodes=1")
-    rows = [
-        [hazard, "replicaset", "pause or restore (searched together)"]
-        for hazard in ("more_pods", "two_leaders", "outage", "lost_write")
-    ]
+    rows = [[hazard, "replicaset", "pause and restore"] for hazard in ("more_pods", "two_leaders", "outage", "lost_write")]
     assert (done.returncode, printed_rows(done.stdout)) == (0, rows)
+    assert "when these faults are allowed together" in done.stdout
 
 
 @pytest.mark.long

@@ -330,4 +330,5 @@ def test_the_commands_take_a_saved_path(start, tmp_path):
         with pytest.raises(InvalidInput, match="does not happen again"):
             kubeproof.step("other.ndjson")
         (tmp_path / "wrong.ndjson").write_text(text.replace(f'"{numbers}"', '"0.999"'))
-        assert run(["replay", "wrong.ndjson"]).returncode == 3
+        wrong = run(["replay", "wrong.ndjson"])
+        assert (wrong.returncode, "the path was edited or is of another version" in wrong.stdout) == (3, True)
