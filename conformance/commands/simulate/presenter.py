@@ -70,9 +70,6 @@ class SimulationPresenter(Presenter[SimulationDetails]):
             return f"no violation, but {self.result.message}"
         if self.result.verdict is Verdict.HOLDS and self.result.message:
             return f"no property is violated; {self.result.message}"
-        if details.rules == "etcd" and details.expected:
-            what = f"node {details.node}: {details.reason}; expected {details.expected}, got {details.seen}"
-            return f"{self.result.property}: event {details.event}, {what}"
         return super().state_outcome()
 
     def state_claim(self) -> str:
