@@ -186,8 +186,8 @@ def _write_plan(folder: Path, *, is_gitops: bool) -> str:
         return ""
     # A repository that deploys a cluster has the manifests of many controllers, and seldom builds one of them.
     if is_gitops and not ((folder / plan.executable).exists() or (folder / "config/crd").is_dir()):
-        reason = f"Flux or Argo CD deploys this repository, and it has no {plan.executable}, so it seems to build none"
-        print_text([f"no test of an operator is set up: {reason}"])
+        why = f"Flux or Argo CD deploys this repository, and it has no {plan.executable}, so it seems to build none"
+        print_text([f"no test of an operator is set up: {why}"])
         return ""
     print_text([make_printable(f"found an operator, which `kubeproof verify` tests with {PLAN}; build {plan.executable} first")])
     if not (folder / PLAN).exists():

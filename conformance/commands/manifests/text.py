@@ -304,7 +304,7 @@ def format_closing_notes(results: Sequence[Result], *, has_warnings: bool = True
         *_format_remarks("Incomplete", collect(explain_missing_hazards), "more limit"),
         *_format_remarks("Accepted violations", collect(_list_accepted), "more accepted violation"),
         *_format_remarks("Not checked", _collect_unchecked(results), "more unchecked property"),
-        *_format_remarks("Notes", collect(_list_plain_notes), "more note", single="Note"),
+        *_format_notes(results),
         *_format_assumptions(specific, general + releases),
         *_format_remarks("Not modelled", omissions, "more unmodelled part"),
         *([f"next: to get a tested fix, run it again without {no_suggestions}"] if has_unsought_fixes else ()),
@@ -316,6 +316,19 @@ def format_hazards(results: Sequence[Result]) -> list[str]:
     return _format_remarks(
         HAZARDS_TITLE[0].upper() + HAZARDS_TITLE[1:], _collect_remarks(results, _describe_hazards), "more hazard"
     )
+
+
+def _format_notes(results: Sequence[Result]) -> list[str]:
+    """Return the notes. Beside a violation, the default has only those about the input, since they may explain it."""
+    notes = _collect_remarks(results, _list_plain_notes)
+    whole = _format_remarks("Notes", notes, "more note", single="Note")
+    if not any(map(list_violated, results)):
+        return whole
+    shown = _collect_remarks(
+        results, lambda event: [text for text in _list_plain_notes(event) if text not in event.notes_of_search]
+    )
+    brief = _format_remarks("Notes", shown[:BRIEF_REMARKS_MAX], "", single="Note")
+    return abridge(whole, brief, "more note" if shown else "note", len(notes) - len(shown[:BRIEF_REMARKS_MAX]))
 
 
 def _format_assumptions(specific: Sequence[str], general: Sequence[str]) -> list[str]:
@@ -348,6 +361,7 @@ def _format_suggestions(suggestions: Sequence[Suggestion]) -> Iterator[str]:
     patches = {_get_change(each): _describe_suggestion(each) for each in suggestions if each.patch}
     if patches:
         yield from detail([""])
+    if len(patches) > 1:  # The comments of an only patch say enough.
         yield "What to change (each was checked on its own: it fixes its violation, and causes no other):"
     # Patches are not indented, so that they can be pasted into a manifest, or saved for kustomize and `kubectl patch`.
     for patch, what in patches.items():

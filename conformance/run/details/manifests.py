@@ -151,6 +151,8 @@ class ManifestsDetails(EvidenceDetails):
     """The chart, if one was rendered."""
     notes: list[str] = field(default_factory=list)
     """Findings that are no violations."""
+    notes_of_search: list[str] = field(default_factory=list)
+    """Those of `notes` that the search has made, and not the reading of the input."""
     hazards: dict[str, list[str]] | UnsetType = UNSET
     """For a failover, each hazard that a search with more kinds of fault reaches, with the workloads that have it."""
     hazards_incomplete: str | UnsetType = UNSET

@@ -183,6 +183,8 @@ def test_an_error_without_steps_has_a_fix(tmp_path):
 def test_the_example_of_the_readme_fits_a_screen():
     done = run(["manifests", str(EXAMPLES / "chart.yaml"), "--nodes", "3", "--event", "rollout", "--jobs", "1"])
     assert len(done.stdout.splitlines()) <= 24
+    assert "-v also prints: 1 note, " in done.stdout
+    assert done.stdout.endswith("\n      maxUnavailable: 1\n"), "users paste this into a manifest in block style"
     patch = yaml.safe_load(done.stdout.partition("\n---\n")[2])
     assert patch["spec"] == {"strategy": {"rollingUpdate": {"maxSurge": 0, "maxUnavailable": 1}}}
 

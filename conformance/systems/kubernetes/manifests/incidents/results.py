@@ -113,11 +113,13 @@ def check_manifests(
     risks = list_open_risks(inputs, "", inputs.inherited if only_new else ())
     warnings = [risk for risk in risks if risk.effect is Effect.WARNING and risk.accepted_as not in inputs.forbidden]
     remarks = [str(risk) for risk in inputs.risks if risk.effect is not Effect.FACT and risk not in warnings]
+    notes_of_search = _format_notes(dict.fromkeys([*notes, *exploration.notes]))
     basis = ManifestsDetails(
         warnings=[risk.make_place(f"{risk.ref}: {risk.text}") for risk in warnings],
         release=problem.release.label,
         chart=RenderedChart(chart.folder, [*chart.values]) if chart else None,
-        notes=[*inputs.notes, *_format_notes(dict.fromkeys([*notes, *exploration.notes]))],
+        notes=[*inputs.notes, *notes_of_search],
+        notes_of_search=notes_of_search,
         assumptions_made=[*dict.fromkeys([*inputs.assumptions, *exploration.assumptions])],
         assumptions_of_search=[*exploration.assumptions],
         not_modelled=[*dict.fromkeys([*inputs.not_modelled, *remarks, *_format_notes(exploration.not_modelled), *omitted])],

@@ -12,7 +12,6 @@ from __future__ import annotations
 
 import json
 import re
-import sys
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
@@ -287,15 +286,16 @@ class Adviser:
                 patch = derive_patch(old, new)
                 bodies = [(_direct_patch(patch, where, origin), patch)]
             for comments, body in bodies:
-                yield self._format_document(head | body, comments, is_compact=True)
+                yield self._format_document(head | body, comments)
 
-    def _format_document(self, document: Json, comments: Sequence[str] = (), *, is_compact: bool = False) -> str:
-        """Return YAML. If it `is_compact`, each innermost mapping or list has one line, so that a result fits on a screen."""
+    def _format_document(self, document: Json, comments: Sequence[str] = ()) -> str:
         # Through JSON, shared values become copies, for which YAML needs no anchors.
         masked = self._guesses.mask(json.loads(json.dumps(document)))
         heading = "".join(f"# {' '.join(comment.split())}\n" for comment in (*comments, *explain_placeholders(masked)))
-        return heading + yaml.safe_dump(
-            masked, sort_keys=False, default_flow_style=None if is_compact else False, width=sys.maxsize
+        # The metadata only names the object, so it gets one line.
+        return heading + "".join(
+            yaml.safe_dump({key: value}, sort_keys=False, default_flow_style=None if key == "metadata" else False)
+            for key, value in masked.items()
         )
 
 
