@@ -161,7 +161,7 @@ def test_nodes_and_differences_are_shown(tmp_path: Path) -> None:
     ("arguments", "texts"),
     [
         (["bugs", "controller-stale-leader"], ["ith the bug, a second pod is created", 'data-step="0">1. ', "states <b>"]),
-        (["failover-time"], ["<td>the API server is slow</td><td>0 to 11.8 s</td>", "shorter than 8 s"]),
+        (["failover-time"], ["<td>the API server is slow</td><td>0 to 11.8 s</td>", "is down for less than 8 s"]),
     ],
 )
 def test_the_page_has_what_the_terminal_prints(tmp_path: Path, arguments: list[str], texts: list[str]) -> None:
