@@ -136,7 +136,8 @@ def test_only_a_forced_deletion_runs_an_ordinal_twice(tmp_path):
     assert all(goal.kind == "witness" for goal in twice.take("regains its connection").run_on().reached)
     twice.save(tmp_path / "path.ndjson")
     assert kubeproof.step(str(tmp_path / "path.ndjson")).address == twice.address
-    assert "hazard occurs again\n          one_pod_per_ordinal: " in run(["replay", str(tmp_path / "path.ndjson")]).stdout
+    assert "violation occurs again\n          one_pod_per_ordinal: " in run(["replay", str(tmp_path / "path.ndjson")]).stdout
+    assert run(["check", str(tmp_path / "path.ndjson")]).stdout.startswith("VIOLATED")
 
 
 def test_labels_say_that_a_job_completes_and_that_a_pod_does_not_fit():
