@@ -142,7 +142,7 @@ class ExplorationPresenter(Presenter[ExplorationDetails]):
             return f"next: {choose_next_step(self.result, self.details.scenario)}"
         if self.details.as_expected:
             return f"next: nothing to fix, as this scenario demonstrates the violation; {point_to_help(self.result)}"
-        if self.details.searches and not any(search.property for search in self.details.searches):
+        if self.details.searches and all(search.property != self.result.property for search in self.details.searches):
             return "next: correct that in your files, and explore them again"
         if self.details.searches and self.result.property not in GUARANTEES:
             return "next: change your manifests so that these steps cannot happen; if they are acceptable, relax your invariant"

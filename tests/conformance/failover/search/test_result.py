@@ -62,6 +62,7 @@ def test_an_invariant_is_violated_only_by_a_fault_and_its_run_needs_no_file():
     assert explore(web, always={"few": FEW}, fault="crash").properties["few"] == "holds"
     found = explore(web, make_workload("DaemonSet", "agent"), always={"few": FEW}, fault="etcd-leader", workload="web")
     assert found.property == "few"
+    assert "if they are acceptable, relax your invariant" in found.text
     Path("app.yaml").unlink()
     replayed = json.loads(commands.run(["replay", found.counterexample, "--json"]).stdout)
     assert (replayed["verdict"], replayed["reproduced"]["property"]) == ("holds", "few")
