@@ -294,6 +294,11 @@ def test_a_change_of_a_cluster_keeps_what_it_does_not_replace(read):
     assert "the cluster has no services, since the dump has none" in inputs.assumptions
 
 
+def test_a_dump_beside_its_change_is_told_where_it_belongs(read):
+    with pytest.raises(InvalidInput, match="another version of it: to change a cluster, give its dump with --from, or as `from`"):
+        read(f"{WEB.replace('2', '3')}---\n{dump(('abc', 1, 'Running'))}")
+
+
 def test_a_change_of_a_cluster_needs_the_deployed_workload(read):
     old = [each for each in json.loads(dump(("abc", 1, "Running"))) if each["kind"] != "Deployment"]
     with pytest.raises(InvalidInput, match=r"a\.yaml:1: Deployment web: the dump of the deployed version has its pods, but not"):
