@@ -126,7 +126,7 @@ HAZARDS = {
         "with a fault, nothing: make the Job's work idempotent, so that an extra pod does no harm",
     ),
     "broken_anti_affinity": Hazard(
-        "Two pods are in the same node or zone, although a required anti-affinity keeps them apart.",
+        "Two pods share a node or zone, although a required anti-affinity forbids that.",
         "nothing in the control plane; to keep pods off the same node, give them one `hostPort`, which the kubelet checks",
     ),
 }
