@@ -14,6 +14,8 @@ from kubeproof.conformance.run.run import Event
 from kubeproof.conformance.run.verdict import shortened
 
 END = "the end of the Run"
+WHOLE_EVENT = "event"
+"""Stands for the field if one side has no event."""
 
 
 class ReplayMismatch(Exception):
@@ -43,7 +45,7 @@ def _find_difference(expected: Any, seen: Any, field: str = "") -> tuple[str, ob
         for name in expected | seen:
             if expected.get(name) != seen.get(name):
                 return _find_difference(expected.get(name), seen.get(name), f"{field}.{name}" if field else name)
-    return field or "event", expected, seen
+    return field or WHOLE_EVENT, expected, seen
 
 
 def _format_value(value: object) -> str:

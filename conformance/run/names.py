@@ -59,5 +59,5 @@ def suggest_similar(name: str, known: Iterable[str]) -> str:
 
 def _describe_expected(name: str, known: Collection[str]) -> str:
     if len(known) > LISTED and suggest_similar(name, known):
-        return f"expected one of {len(known)} names"
+        return f"expected one of the {len(known)} known names"
     return f"expected {'one of ' if len(known) > 1 else ''}{', '.join(known) or 'none'}"

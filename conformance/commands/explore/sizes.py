@@ -145,7 +145,10 @@ def format_sizes(details: ExplorationDetails) -> Iterator[str]:
         return
     sizes = _select_sizes(details, scenario)
     if sizes:
-        yield f"bounds (--set changes them): {_format_amounts(scenario.system, sizes)}"
+        amounts = _format_amounts(scenario.system, sizes)
+        if scenario.origin == "model":
+            amounts = f"your model's parameter{'s' if len(sizes) > 1 else ''} {amounts}"
+        yield f"bounds (--set changes them): {amounts}"
     if fixed := {name: bound.value for name, bound in (details.bounds or {}).items() if not bound.is_size}:
         yield f"bounds written in the model: {_format_amounts(scenario.system, fixed)}"
     if scenario.system == "scripted":

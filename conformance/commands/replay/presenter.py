@@ -15,6 +15,7 @@ from kubeproof.conformance.report.lines import detail, say_once
 from kubeproof.conformance.report.presenter import Presenter
 from kubeproof.conformance.run.details.evidence import Evidence, PropertyViolation
 from kubeproof.conformance.run.details.replay import ReplayDetails
+from kubeproof.conformance.run.difference import WHOLE_EVENT
 from kubeproof.conformance.run.gaps import GapKind
 from kubeproof.conformance.run.properties import list_violated
 from kubeproof.conformance.run.verdict import Verdict, format_step_count
@@ -67,7 +68,8 @@ class ReplayPresenter(Presenter[ReplayDetails]):
         if details.field == "property":
             return f"the saved violation no longer occurs: the replay gets to line {details.line} of the file without it"
         sides = f"the file expects {details.expected}, but the replay gives {details.seen}"
-        return f"the replay departs from the file at line {details.line}: as `{details.field}`, {sides}"
+        field = "" if details.field == WHOLE_EVENT else f", in the field `{details.field}`"
+        return f"the replay departs from the file at line {details.line}{field}: {sides}"
 
     def state_claim(self) -> str:
         if found := self.reproduced:

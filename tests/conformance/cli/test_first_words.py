@@ -68,7 +68,7 @@ def test_a_replay_that_differs_says_which_side_is_expected(tmp_path):
     (tmp_path / "edited.ndjson").write_text("".join([header, events[1], *events[1:]]))
     code, first, text = tell(tmp_path, "replay", "edited.ndjson")
     assert (code, first) == (1, "DIFFERS")
-    assert "departs from the file at line 2: as `action`, the file expects apply_conf_change, but the replay gives start" in text
+    assert "at line 2, in the field `action`: the file expects apply_conf_change, but the replay gives start" in text
     assert "next: the file, your model or kubeproof has changed" in text
 
 

@@ -121,7 +121,7 @@ def test_replaced_controllers_get_the_names_of_the_flag(tmp_path: Path) -> None:
         ],
         (
             f"{STEPS}replaces: [jobs-controller]\n",
-            "replaces[0]: expected one of 51 names, got 'jobs-controller', did you mean job-",
+            "replaces[0]: expected one of the 51 known names, got 'jobs-controller', did you mean job-",
         ),
         (f"{STEPS}- evict: {{pod: a}}\n", "steps[1].evict.pod: expected one of name, selector"),
         (f"{STEPS}- delete: {SHOP[:-1]}, propagationPolicy: orphan}}\n", "got 'orphan', did you mean Orphan?"),
