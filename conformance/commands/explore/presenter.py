@@ -270,7 +270,8 @@ def _format_claims(result: Result, details: ExplorationDetails) -> list[str]:
 
 
 def _format_statistics(details: ExplorationDetails) -> Iterator[str]:
-    if details.events:
+    # Only the author of a model knows the names of its events.
+    if details.events and details.scenario and details.scenario.origin == "model":
         yield "how often each event was taken: " + ", ".join(f"{name} {count:,}" for name, count in details.events.items())
     if details.never:
         yield f"cases that no run within these bounds has reached: {', '.join(details.never)}"

@@ -24,16 +24,12 @@ def kubeproof(folder: Path, *arguments: str) -> subprocess.CompletedProcess[str]
 def test_people_read_what_happened_and_what_never_did(tmp_path: Path) -> None:
     done = kubeproof(tmp_path, "explore", "election-failover", "--verbose")
     assert done.returncode == 0, done.stderr
-    first, scope, story, judged, *claims, bounds, untried, dropped, events, never, missed = map(
-        str.strip, done.stdout.splitlines()
-    )
+    first, scope, story, judged, *claims, bounds, untried, dropped, never, missed = map(str.strip, done.stdout.splitlines())
     assert len(claims) == 10
     assert first.startswith("HOLDS     election-failover  (479 states, ")
     assert judged.startswith("compared with the specification election: 450 distinct steps, 0 rejected; its actions ")
     assert "10 properties checked, 0 not checked" in first
     assert dropped.startswith("steps left out by the search: ")
-    assert events.startswith("how often each event was taken: ")
-    assert "elector_crash" in events
     assert never == "cases that no run within these bounds has reached: conflict, fell back from the fast path"
     assert missed == "probability that a state was missed: at most 6.2e-15"
     short, *others = (line.strip() for line in kubeproof(tmp_path, "explore", "election-failover").stdout.splitlines())

@@ -21,3 +21,7 @@ def test_a_lost_vote_is_told_without_the_fields_of_the_trace(tmp_path: Path) -> 
 def test_a_search_that_finds_nothing_names_a_size_that_has_pruned_nothing() -> None:
     done = run(["explore", "--model", str(LOCK), "--jobs", "1"])
     assert "bounds (--set changes them): your model's parameter clients=2" in done.stdout
+
+
+def test_the_author_of_a_model_sees_how_often_its_events_were_taken() -> None:
+    assert "how often each event was taken: " in run(["explore", "--model", str(LOCK), "--jobs", "1", "-v"]).stdout
