@@ -149,7 +149,8 @@ def _count(name: str, nouns: Mapping[str, tuple[str, str]], searches: Sequence[M
     """Return the greatest value of a setting with its noun, and how to set it."""
     values = _list_values(name, searches)
     singular, plural = nouns[name]
-    least = f"; only {values[0]} in some searches" if len(values) > 1 else ""
+    fewest = f"only {values[0]}" if values[0] else "none"
+    least = f"; {fewest} in some searches" if len(values) > 1 else ""
     return f"{values[-1]} {singular if values[-1] == 1 else plural} ({name}={values[-1]}{least})"
 
 

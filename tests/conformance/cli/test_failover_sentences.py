@@ -32,6 +32,7 @@ def test_each_fault_hazard_and_guarantee_has_its_words():
         (["fault=none delays=0 lag=2"], "no late write or stale cache (delays=0)"),
         (["fault=node faults=1 outages=0"], "at most 1 worker node outage (faults=1); no further worker outage (outages=0)"),
         (["fault=none lag=2", "fault=none lag=3"], "a cache lags by up to 3 objects (lag=3; only 2 in some searches)"),
+        (["fault=none outages=0", "fault=none outages=1"], "at most 1 worker outage (outages=1; none in some searches)"),
     ],
 )
 def test_the_bounds_say_what_a_run_may_have(searches, sentence):
