@@ -7,7 +7,7 @@ so no writer has to ask which command has made a result.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, ClassVar, Generic, TypeVar, cast
 
 from msgspec import UNSET, structs
@@ -39,6 +39,8 @@ class Presenter(Generic[DetailsT_co]):
     """One result, as people read it."""
 
     result: Result
+    label: str = field(default="", kw_only=True)
+    """What people read in place of a terse subject. Files for other tools keep that, since it identifies the result."""
 
     template: ClassVar[str] = "section.html"
     """It draws the section of the page. That of a command extends this one, and is named from conformance/."""
@@ -234,7 +236,7 @@ class Presenter(Generic[DetailsT_co]):
     @property
     def page_title(self) -> str:
         """The title of its section."""
-        return self.title
+        return self.label or self.title
 
     def complete(self) -> AnyPresenter:
         """Return the presenter with what only the page needs, and what takes time to compute."""

@@ -37,9 +37,8 @@ def format_heading(presenter: AnyPresenter, remark: str = "") -> list[str]:
 
     def compose(work: str) -> str:
         figures = f"({work}, {format_time(result)})" if work else ""
-        return "  ".join(
-            [format_verdict(presenter.heading), *map(make_printable, filter(None, (result.subject, figures, remark)))]
-        )
+        parts = presenter.label or result.subject, figures, remark
+        return "  ".join([format_verdict(presenter.heading), *map(make_printable, filter(None, parts))])
 
     return abridge([compose(presenter.describe_work(has_statistics=True))], [compose(presenter.describe_work())])
 

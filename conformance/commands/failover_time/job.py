@@ -16,6 +16,7 @@ from typing import TYPE_CHECKING
 from kubeproof.conformance.commands.execution import Execution
 from kubeproof.conformance.commands.failover_time.options import TimingOptions
 from kubeproof.conformance.commands.job import Job
+from kubeproof.conformance.commands.table import present
 from kubeproof.conformance.commands.timers import RELEASES_LEASE
 from kubeproof.conformance.run.decision import Account, decide, report_gap
 from kubeproof.conformance.run.details.timing import CLAUSES, UNAVOIDABLE, FailoverTimes, TimingDetails, state_condition
@@ -77,7 +78,8 @@ def make_jobs(options: TimingOptions, _execution: Execution) -> list[Job]:
         return decide(Account([ONE_LEADER], findings)).make_summary(subject, "timing", details, message=message)
 
     timers = f"lease duration {float(lease):g} s, renew deadline {float(renew):g} s, retry period {float(retry):g} s"
-    return [Job("timing", timers, check_timing)]
+    subject = f"{float(lease):g}/{float(renew):g}/{float(retry):g} s"
+    return [Job("timing", subject, check_timing, lambda result: replace(present(result), label=timers))]
 
 
 def _tabulate(failures: Iterable[Failure]) -> dict[str, FailoverTimes]:

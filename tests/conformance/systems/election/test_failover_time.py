@@ -108,7 +108,7 @@ def test_default_timing() -> None:
         "dead connections": (40.6, 68.8, None),
     }
     assert [failures["SIGTERM"]["last"] for failures in result["components"].values()] == [23.8, 4.4]
-    assert (result["subject"], result["outage_survived"]) == ("lease duration 15 s, renew deadline 10 s, retry period 2 s", 8)
+    assert (result["subject"], result["outage_survived"]) == ("15/10/2 s", 8)
 
 
 @pytest.mark.parametrize(
