@@ -129,10 +129,13 @@ def _summarize_doubts(row: FailoverDetails, properties: Sequence[str]) -> str:
     if row.ignorable:
         return "the times below may be wrong, as a part of your input is not modelled"
     questions = []
+    if amounts := [_name_amount(name) for name in properties if name in row.limits]:
+        times, stay = ("time", "stays within your limit") if len(amounts) == 1 else ("times", "stay within your limits")
+        questions.append(f"whether the {times} {join_with_and(amounts)} {stay}")
     for name in properties:
         if name in row.limits:
-            questions.append(f"whether the time {_name_amount(name)} stays within your limit")
-        elif name in AMOUNTS or name in row.operators:
+            continue
+        if name in AMOUNTS or name in row.operators:
             questions.append("whether the cluster recovers")
         elif name == STEPS_ACCEPTED:
             questions.append("whether the maintenance finishes")
@@ -232,10 +235,10 @@ def format_cell(row: FailoverDetails, names: Sequence[str]) -> str:
     name = max(names, key=lambda name: row.times[name].worst or 0)
     times = row.times[name]
     mark = _mark(row, name)
-    if (times.worst is None and mark == MARKS[Verdict.VIOLATED]) or (
-        mark == MARKS[Verdict.UNKNOWN] and times.doubt
-    ):  # That needs no limit.
-        mark = ""
+    if mark == MARKS[Verdict.VIOLATED] and times.worst is None:
+        mark = ""  # A permanent outage needs no limit.
+    elif mark == MARKS[Verdict.UNKNOWN] and times.doubt:
+        mark = ""  # The cell says that the maximum is unknown.
     elif mark == MARKS[Verdict.UNKNOWN] and _may_exceed_limit(row, name):
         mark = "maybe over limit"
     return ", ".join(filter(None, (format_times(times), _format_pods(times), mark)))

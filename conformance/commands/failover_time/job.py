@@ -74,7 +74,7 @@ def make_jobs(options: TimingOptions, _execution: Execution) -> list[Job]:
             exception = state_condition(name for name in UNAVOIDABLE if name in failures)
             message = f"these timers allow only one active leader at a time, except {exception}, where no timers help"
         if permanent := [name for name, times in failures.items() if times.may_be_permanent]:
-            message += f"; there may be no leader permanently {state_condition(permanent)}"
+            message += f"; the time without a leader may never end {state_condition(permanent)}"
         return decide(Account([ONE_LEADER], findings)).make_summary(subject, "timing", details, message=message)
 
     timers = f"lease duration {float(lease):g} s, renew deadline {float(renew):g} s, retry period {float(retry):g} s"

@@ -117,7 +117,7 @@ def read_text(*words):
         ("--lease 5s", "INVALID   lease duration 5 s, renew deadline 10 s, retry period 2 s\n"),
         ("--lease 5s", "--lease 5s --renew 10s --retry 2s: Kubernetes rejects these timers"),
         ("--lease 3s --renew 2.5s", "even the shortest outage of the API server can cost the leader its Lease"),
-        ("--coordinated", "there may be no leader permanently if the successor's first Lease update is lost"),
+        ("--coordinated", "the time without a leader may never end if the successor's first Lease update is lost"),
         ("--coordinated", "to end a permanent outage, restart the process that the Lease names"),
     ],
 )
@@ -132,6 +132,7 @@ def test_the_timers_are_explained_in_sentences(words, sentence):
         ({"flags": {"etcd": {"odd": 1}}}, "not modelled: the flag --odd of etcd at "),
         ({"require": {"api-writes": "1s"}}, "(your limit is 1 s; to simulate whether it is really exceeded, omit --seeds 0)"),
         ({"require": {"api-writes": "1s"}}, "undecided whether the time without API writes stays within your limit\n"),
+        ({"require": {"api-writes": "1s", "leader": "1s"}}, "times without API writes and without a leader stay within your"),
         ({"require": {"api-writes": "1s"}}, "max 11 s, maybe over limit"),
         ({"require": {"api-writes": "1s"}, "accept": ["lose cp-1"]}, "passes only because you accept the outages of: lose cp-1"),
         ({"require": {"pods-replaced": "1s"}}, "`require` has pods-replaced, but no workload has pods"),

@@ -136,7 +136,7 @@ def test_the_times_of_the_real_scheduler_lie_within_the_formulas(name, first, la
 @pytest.mark.parametrize(("renew", "retry", "is_permanent"), [("10s", "2s", True), ("4s", "1s", False)])
 def test_a_holder_survives_a_lost_write_if_it_retries_within_the_grant(renew, retry, is_permanent):
     timed = failover_time("15s", renew, retry, coordinated=True)
-    assert ("no leader permanently" in timed.message) == is_permanent
+    assert ("may never end" in timed.message) == is_permanent
 
 
 @pytest.mark.long
