@@ -103,13 +103,17 @@ def _list_members(plane: Plane) -> list[Host]:
 
 
 def find_lower_latency(spec: ClusterSpec, failure: Failure, limit: str) -> str | None:
-    """Return a latency of a failure's slow disks and links with which a limit holds."""
+    """Return a latency of a failure's slow disks and links with which all limits hold, or else at least this one."""
+    return _find_latency(spec, failure, spec.limits) or _find_latency(spec, failure, [limit])
+
+
+def _find_latency(spec: ClusterSpec, failure: Failure, limits: Collection[str]) -> str | None:
     for latency in LATENCIES_S:
         parts = tuple(tuple(fault._replace(latency=min(latency, fault.latency)) for fault in part) for part in failure.parts)
         if parts == failure.parts:
             continue
-        outages = [outage for outage in bound_failure(spec, failure._replace(parts=parts)).values() if outage.limit == limit]
-        if not any(outage.doubt or exceeds(outage.worst.length, spec.limits[limit]) for outage in outages):
+        outages = [outage for outage in bound_failure(spec, failure._replace(parts=parts)).values() if outage.limit in limits]
+        if not any(outage.doubt or exceeds(outage.worst.length, spec.limits[outage.limit]) for outage in outages):
             return f"bring the latency down to {format_latency(latency)}"
     return None
 

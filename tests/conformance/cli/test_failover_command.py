@@ -164,6 +164,13 @@ def test_what_follows_from_the_lack_of_writes_is_explained_only_on_request(tmp_p
     assert consequence in read_text(cluster, "--seeds", "0", "-v")
 
 
+def test_a_slow_disk_gets_one_latency_that_keeps_all_limits(tmp_path):
+    keys = {"zones": make_zones(3), "require": {"api-writes": "30s", "leader": "45s"}}
+    text = read_text(write(tmp_path, failures=["slow-disk 2s"], **keys), "--seeds", "0")
+    assert text.count("undecided:") == text.count("fix:") == text.count("bring the latency down to 200 ms") == 2  # two rows
+    assert read_text(write(tmp_path, failures=["slow-disk 200ms"], **keys), "--seeds", "0").startswith("HOLDS")
+
+
 @pytest.mark.long
 def test_a_search_that_holds_says_what_holds():
     text = read_text("--search", "--set", "fault=none", "deletions=0", "--forbid", "more_pods", "--always", "any=true")
