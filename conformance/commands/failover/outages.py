@@ -314,18 +314,22 @@ def _format_hazards(rows: Sequence[FailoverDetails]) -> list[str]:
 def _explain_missing_hazards(rows: Sequence[FailoverDetails]) -> Iterator[str]:
     """Yield the limit of the search for hazards, so that nobody takes one that is not named for impossible."""
     most = rows[0].hazards_states_max
-    has_hazards = any(row.hazards for row in rows)
-    explaining = "add --search to see how each hazard happens and what prevents it"
+    hazards = [hazard for row in rows for hazard in row.hazards]
+    explaining = "`kubeproof failover FILE --search` shows how each hazard happens and what prevents it"
+    has_workload_hazards = any(hazard.workload not in SUBJECTS for hazard in hazards)
+    if any(hazard.workload in SUBJECTS for hazard in hazards):
+        yield "the hazards of coordinated leader election have a search of their own; -v prints its command for each"
     if stop := rows[0].hazards_incomplete:
         yield f"the search for hazards has stopped, so some may be missing: {stop}; raise that limit to finish it"
-        if has_hazards:
+        if has_workload_hazards:
             yield explaining
-    elif has_hazards and most:
+    elif has_workload_hazards and most:
         yield f"{explaining}; it may also find more than this quick search of at most {most:,} states"
-    elif has_hazards:
+    elif has_workload_hazards:
         yield explaining
     elif most:
-        yield f"a quick search of at most {most:,} states found no hazard, such as surplus pods; --search looks further"
+        search = f"a quick search of at most {most:,} states"
+        yield f"{search} found no hazard for your workloads, such as surplus pods; --search looks further"
 
 
 def _group_explanations(

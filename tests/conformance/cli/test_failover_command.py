@@ -164,6 +164,14 @@ def test_what_follows_from_the_lack_of_writes_is_explained_only_on_request(tmp_p
     assert consequence in read_text(cluster, "--seeds", "0", "-v")
 
 
+def test_the_hazards_of_coordinated_election_are_not_left_to_the_search_of_workloads(tmp_path):
+    gate = {"feature-gates": "CoordinatedLeaderElection=true"}
+    flags = {"kube-apiserver": gate, "kube-scheduler": gate}
+    text = read_text(write(tmp_path, zones=make_zones(3), failures=["machine"], flags=flags), "--seeds", "0")
+    assert "the hazards of coordinated leader election have a search of their own; -v prints its command for each" in text
+    assert "--search" not in text
+
+
 def test_a_slow_disk_gets_one_latency_that_keeps_all_limits(tmp_path):
     keys = {"zones": make_zones(3), "require": {"api-writes": "30s", "leader": "45s"}}
     text = read_text(write(tmp_path, failures=["slow-disk 2s"], **keys), "--seeds", "0")

@@ -73,10 +73,11 @@ def test_manifests_names_the_hazards_under_either_name_of_the_event(tmp_path):
 
 def test_a_result_without_hazards_names_the_states_after_which_their_search_stops(tmp_path):
     cluster = write_cluster(tmp_path, "node", make_workload("Deployment", "web", 1, strategy={"type": "Recreate"}))
-    for arguments in (["failover", cluster, "--seeds", "0"], ["manifests", str(tmp_path / "app.yaml"), "--event", "failover"]):
-        text = CliRunner().invoke(cli, [*arguments, "--jobs", "1"]).stdout
-        assert "1,200 states" in text
-        assert "--search" in text
+    table = CliRunner().invoke(cli, ["failover", cluster, "--seeds", "0", "--jobs", "1"]).stdout
+    assert "a quick search of at most 1,200 states found no hazard for your workloads" in table
+    event = CliRunner().invoke(cli, ["manifests", str(tmp_path / "app.yaml"), "--event", "failover", "--jobs", "1"]).stdout
+    assert "1,200 states" in event
+    assert "--search" in event
 
 
 def test_the_table_names_a_limit_that_has_stopped_the_search_and_keeps_the_saved_hazards(tmp_path, monkeypatch):
