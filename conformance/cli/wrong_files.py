@@ -115,7 +115,11 @@ class Misfit(NamedTuple):
 
     def format_hint(self) -> str:
         """Return the sentence that follows the reader's own error."""
-        return f"{self.path} looks like {self.kind.noun}: {_fill_in(self.kind.advice, self.path)}"
+        what = f"{self.path} looks like {self.kind.noun}"
+        advice = _fill_in(self.kind.advice, self.path)
+        if self.reader in self.kind.readers_with_others:
+            return f"{what}; if you have no other file to add, {advice}"
+        return f"{what}: {advice}"
 
     def explain(self) -> list[str]:
         """Return the lines that replace the reader's own error, for a foreign file."""

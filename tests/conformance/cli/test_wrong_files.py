@@ -67,6 +67,13 @@ def test_a_file_for_another_command_is_explained_once_and_without_the_parser():
     assert "expected one YAML document" in run(f"explore {chart} --json")
 
 
+def test_another_command_is_the_alternative_to_a_missing_file():
+    chart = shlex.quote(str(EXAMPLES / "chart.yaml"))
+    text = run(f"failover {chart}")
+    assert "also give the output of `kubectl get nodes -o yaml`" in text
+    assert f"if you have no other file to add, try `kubeproof manifests {chart}`" in text
+
+
 @pytest.mark.parametrize(
     ("text", "kind"),
     [
