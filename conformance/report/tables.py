@@ -37,7 +37,7 @@ def format_table(rows: Rows, width: int, heads: int = 0, right: Container[int] =
         widths = _narrow(columns, width, heads, narrowest or width // 3)
     count = len(widths)
     for cells in rows:
-        wrapped = [wrap(cell, size, hanging=0) for cell, size in zip(cells, widths, strict=False)]
+        wrapped = [_wrap_cell(cell, size) for cell, size in zip(cells, widths, strict=False)]
         for parts in zip_longest(*wrapped, fillvalue=""):
             aligned = [part.rjust(widths[at]) if at in right else part.ljust(widths[at]) for at, part in enumerate(parts)]
             yield GAP.join(aligned).rstrip()
@@ -47,6 +47,11 @@ def format_table(rows: Rows, width: int, heads: int = 0, right: Container[int] =
         yield ""
         moved = {at - count + 1 for at in range(count, len(columns)) if at in right}
         yield from format_table([[cells[0], *cells[count:]] for cells in rows], width, heads, moved, narrowest)
+
+
+def _wrap_cell(cell: str, width: int) -> list[str]:
+    """Further rows of an indented cell stand further in, so that they are not taken for the head of a group."""
+    return wrap(cell, width, hanging=None if cell.startswith(" ") else 0)
 
 
 def _narrow(columns: Rows, width: int, heads: int, narrowest: int) -> list[int]:
