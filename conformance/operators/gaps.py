@@ -10,8 +10,8 @@ from kubeproof.conformance.operators.effects import identify
 from kubeproof.conformance.operators.harness.faults import describe_write_at
 from kubeproof.conformance.operators.harness.inputs import ANY_NAME, AT_REQUESTS, AT_WRITES, CUTS, Point
 from kubeproof.conformance.operators.ledger import DECIDED, REPLAYS, TRIES, Entry, Status
-from kubeproof.conformance.run.gaps import Gap, GapKind
-from kubeproof.conformance.run.limits import LimitReached
+from kubeproof.conformance.run.gaps import Gap, GapKind, Limit
+from kubeproof.conformance.run.limits import LimitReached, explain_stop
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
 from kubeproof.conformance.workers.executor import WorkerLost
 
@@ -34,14 +34,15 @@ def list_gaps(campaign: Campaign, interruption: LimitReached | WorkerLost | None
 
 def _explain_interruption(campaign: Campaign, interruption: LimitReached | WorkerLost) -> Gap:
     ledger = campaign.ledger
-    kind = GapKind.LIMIT if isinstance(interruption, LimitReached) else GapKind.FAILED_WORK
-    if not ledger.entries:
-        return Gap(kind, f"{interruption} before the fault-free runs had finished")
     done = len(ledger.list_with_status(*DECIDED))
     tests = format_count(len(ledger.entries), "test")
-    if done == len(ledger.entries):
-        return Gap(kind, f"{interruption} after the {tests}, but before the check had finished")
-    return Gap(kind, f"{interruption} after {done:,} of {tests}; add --resume to run the rest")
+    if not ledger.entries:
+        progress = "before the fault-free runs had finished"
+    elif done == len(ledger.entries):
+        progress = f"after the {tests}, but before the check had finished"
+    else:
+        progress = f"after {done:,} of {tests}; add --resume to run the rest"
+    return explain_stop(interruption, f"{interruption} {progress}", GapKind.FAILED_WORK)
 
 
 def _list_unaccepted_doubts(campaign: Campaign) -> Iterator[Gap]:
@@ -59,7 +60,7 @@ def _find_slow_retry(campaign: Campaign) -> Iterator[Gap]:
         slowest_s = max(delays)
         fault = campaign.describe_faults(delays[slowest_s])
         problem = f"if {fault}, its retry takes {slowest_s:.0f} s, so other tests may have ended too early"
-        yield Gap(GapKind.LIMIT, f"{problem}: use --patience {1.5 * slowest_s:.0f}")
+        yield Gap(GapKind.LIMIT, f"{problem}: use --patience {1.5 * slowest_s:.0f}", limit=Limit.SIZE)
 
 
 def _find_missed_faults(campaign: Campaign) -> Iterator[Gap]:

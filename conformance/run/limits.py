@@ -70,6 +70,13 @@ class LimitReached(Exception):
         return Gap(GapKind.LIMIT, f"{self} {progress}".rstrip(), properties, limit=self.limit)
 
 
+def explain_stop(error: Exception, reason: str, otherwise: GapKind, properties: tuple[str, ...] | None = None) -> Gap:
+    """Return the gap of work that an error has stopped. It is of the kind `otherwise`, unless a limit was reached."""
+    if isinstance(error, LimitReached):
+        return Gap(GapKind.LIMIT, reason, properties, limit=error.limit)
+    return Gap(otherwise, reason, properties)
+
+
 class Limits:
     """The time and memory that some work may use.
 

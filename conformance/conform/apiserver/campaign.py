@@ -32,7 +32,7 @@ from kubeproof.conformance.record.kubernetes.cleanup import JSON
 from kubeproof.conformance.record.kubernetes.client import Client
 from kubeproof.conformance.record.kubernetes.kubeconfig import Access
 from kubeproof.conformance.run.gaps import Gap, GapKind
-from kubeproof.conformance.run.limits import LimitReached, Limits
+from kubeproof.conformance.run.limits import LimitReached, Limits, explain_stop
 from kubeproof.conformance.systems.kubernetes.inputs.documents import Document
 from kubeproof.conformance.systems.kubernetes.logs.facts.trials import StoreTraffic
 from kubeproof.conformance.systems.kubernetes.logs.rules.trials import ORDERS_PROGRESS_SINCE, lacks_fix
@@ -89,8 +89,7 @@ def run_campaign(plan: Plan, limits: Limits, announce: Callable[[str], None]) ->
                     record.cluster.require_running()  # A crash explains more than the timeout that it has caused.
                 raise
     except (Inconclusive, LimitReached, EtcdFailed, Failed) as obstacle:
-        kind = GapKind.LIMIT if isinstance(obstacle, LimitReached) else GapKind.FAILED_WORK
-        record.obstacle = Gap(kind, f"the test is incomplete: {obstacle}")
+        record.obstacle = explain_stop(obstacle, f"the test is incomplete: {obstacle}", GapKind.FAILED_WORK)
     return record
 
 

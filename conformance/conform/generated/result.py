@@ -42,8 +42,8 @@ from kubeproof.conformance.run.details.campaign import (
 )
 from kubeproof.conformance.run.files import write_atomically
 from kubeproof.conformance.run.findings import Excuse
-from kubeproof.conformance.run.gaps import Gap, GapKind
-from kubeproof.conformance.run.limits import LimitReached, Limits
+from kubeproof.conformance.run.gaps import GapKind
+from kubeproof.conformance.run.limits import LimitReached, Limits, explain_stop
 from kubeproof.conformance.run.names import require_known
 from kubeproof.conformance.run.verdict import InvalidInput, Result
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
@@ -61,8 +61,8 @@ def check_generated(subject: ComponentUnderTest, generation: Generation, options
     try:
         campaign.run()
     except (LimitReached, WorkerLost) as reason:
-        kind = GapKind.LIMIT if isinstance(reason, LimitReached) else GapKind.FAILED_WORK
-        account.gaps.append(Gap(kind, f"{reason} after {format_count(len(campaign.trials), 'test')}"))
+        message = f"{reason} after {format_count(len(campaign.trials), 'test')}"
+        account.gaps.append(explain_stop(reason, message, GapKind.FAILED_WORK))
     account.extend(account_for_campaign(campaign))
     decision = decide(account)
     details = _summarize(campaign)

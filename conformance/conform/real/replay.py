@@ -25,8 +25,8 @@ from kubeproof.conformance.run.decision import Account, decide
 from kubeproof.conformance.run.details.evidence import Evidence
 from kubeproof.conformance.run.details.replay import ReplayDetails
 from kubeproof.conformance.run.findings import Finding
-from kubeproof.conformance.run.gaps import Gap, GapKind
-from kubeproof.conformance.run.limits import LimitReached, Limits
+from kubeproof.conformance.run.gaps import GapKind
+from kubeproof.conformance.run.limits import LimitReached, Limits, explain_stop
 from kubeproof.conformance.run.verdict import Result, shortened
 from kubeproof.conformance.scenarios.replay import REPLAY
 
@@ -62,8 +62,7 @@ class RealCluster:
             account.checked.append(REPLAY)
         except (Inconclusive, LimitReached) as problem:
             message = shortened(f"neither confirmed nor refuted on real Kubernetes: {problem}")
-            kind = GapKind.LIMIT if isinstance(problem, LimitReached) else GapKind.UNSETTLED
-            account.gaps.append(Gap(kind, message, (REPLAY,)))
+            account.gaps.append(explain_stop(problem, message, GapKind.UNSETTLED, (REPLAY,)))
         return decide(account).make_result(path, REPLAY, details, message=message, seconds=time.perf_counter() - started)
 
     def _confirm(self, path: str, counterexample: Counterexample, limits: Limits, details: ReplayDetails) -> str:

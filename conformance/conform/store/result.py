@@ -126,7 +126,7 @@ def _check(need: Need, probe: Probe, release: Version | None) -> Account:
     except Undecided as obstacle:
         return _report_gap(need, GapKind.FAILED_WORK, str(obstacle))
     except LimitReached as limit:
-        return _report_gap(need, GapKind.LIMIT, str(limit))
+        return Account(gaps=[limit.make_gap((need.id,))])
     except Failed as failure:
         if failure.code == DEADLINE_EXCEEDED:
             return _report_gap(need, GapKind.LIMIT, f"a request got no response within {probe.timeout_s:g} s (--timeout)")

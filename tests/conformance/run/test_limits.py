@@ -8,7 +8,8 @@ from pathlib import Path
 
 import pytest
 
-from kubeproof.conformance.run.limits import LimitReached, Limits, available_processors
+from kubeproof.conformance.run.gaps import GapKind, name_reached_limits
+from kubeproof.conformance.run.limits import LimitReached, Limits, available_processors, explain_stop
 
 pytestmark = pytest.mark.fast
 
@@ -68,3 +69,10 @@ def test_a_limit_for_all_inputs_is_not_renewed() -> None:
     for later in (limits.restart(), pickle.loads(pickle.dumps(limits)).restart()):
         with pytest.raises(LimitReached, match=r"^time limit of 100 s reached$"):
             later.check()
+
+
+def test_stopped_work_knows_its_limit() -> None:
+    with pytest.raises(LimitReached) as reached:
+        Limits(None, 1).check()
+    assert name_reached_limits([explain_stop(reached.value, "stopped", GapKind.FAILED_WORK)]) == "--memory-limit"
+    assert explain_stop(OSError(), "stopped", GapKind.FAILED_WORK).kind is GapKind.FAILED_WORK
