@@ -106,7 +106,7 @@ def format_passed(presenters: Sequence[AnyPresenter]) -> list[str]:
     passed.sort(key=lambda presenter: presenter.heading is Heading.HOLDS)
     for presenter in passed:
         news = _state_news(presenter)
-        lines.append(": ".join(filter(None, ("passed", presenter.title, news))))
+        lines.append(": ".join(filter(None, ("passed", presenter.label or presenter.title, news))))
     if len(lines) > NAMED_MAX + 1:
         lines[NAMED_MAX:] = ["(more passed checks with --verbose)"]
     return [*_format_comparisons(results), *indent(lines)]

@@ -80,7 +80,7 @@ def test_verify_names_what_has_passed(tmp_path):
         (["no_suggestions"], "--no-suggestions", "`no_suggestions = true`"),
     ],
 )
-def test_only_advice_is_spelled_as_a_key(setting, option, key):
+def test_a_setting_is_spelled_as_an_option_or_as_a_key(setting, option, key):
     assert spell_option(*setting, is_configured=False) == option
     assert spell_option(*setting, is_configured=True) == f"{key} under `manifests`"
 
@@ -169,6 +169,11 @@ def test_a_passed_failover_names_its_fault_once(tmp_path):
         (tmp_path / name).write_text((EXAMPLES / name).read_text())
     (tmp_path / "kubeproof.toml").write_text('failover = ["cluster.yaml"]')
     assert "passed: cluster.yaml: lose worker-1: the cluster recovers within your limits\n" in run(["verify"], tmp_path).stdout
+
+
+def test_passed_timers_are_named_in_words(tmp_path):
+    (tmp_path / "kubeproof.toml").write_text('failover_time = [{lease = "30s"}]')
+    assert "passed: lease duration 30 s, renew deadline 10 s, retry period 2 s: " in run(["verify"], tmp_path).stdout
 
 
 def test_an_error_without_steps_has_a_fix(tmp_path):
