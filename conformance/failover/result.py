@@ -463,7 +463,7 @@ def _describe_lack(limit: str, names: Sequence[str]) -> str:
         return "no API writes"
     if limit == SERVICE_WRITES:
         return "no API writes through the Service `kubernetes`"
-    return f"{'missing pods' if limit == PODS_REPLACED else 'no leader'} of {name_some(names)}"
+    return f"{'too few pods' if limit == PODS_REPLACED else 'no leader'} of {name_some(names)}"
 
 
 def _find_read_chance(plane: Plane, schedule: Schedule, outages: Iterable[OutageBound]) -> float | None:

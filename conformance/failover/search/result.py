@@ -276,7 +276,7 @@ def _limit_states(how: How, most: int | None) -> How:
         if how.progress is not None:
             how.progress(exploration)
         if most is not None and exploration.statistics.distinct > most:
-            raise LimitReached(f"the limit of {most:,} states (a --time-limit replaces it) was reached")
+            raise LimitReached(f"the limit of {most:,} states (to search longer, give a --time-limit) was reached")
 
     return replace(how, progress=check, forbids=())
 

@@ -230,6 +230,7 @@ def test_a_failure_without_a_fix_says_what_to_do(tmp_path):
     text = read_text(str(cluster), "--seeds", "0")
     assert not text.startswith("VIOLATED")
     assert "you accept the outages of: lose zone a" in text
+    assert "too few pods of StatefulSet db permanently: " in text
     assert "live with this" not in text
 
 
@@ -238,7 +239,7 @@ def test_a_stopped_search_has_one_next_step(monkeypatch, tmp_path):
     (tmp_path / "db.yaml").write_text(STATEFUL_SET)
     text = read_text(str(tmp_path / "db.yaml"), "--search", "--memory-limit", "100000", "--jobs", "1")
     assert text.count("next:") == 1
-    assert "the limit of 10 states" in text
+    assert "the limit of 10 states (to search longer, give a --time-limit) was reached" in text
     assert "search fewer kinds of fault at a time" in text
     assert "--memory-limit" not in text
 
