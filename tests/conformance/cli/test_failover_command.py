@@ -173,7 +173,7 @@ def test_the_hazards_of_coordinated_election_are_not_left_to_the_search_of_workl
 
 
 def test_a_slow_disk_gets_one_latency_that_keeps_all_limits(tmp_path):
-    keys = {"zones": make_zones(3), "require": {"api-writes": "30s", "leader": "45s"}}
+    keys = {"zones": make_zones(3), "endpoint": {"kind": "balancer"}, "require": {"api-writes": "30s", "leader": "45s"}}
     text = read_text(write(tmp_path, failures=["slow-disk 2s"], **keys), "--seeds", "0")
     assert text.count("undecided:") == text.count("fix:") == text.count("bring the latency down to 200 ms") == 2  # two rows
     assert read_text(write(tmp_path, failures=["slow-disk 200ms"], **keys), "--seeds", "0").startswith("HOLDS")

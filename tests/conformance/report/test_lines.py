@@ -50,5 +50,10 @@ def test_a_wide_matrix_is_split_and_repeats_its_first_column():
     assert [*fit(indent(table, " "), 20)] == [" kind  partition", " job   AB", "", " kind  etcd-leader", " job             7"]
 
 
+def test_an_indented_cell_continues_further_in():
+    table = tabulate([("group", "time"), ("  a slow old server", "1 s")], narrowest=14)
+    assert [*fit(table, 20)] == ["group           time", "  a slow old    1 s", "    server"]
+
+
 def test_a_wide_list_continues_below_each_row():
     assert [*fit(tabulate([("a-very-long-name", "its cause")]), 20)] == ["a-very-long-name", "    its cause"]
