@@ -49,8 +49,8 @@ UNEDITED = Hypothesis(
 READS = Hypothesis("consistent_lookups", "a GET of an account returns its latest state", provable=True)
 EVENTS = Hypothesis(
     "removals_delivered",
-    "the informer reports the removal of each account; it misses one when it lists again, if the account was never cached or"
-    " was created again",
+    "the informer reports the removal of each account; a real one can miss it when it lists again, if the account was never"
+    " cached or was created again",
     unmet=True,
 )
 ACTIVE = Hypothesis("active_namespace", "the namespace is not being deleted, and no quota or webhook rejects a write for ever")

@@ -52,7 +52,7 @@ NO_UNSAFE_DELETION = Hypothesis(
 api = Specification(
     "api",
     "In the Kubernetes API, a resourceVersion prevents lost updates, a UID precondition prevents deleting the wrong object,"
-    " and consistent lists keep a client's cache from going back.",
+    " and consistent lists keep a client's cache from going back in time.",
     (Name, Uid, Version, Server, Client),
     universes=(
         {"name": 1, "uid": 2, "version": 3, "server": 2, "client": 1},

@@ -38,8 +38,8 @@ class Controller(Element):
 
 cloud = Specification(
     "cloud",
-    "The cloud controllers leak no load balancer, delete only Nodes whose instance is gone, and give no two nodes the same pod"
-    " CIDR.",
+    "The cloud controllers leave no load balancer without its Service, delete only Nodes whose instance is gone, and give no two"
+    " nodes the same pod CIDR.",
     (Service, Node, Instance, Range, Controller),
     universes=(
         {"service": 1, "node": 2, "instance": 2, "range": 1, "controller": 2},
@@ -100,7 +100,7 @@ finalizer = cloud.relation("finalizer", Service, says="service.kubernetes.io/loa
 balancer = cloud.relation("balancer", Service, says="the cloud has a load balancer for the Service")
 
 instance = cloud.function("instance", Node, to=Instance, rigid=True, says="the node's instance")
-registered = cloud.relation("registered", Node, says="the node was registered")
+registered = cloud.relation("registered", Node, says="the node has registered, and is not deleted")
 gone = cloud.relation("gone", Instance, says="the instance is deleted")
 has_range = cloud.relation("has_range", Node, Range, says="spec.podCIDR of the node, which cannot be changed")
 

@@ -302,7 +302,7 @@ live.assume(
     running(best) & forall(Candidate, lambda n: running(n) >> (best <= n)),
     "it is the best process that keeps running",
 )
-live.fair("time_passes", only=lambda d: number(1) <= d, because="time does not stand still")
+live.fair("time_passes", only=lambda d: number(1) <= d, because="time passes without bound")
 live.fair("grant")
 live.fair("renew")
 is_granted = holder(best) & ~observed(best) & ~exists(Candidate, preferred)

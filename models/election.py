@@ -704,7 +704,7 @@ is_current = observed_version(me) == now
 may_try = is_current & (free(now) | holder(now, me) | expired(me))
 live.leads_to(
     "a_candidate_leads",
-    "As long as some candidate keeps running, a running candidate is always leader again eventually.",
+    "As long as some candidate keeps running, each period without a running leader ends.",
     TRUE,
     exists(Candidate, lambda n: runs(n) & guarded(n)),
     rank=[

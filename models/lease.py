@@ -545,14 +545,15 @@ def revoked_only_if_expired(x: Lease, t: Term, after: After) -> Formula:
 
 @lease.invariant(source=LEASE_API, assumes=(CLOCKS, CONSENSUS))
 def granted_lives_for_ttl(x: Lease, t: Term) -> Formula:
-    """A lease does not expire before its time to live has passed on the fastest clock, counted from its grant."""
+    """A lease is not revoked as expired before its time to live has passed on the fastest clock, counted from when its grant was
+    proposed."""
     return expired_in(x, t) >> outlived(x, since_granted(x))
 
 
 @lease.invariant(source="etcd#15247, etcd#12528, etcd#7029", assumes=(CLOCKS, CONSENSUS, READ_INDEX))
 def keepalive_is_honest(m: Member, t: Term, a: Keepalive, u: Term) -> Formula:
-    """If a keepalive returns a time to live, the lease does not expire before that time has passed on the fastest clock, counted
-    from when the leader confirmed its leadership for the keepalive."""
+    """If a keepalive returns a time to live, the lease is not revoked as expired before that time has passed on the fastest
+    clock, counted from when the leader confirmed its leadership for the keepalive."""
     return (renewed(m, t, a) & expired_in(lease_of(a), u)) >> outlived(lease_of(a), since_ensured(a))
 
 
@@ -571,7 +572,7 @@ def not_found_is_honest(m: Member, t: Term, a: Keepalive) -> Formula:
 
 @lease.invariant(source="etcd server/etcdserver/api/v3lock")
 def one_living_owner(x: Lease, y: Lease) -> Formula:
-    """At most one lease that is not revoked holds a lock."""
+    """At most one lease that is not revoked holds the lock."""
     return (owns_lock(x) & owns_lock(y) & ~revoked(x) & ~revoked(y)) >> (x == y)
 
 

@@ -625,7 +625,8 @@ def one_create_revision(r: Revision, k: Key, c: Revision, d: Revision) -> Formul
 
 @mvcc.invariant(source=DATA_MODEL)
 def create_revision_began_this_life(r: Revision, k: Key, c: Revision, s: Revision) -> Formula:
-    """A key's create revision is that of a put with version 1, and the key has not been deleted or created again since."""
+    """The create revision in a record is that of a put with version 1, and the key was not deleted or created again between that
+    put and the record."""
     begins = changed(c, k) & (version(c, k) == version_1) & (c <= r)
     lives = ((c <= s) & (s <= r) & changed(s, k)) >> (~tombstone(s, k) & create_revision(s, k, c))
     return (changed(r, k) & ~tombstone(r, k) & create_revision(r, k, c)) >> (begins & lives)

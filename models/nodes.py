@@ -52,7 +52,7 @@ LATER_RENEWALS = Hypothesis(
 
 nodes = Specification(
     "nodes",
-    "The node lifecycle controller does not declare a node unreachable if the node renews its Lease in time, and the"
+    "The node lifecycle controller does not declare a node unreachable that renews its Lease in time, provided that the"
     " controller's watch has a bounded delay.",
     (Node, Renewal, Passage, Real),
     universes=({"node": 1, "renewal": 1, "passage": 1}, {"node": 1, "renewal": 2, "passage": 2}),

@@ -54,7 +54,7 @@ TRUE_REFERENCES = Hypothesis(
 
 ownership = Specification(
     "ownership",
-    "The garbage collector deletes no object that has a live owner, and none that was orphaned.",
+    "The garbage collector deletes no object that has a live owner, and none because of an owner that has orphaned it.",
     (Object, Client),
     universes=({"object": 2, "client": 1}, {"object": 3, "client": 1}),
     release=Release(

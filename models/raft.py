@@ -1021,7 +1021,7 @@ def state_machine_safety(n: Node, k: Node, j: Index, u: Term, u2: Term) -> Formu
 )
 def leader_has_committed(n: Node, c: Node, t: Term, t2: Term, i: Index, j: Index, u: Term) -> Formula:
     """A leader has every entry that a member has committed because a leader of this or an earlier term has counted a quorum for
-    it."""
+    it or for a later entry."""
     known = justified(n, t, i) & committed(n, j) & log(n, j, u)
     return (known & leader(c, t2) & current(c, t2) & (t <= t2)) >> (log(c, j, u) & (value(c, j) == value(n, j)))
 
@@ -1129,7 +1129,7 @@ term_changes = [those(Term, lambda t: begun(t) & (its_term < t)), those(must_cam
 of_terms = ("term_is_a_function", "reached_was_begun", "only_candidates_get_votes", "vote_is_stored", "started_was_begun")
 live.settles(
     "term_is_latest",
-    "No responsive member has a later term than `favorite`, the only member that still times out.",
+    "Eventually no responsive member has a later term than `favorite`, the only member that still times out.",
     ~is_outdated,
     rank=term_changes,
     helpful={"update_term": lambda n: (n == favorite) & is_outdated},
@@ -1137,7 +1137,7 @@ live.settles(
 )
 live.settles(
     "term_is_uncontested",
-    "The member `favorite` is leader, or the only candidate of its term.",
+    "Eventually the member `favorite` is leader, or the only candidate of its term.",
     ~must_campaign,
     rank=[*term_changes, those(~has_asked), those(Node, owes_pre_vote)],
     helpful={

@@ -477,8 +477,7 @@ def served_is_committed(r: Read, i: Index) -> Formula:
 
 @reads.step(source=THESIS)
 def later_reads_see_no_less(r: Read, s: Read, i: Index, after: After) -> Formula:
-    """An entry that one read has observed counts as committed for every read that is requested later, which must therefore
-    observe it."""
+    """An entry that one read has observed counts as committed for every read that is requested later."""
     due_then = (i == index_0) | exists(Term, lambda t: after(due(r, t, i)))
     return (served(s, i) & ~asked(r)) >> (after(asked(r)) >> due_then)
 

@@ -77,7 +77,7 @@ UNCONSTRAINED = Hypothesis(
 
 scheduling = Specification(
     "scheduling",
-    "A pod is bound only once, and no node is overcommitted if only one scheduler is active at a time.",
+    "A pod is bound only once. If only one scheduler is active at a time, no node is overcommitted.",
     (Pod, Node, Unit, Share, Division, Scheduler),
     universes=(
         {"pod": 2, "node": 1, "unit": 1, "share": 1, "division": 1, "scheduler": 2},

@@ -272,7 +272,7 @@ live.settles(
     rank=[those(paused())],
     helpful={"resume": lambda: paused()},
 )
-live.fair("time_passes", only=lambda d: number(1) <= d, because="time does not stand still")
+live.fair("time_passes", only=lambda d: number(1) <= d, because="time passes without bound")
 live.fair("mark_unready", "n", only=lambda n: lost(n) & ready(n) & (grace_left(n) <= zero))
 live.fair(
     "taint",
@@ -306,7 +306,7 @@ is_waiting = is_stranded & timer(it) & (zero < time_left(it))
 live.settles(
     "lost_pods_are_evicted",
     "If some node stays ready, each pod of a lost node is eventually evicted, unless it tolerates the taint forever, or"
-    " evictions are stopped in its zone because too many of its nodes are lost.",
+    " evictions are stopped in its zone, as in a small one in which most nodes are not ready.",
     ~is_stranded,
     rank=[those(is_stranded), those(is_stranded & ~timer(it)), those(is_waiting), ite(is_waiting, time_left(it), zero)],
     helpful={

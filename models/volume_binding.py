@@ -42,7 +42,7 @@ PROVISIONED_WINS = Hypothesis(
 
 volume_binding = Specification(
     "volume_binding",
-    "A PersistentVolume is bound to one PersistentVolumeClaim that it satisfies, and keeps its data until that is deleted.",
+    "A PersistentVolume is bound to one PersistentVolumeClaim that it satisfies, and keeps its data until the claim is deleted.",
     (Volume, Claim, Binder),
     universes=({"volume": 1, "claim": 2, "binder": 2}, {"volume": 2, "claim": 2, "binder": 2}),
     release=Release(

@@ -446,7 +446,7 @@ def removed_is_compacted(m: Member, r: Revision, k: Key) -> Formula:
 
 @watch.invariant
 def one_group(w: Watcher) -> Formula:
-    """A watcher is in at most one of etcd's groups, such as synced, unsynced and victim."""
+    """A watcher is in at most one of the states synced, unsynced, victim and canceled."""
     no_two = ~(synced(w) & (unsynced(w) | victim(w) | canceled(w)))
     return no_two & ~(unsynced(w) & (victim(w) | canceled(w))) & ~(victim(w) & canceled(w))
 

@@ -29,7 +29,7 @@ class Reason(Enum):
     OBSERVATION = "This step only reads into a cache, and writes nothing."
     OWN_OBJECT = "A stale cache does no harm here: this is only about the written object, and is checked with the write."
     """The write names the version of the object, or that of the store."""
-    NEW_UID = "No cache is needed for this: UIDs and versions are never reused."
+    NEW_UID = "No cache is needed for this: it only says that a UID or a version is new."
     NO_CONTROLLER = "No cache is needed for this: the step is not a decision of a controller."
 
 
