@@ -98,19 +98,19 @@ sees = api.relation("sees", Client, Version, says="the client's cache reflects t
 # ---- history
 
 over = api.relation(
-    "over", Version, Version, ghost=True, says=("the first write is an update that has named the second as its resourceVersion")
+    "over", Version, Version, ghost=True, says="the first write is an update that has named the second as its resourceVersion"
 )
 based_on = api.relation(
-    "based_on", Version, Version, ghost=True, says=("the first write is an update that is based on the content of the second")
+    "based_on", Version, Version, ghost=True, says="the first write is an update that is based on the content of the second"
 )
 meant = api.relation("meant", Version, Uid, ghost=True, says="the deletion has named this UID")
 decided_on = api.relation(
-    "decided_on", Version, Version, ghost=True, says=("the first write is a removal, for which the server has read the second")
+    "decided_on", Version, Version, ghost=True, says="the first write is a removal, for which the server has read the second"
 )
 overtaken = api.relation("overtaken", Version, ghost=True, says="another write came between the removal and its read")
 saw = api.relation("saw", Client, Version, ghost=True, says="the client's cache has reflected the write at some time")
 may_go_back = api.relation(
-    "may_go_back", Client, ghost=True, says=("the client has listed at an old version, and has not listed consistently since")
+    "may_go_back", Client, ghost=True, says="the client has listed at an old version, and has not listed consistently since"
 )
 
 # ---- initially

@@ -67,7 +67,7 @@ needed = availability.relation(
     "needed",
     Replica,
     rigid=True,
-    says=("this replica must stay available; their number is replicas - maxUnavailable, or one less if both limits round to 0"),
+    says="this replica must stay available; their number is replicas - maxUnavailable, or one less if both limits round to 0",
 )
 available = availability.relation("available", Pod, says="the pod is available")
 pending = availability.relation("pending", Reduction, says="the ReplicaSet has not deleted the pod yet")

@@ -88,7 +88,7 @@ saw = backup.relation("saw", Watcher, Revision, Key, Value, says="the client was
 
 written = backup.relation("written", Revision, Key, Value, ghost=True, says="it was written, and may have been lost since")
 reused = backup.relation(
-    "reused", Revision, ghost=True, says=("a second write has got the revision, even if it has the same key and value")
+    "reused", Revision, ghost=True, says="a second write has got the revision, even if it has the same key and value"
 )
 outdated = backup.relation("outdated", Watcher, ghost=True, says="the store was restored since the client's last list")
 

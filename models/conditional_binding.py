@@ -71,7 +71,7 @@ requested = conditional_binding.relation(
     "requested",
     Pod,
     Share,
-    says=("a binding is in flight that names the present version of the node's load (the set of pods on it)"),
+    says="a binding is in flight that names the present version of the node's load (the set of pods on it)",
 )
 reads = conditional_binding.relation("reads", Scheduler, Pod, says="the scheduler has read that the pod is bound")
 unchanged = conditional_binding.relation(

@@ -95,7 +95,7 @@ offset_max = spec.constant(
     "offset_max", Real, "the bound on clock skew plus the time from reading the clock to storing the renewal"
 )
 regrants = spec.relation(
-    "regrants", rigid=True, says=("the controller has the fix: it also grants an expired Lease to its holder again")
+    "regrants", rigid=True, says="the controller has the fix: it also grants an expired Lease to its holder again"
 )
 
 zero = number(0)

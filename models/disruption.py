@@ -73,7 +73,7 @@ READY_RUN = Hypothesis(
 )
 
 needed = disruption.relation(
-    "needed", Place, rigid=True, says=("the budget requires a pod in this slot; their number is desiredHealthy")
+    "needed", Place, rigid=True, says="the budget requires a pod in this slot; their number is desiredHealthy"
 )
 allowance = disruption.relation("allowance", Place, says="the slot is an allowed disruption; their number is disruptionsAllowed")
 healthy = disruption.relation("healthy", Pod, says="the pod is healthy")

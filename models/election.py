@@ -112,7 +112,7 @@ lease_duration = election.function(
     Candidate,
     to=Real,
     rigid=True,
-    says=("how long the other candidates wait for the leader's next renewal, by their clocks"),
+    says="how long the other candidates wait for the leader's next renewal, by their clocks",
 )
 renew_deadline = election.function("renew_deadline", Candidate, to=Real, rigid=True, says="how long the leader tries to renew")
 retry_period = election.function("retry_period", Candidate, to=Real, rigid=True, says="how long the leader waits after a renewal")
@@ -190,7 +190,7 @@ lag = election.function("lag", Candidate, to=Real, says="how far its clock is ah
 working = election.relation(
     "working",
     Candidate,
-    says=("the work that it does as leader (its guarded work) has not stopped, even if its context has ended"),
+    says="the work that it does as leader (its guarded work) has not stopped, even if its context has ended",
 )
 was_paused = election.relation("was_paused", Candidate, says="its process was paused since Run was called: timers may be overdue")
 fencing_token = election.function("fencing_token", Candidate, to=Version, says="the version with which it acquired the Lease")

@@ -123,7 +123,7 @@ base = end_to_end.function("base", Request, to=Revision, rigid=True, says="the m
 deletes = end_to_end.relation("deletes", Request, rigid=True, says="the transaction deletes the key")
 binds = end_to_end.relation("binds", Request, rigid=True, says="the request is a binding")
 finalizes = end_to_end.relation(
-    "finalizes", Request, rigid=True, says=("the request is not a DELETE, but an update that leaves no finalizer")
+    "finalizes", Request, rigid=True, says="the request is not a DELETE, but an update that leaves no finalizer"
 )
 in_background = end_to_end.relation(
     "in_background",
@@ -136,7 +136,7 @@ decided_on = end_to_end.function(
     Request,
     to=Revision,
     rigid=True,
-    says=("the version that the server checked before a removal, if another write came in between"),
+    says="the version that the server checked before a removal, if another write came in between",
 )
 read_key = end_to_end.function("read_key", Read, to=Key, rigid=True, says="the key that it reads")
 finalized = end_to_end.relation("finalized", Content, rigid=True, says="the object has a finalizer")
@@ -165,7 +165,7 @@ delivered = end_to_end.relation("delivered", Member, Index, Request, says="Raft 
 applied = end_to_end.function("applied", Member, to=Index, says="the last entry that the member has applied")
 revision = end_to_end.function("revision", Member, to=Revision, says="the revision of its store")
 mod_revision = end_to_end.relation(
-    "mod_revision", Member, Key, Revision, says=("the key's mod revision; revision_0 if the key is absent")
+    "mod_revision", Member, Key, Revision, says="the key's mod revision; revision_0 if the key is absent"
 )
 contains = end_to_end.relation("contains", Member, Revision, Key, Content, says="the revision has put this value")
 stored = end_to_end.relation("stored", Member, Revision, Request, says="the transaction has succeeded there, with this revision")

@@ -59,7 +59,7 @@ COUNTED = Hypothesis(
 )
 
 selects = filters.relation(
-    "selects", Pod, Node, rigid=True, says=("the pod's node selector and required node affinity match the node")
+    "selects", Pod, Node, rigid=True, says="the pod's node selector and required node affinity match the node"
 )
 tainted = filters.relation("tainted", Node, Taint, rigid=True, says="the node has the taint")
 tolerates = filters.relation("tolerates", Pod, Taint, rigid=True, says="the pod tolerates the taint")

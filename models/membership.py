@@ -158,7 +158,7 @@ stored_committed = membership.relation("stored_committed", Node, Entry, says="`c
 
 in_hand = membership.relation(
     *("in_hand", Node, Term, Entry, Entry),
-    says=("a disk write is in progress, with this term, last entry and last committed entry"),
+    says="a disk write is in progress, with this term, last entry and last committed entry",
 )
 campaigned = membership.relation("campaigned", Node, Term, Entry, says="the last entry of the member's log when it campaigned")
 
@@ -192,7 +192,7 @@ chosen = membership.relation(
     "chosen",
     Entry,
     ghost=True,
-    says=("the leader of the entry's term has counted a quorum for it, and so committed it; this is called a choice"),
+    says="the leader of the entry's term has counted a quorum for it, and so committed it; this is called a choice",
 )
 chosen_by = membership.function("chosen_by", Entry, to=Quorum, ghost=True, says="the quorum that was counted for the entry")
 chosen_version = membership.function(
@@ -203,16 +203,16 @@ outrun = membership.relation(
     Term,
     Entry,
     ghost=True,
-    says=("an entry at least two membership changes after this one was chosen in an earlier term"),
+    says="an entry at least two membership changes after this one was chosen in an earlier term",
 )
 grown = membership.relation(
-    "grown", Term, Entry, ghost=True, says=("the log of the term's leader has at least two membership changes after this entry")
+    "grown", Term, Entry, ghost=True, says="the log of the term's leader has at least two membership changes after this entry"
 )
 promised = membership.relation(
     "promised", Node, Entry, ghost=True, says="the member has acknowledged the entry, or may do so when a write has completed"
 )
 justified = membership.relation(
-    "justified", Node, Entry, ghost=True, says=("the member's commit index goes back to this choice (see `chosen`)")
+    "justified", Node, Entry, ghost=True, says="the member's commit index goes back to this choice (see `chosen`)"
 )
 stored_justified = membership.relation(
     "stored_justified", Node, Entry, ghost=True, says="the stored commit index goes back to this choice"
@@ -223,7 +223,7 @@ append_by = membership.function(
     to=Entry,
     rigid=True,
     ghost=True,
-    says=("the choice (see `chosen`) to which the commit index in the message goes back"),
+    says="the choice (see `chosen`) to which the commit index in the message goes back",
 )
 
 # ---- definitions

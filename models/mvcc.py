@@ -147,7 +147,7 @@ create_revision = mvcc.relation(
     Revision,
     Key,
     Revision,
-    says=("the record (first revision) says that the key was created at the second revision"),
+    says="the record (first revision) says that the key was created at the second revision",
 )
 keep = mvcc.relation("keep", Key, Revision, says="the compaction has to keep the key's record of this revision")
 writing = mvcc.relation("writing", Revision, says="the revision of the current transaction")
@@ -167,7 +167,7 @@ told_revision = mvcc.relation("told_revision", Revision, says="a response to a c
 # ---- history
 
 floor = mvcc.function(
-    "floor", Key, to=Revision, ghost=True, says=("the key's latest record in favor of which compaction has removed older ones")
+    "floor", Key, to=Revision, ghost=True, says="the key's latest record in favor of which compaction has removed older ones"
 )
 stored_floor = mvcc.function("stored_floor", Key, to=Revision, ghost=True, says="like `floor`, for the records on disk")
 last_told = mvcc.function("last_told", to=Revision, ghost=True, says="the revision of the latest linearizable response")

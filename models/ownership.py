@@ -126,7 +126,7 @@ waiting = ownership.relation("waiting", Object, says="it has been deleted with t
 
 read = ownership.relation("read", Client, Object, Object, says="the second object was an owner of the first one when it was read")
 read_control = ownership.relation(
-    "read_control", Client, Object, Object, says=("the second object was the controller of the first one when it was read")
+    "read_control", Client, Object, Object, says="the second object was the controller of the first one when it was read"
 )
 unchanged = ownership.relation("unchanged", Client, Object, says="the object has the version that the client has read")
 absent = ownership.relation("absent", Client, Object, says="the API server has responded that it is removed or waiting")
@@ -138,7 +138,7 @@ queued = ownership.relation("queued", Client, Object, says="the object is in its
 
 collected = ownership.relation("collected", Object, ghost=True, says="removed by the garbage collector")
 deleted_by = ownership.relation(
-    "deleted_by", Object, Object, ghost=True, says=("a controller has removed the first object on behalf of the second")
+    "deleted_by", Object, Object, ghost=True, says="a controller has removed the first object on behalf of the second"
 )
 
 # ---- initially

@@ -181,7 +181,7 @@ started = raft.relation("started", Term, ghost=True, says="the term has had a le
 leader_of = raft.function("leader_of", Term, to=Node, ghost=True, says="the term's leader")
 voters_of = raft.function("voters_of", Term, to=Quorum, ghost=True, says="the quorum that elected the term's leader")
 history = raft.relation(
-    "history", Term, Index, Term, ghost=True, says=("all entries that the term's leader has had in its log while it was leader")
+    "history", Term, Index, Term, ghost=True, says="all entries that the term's leader has had in its log while it was leader"
 )
 history_value = raft.function("history_value", Term, Index, to=Value, ghost=True, says="the value of the entry in `history`")
 history_reaches = raft.relation(
@@ -192,10 +192,10 @@ chosen = raft.relation(
     Term,
     Index,
     ghost=True,
-    says=("the term's leader has counted a quorum for its own entry at this index, and so committed it; this is called a choice"),
+    says="the term's leader has counted a quorum for its own entry at this index, and so committed it; this is called a choice",
 )
 justified = raft.relation(
-    "justified", Node, Term, Index, ghost=True, says=("the member's commit index goes back to this choice (see `chosen`)")
+    "justified", Node, Term, Index, ghost=True, says="the member's commit index goes back to this choice (see `chosen`)"
 )
 append_by = raft.function(
     "append_by",
@@ -203,7 +203,7 @@ append_by = raft.function(
     to=Term,
     rigid=True,
     ghost=True,
-    says=("the choice (see `chosen`) to which the commit index in the message goes back"),
+    says="the choice (see `chosen`) to which the commit index in the message goes back",
 )
 append_at = raft.function("append_at", Append, to=Index, rigid=True, ghost=True, says="the index of the choice `append_by`")
 heartbeat_by = raft.function(
@@ -212,7 +212,7 @@ heartbeat_by = raft.function(
     to=Term,
     rigid=True,
     ghost=True,
-    says=("the choice (see `chosen`) to which the commit index in the message goes back"),
+    says="the choice (see `chosen`) to which the commit index in the message goes back",
 )
 heartbeat_at = raft.function(
     "heartbeat_at", Heartbeat, to=Index, rigid=True, ghost=True, says="the index of the choice `heartbeat_by`"
@@ -223,7 +223,7 @@ snapshot_by = raft.function(
     to=Term,
     rigid=True,
     ghost=True,
-    says=("the choice (see `chosen`) to which the snapshot's index goes back"),
+    says="the choice (see `chosen`) to which the snapshot's index goes back",
 )
 snapshot_at = raft.function(
     "snapshot_at", Snapshot, to=Index, rigid=True, ghost=True, says="the index of the choice `snapshot_by`"

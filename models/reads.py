@@ -126,7 +126,7 @@ due = reads.relation(
     Term,
     Index,
     ghost=True,
-    says=("the read must observe this index, because it was already committed in the term when the read was requested"),
+    says="the read must observe this index, because it was already committed in the term when the read was requested",
 )
 
 # ---- axioms

@@ -149,17 +149,17 @@ cached_replicas = replica_set.size("cached_replicas", Replica, lambda x: sees_wa
 pods = replica_set.size("pods", Pod, is_there, says="the pods that exist")
 possible_pods = replica_set.size("possible_pods", Pod, may_exist, says="the pods that exist or may yet be created")
 counted_pods = replica_set.size(
-    "counted_pods", Controller, Pod, counts, says=("the pods that the controller has cached or expects")
+    "counted_pods", Controller, Pod, counts, says="the pods that the controller has cached or expects"
 )
 reliable_pods = replica_set.size(
-    "reliable_pods", Controller, Pod, relies_on, says=("the cached pods that the controller has not deleted")
+    "reliable_pods", Controller, Pod, relies_on, says="the cached pods that the controller has not deleted"
 )
 kept_pods = replica_set.size(
     "kept_pods",
     Controller,
     Pod,
     lambda c, p: counts(c, p) & ~expects_removal(c, p),
-    says=("the pods that remain once the controller's requests are applied"),
+    says="the pods that remain once the controller's requests are applied",
 )
 staying_pods = replica_set.size(
     "staying_pods",

@@ -66,10 +66,10 @@ WAITS = Hypothesis(
 
 owner = rolling_update.function("owner", Pod, to=ReplicaSet, rigid=True, says="the pod's ReplicaSet")
 given = rolling_update.relation(
-    "given", ReplicaSet, Place, says=("the ReplicaSet has this slot; the number of its slots is its spec.replicas")
+    "given", ReplicaSet, Place, says="the ReplicaSet has this slot; the number of its slots is its spec.replicas"
 )
 observed = rolling_update.relation(
-    "observed", ReplicaSet, Place, says=("the ReplicaSet controller has observed that the ReplicaSet has this slot")
+    "observed", ReplicaSet, Place, says="the ReplicaSet controller has observed that the ReplicaSet has this slot"
 )
 present = rolling_update.relation("present", Pod, says="the pod exists")
 place = rolling_update.function("place", Pod, to=Place, says="the slot that the pod occupies")

@@ -85,7 +85,9 @@ stateful_set = Specification(
 # ---- the StatefulSet, as the controller has cached it
 
 name_for = stateful_set.function("name_for", Ordinal, to=Name, rigid=True, says="the pod name of the ordinal, such as db-0")
-wanted = stateful_set.relation("wanted", Ordinal, says="the StatefulSet wants a pod of this ordinal; their number is spec.replicas")
+wanted = stateful_set.relation(
+    "wanted", Ordinal, says="the StatefulSet wants a pod of this ordinal; their number is spec.replicas"
+)
 outdated = stateful_set.relation("outdated", Pod, says="the update strategy wants another template for its ordinal")
 
 # ---- the store

@@ -101,7 +101,7 @@ changing = surge.relation("changing", says="the controller may still act on an e
 # ---- its ReplicaSets and pods
 
 given = surge.relation(
-    "given", ReplicaSet, Place, says=("the ReplicaSet has this slot; the number of its slots is its spec.replicas")
+    "given", ReplicaSet, Place, says="the ReplicaSet has this slot; the number of its slots is its spec.replicas"
 )
 observed = surge.relation("observed", ReplicaSet, Place, says="the sizes in the cache of the ReplicaSet controller")
 owner = surge.function("owner", Pod, to=ReplicaSet, rigid=True, says="the pod's ReplicaSet")

@@ -116,7 +116,7 @@ watch.axiom("place_0_is_first", forall(Place, lambda i: place_0 <= i), "place_0 
 
 current_revision = watch.function("current_revision", Member, to=Revision, says="the last revision that the member has applied")
 compact_revision = watch.function(
-    "compact_revision", Member, to=Revision, says=("a watch that starts before this revision is canceled")
+    "compact_revision", Member, to=Revision, says="a watch that starts before this revision is canceled"
 )
 removed = watch.relation("removed", Member, Revision, Key, says="the member has removed the record of the change")
 
@@ -127,11 +127,11 @@ served_by = watch.function("served_by", Watcher, to=Member, says="the member at 
 synced = watch.relation("synced", Watcher, says="it is notified of each revision when the member applies it")
 unsynced = watch.relation("unsynced", Watcher, says="it is behind, and reads the history")
 victim = watch.relation(
-    "victim", Watcher, says=("the watcher is blocked (etcd calls it a victim): its last response waits for room in the channel")
+    "victim", Watcher, says="the watcher is blocked (etcd calls it a victim): its last response waits for room in the channel"
 )
 canceled = watch.relation("canceled", Watcher, says="its revision was reported as compacted")
 min_revision = watch.function(
-    "min_revision", Watcher, to=Revision, says=("all events before this revision were sent, or are pending")
+    "min_revision", Watcher, to=Revision, says="all events before this revision were sent, or are pending"
 )
 pending = watch.relation("pending", Watcher, Revision, Key, says="the event is in the waiting response of a blocked watcher")
 
