@@ -17,7 +17,7 @@ from kubeproof.conformance.proofs.chain import (
     list_unmet,
     name_hypothesis,
 )
-from kubeproof.conformance.proofs.notation import explain_notation, format_update
+from kubeproof.conformance.proofs.notation import explain_notation, format_assignment, format_formula, format_update, list_updates
 from kubeproof.conformance.run.details.proof import group_hypotheses, warn_of_unmet
 from kubeproof.models.catalogue import THEOREM
 from kubeproof.models.guards import get_guard_sentence
@@ -26,7 +26,6 @@ from kubeproof.models.logic.actions import Action
 from kubeproof.models.logic.formulas import TRUE, Expression, Function, Size, Sort, Symbol, Variable, name_of
 from kubeproof.models.logic.rewriting import prime, substitute, symbols_of
 from kubeproof.models.logic.specification import Kind, Mutant, Property, Release, Specification, Strength
-from kubeproof.models.logic.text import text
 from kubeproof.models.logic.theorems import Shape, Theorem, Tuples
 from kubeproof.models.scope.fields import Entry, list_entries
 from kubeproof.models.scope.reads import explain_read, list_reads
@@ -57,11 +56,11 @@ def describe_specification(spec: Specification, name: str = "") -> Iterator[str]
     if link := find_link(spec):
         yield from _format_section(
             f"The guards that {link.upper.name} assumes, and that are proven here from {link.lower.name}",
-            (f"{guard}: {text(lemma.formula)}" for guard, lemma in spec.lemmas.items()),
+            (f"{guard}: {format_formula(lemma.formula)}" for guard, lemma in spec.lemmas.items()),
         )
         yield from _format_section(
             f"Conditions on the inputs of {link.lower.name}, which are trusted without a proof",
-            (f"{action}: {text(condition)}" for action, condition in link.input_conditions.items()),
+            (f"{action}: {format_formula(condition)}" for action, condition in link.input_conditions.items()),
         )
         yield from _format_section("State that is stored in no object", (symbol.name for symbol in link.unstored))
     else:
@@ -100,7 +99,9 @@ def _describe_model(spec: Specification) -> Iterator[str]:
         "Counts", (f"{define_size(size)}{' - ' if size.says else ''}{size.says}" for size in spec.sizes.values())
     )
     yield from _format_section("Axioms, which the proofs take for granted", _describe_axioms(spec))
-    yield from _format_section("Initial state", (f"{name}: {text(formula)}" for name, formula in spec.initially.items()))
+    yield from _format_section(
+        "Initial state", (f"{name}: {format_formula(formula)}" for name, formula in spec.initially.items())
+    )
     for action in spec.actions.values():
         yield from ("", f"Action {format_action_heading(action)}")
         yield from (f"  {line}" for line in _describe_action(spec, action))
@@ -116,9 +117,9 @@ def _describe_model(spec: Specification) -> Iterator[str]:
 
 def _describe_axioms(spec: Specification) -> Iterator[str]:
     for axiom in spec.axioms.values():
-        yield from (f"{axiom.name}: {axiom.because}", f"  {text(axiom.formula)}")
+        yield from (f"{axiom.name}: {axiom.because}", f"  {format_formula(axiom.formula)}")
         if axiom.shown_by is not None:
-            yield f"  justified by this arithmetic: {text(axiom.shown_by)}"
+            yield f"  justified by this arithmetic: {format_formula(axiom.shown_by)}"
 
 
 def _describe_action(spec: Specification, action: Action) -> Iterator[str]:
@@ -126,11 +127,11 @@ def _describe_action(spec: Specification, action: Action) -> Iterator[str]:
         yield action.says
     for guard, formula in action.guards.items():
         assumed = " (assumed)" if f"{action.name}.{guard}" in spec.assumed else ""
-        yield f"if {guard}{assumed}: {text(formula)}"
+        yield f"if {guard}{assumed}: {format_formula(formula)}"
         if is_shipped(spec) and (sentence := get_guard_sentence(spec.name, action.name, guard)):
             yield f"  {sentence}"
         yield from (f"  {remark}" for remark in list_guard_remarks(spec, f"{action.name}.{guard}"))
-    yield from (format_update(symbol, *update) for symbol, update in action.updates.items())
+    yield from (format_assignment(*update) for update in list_updates(action))
 
 
 def _summarize_claims(spec: Specification) -> Iterator[str]:
@@ -160,7 +161,7 @@ def _list_appendices(spec: Specification) -> dict[str, list[str]]:
     lemmas = () if find_link(spec) else spec.lemmas.values()
     return {
         "Lemmas: facts that are proven about one action, which is named in parentheses": [
-            f"{lemma.name} ({lemma.action}): {lemma.sentence or text(lemma.formula)}" for lemma in lemmas
+            f"{lemma.name} ({lemma.action}): {lemma.sentence or format_formula(lemma.formula)}" for lemma in lemmas
         ],
         "Mutants: deliberate faults, with which `kubeproof prove --mutants` tests that the properties notice them": [
             _describe_mutant(spec, mutant) for mutant in spec.mutants.values()
@@ -184,7 +185,7 @@ def describe_change(spec: Specification, mutant: Mutant) -> str:
     """Return how a mutant differs from its specification."""
     changes = [f"without the guard {guard}" for guard in mutant.without]
     changes += [f"with {'another' if each.name in spec.actions else 'a further'} action {each.name}" for each in mutant.actions]
-    changes += [f"with the axiom {axiom.name}: {text(axiom.formula)}" for axiom in mutant.axioms]
+    changes += [f"with the axiom {axiom.name}: {format_formula(axiom.formula)}" for axiom in mutant.axioms]
     return "; ".join(changes)
 
 
@@ -259,19 +260,19 @@ def outline_specification(spec: Specification) -> dict[str, object]:
             for symbol in spec.symbols
         },
         "sizes": {name: define_size(size) for name, size in spec.sizes.items()},
-        "axioms": {name: text(axiom.formula) for name, axiom in spec.axioms.items()},
-        "initially": {name: text(formula) for name, formula in spec.initially.items()},
+        "axioms": {name: format_formula(axiom.formula) for name, axiom in spec.axioms.items()},
+        "initially": {name: format_formula(formula) for name, formula in spec.initially.items()},
         "actions": {
             name: {
                 "signature": format_action_heading(action),
                 "description": action.says,
-                "guards": {guard: text(formula) for guard, formula in action.guards.items()},
-                "updates": [*_format_updates(action)],
+                "guards": {guard: format_formula(formula) for guard, formula in action.guards.items()},
+                "updates": [format_update(*update) for update in list_updates(action)],
             }
             for name, action in spec.actions.items()
         },
         "properties": {
-            name: _outline_claim(spec, claim, text(build_statement(spec, claim)), claim.assumes)
+            name: _outline_claim(spec, claim, format_formula(build_statement(spec, claim)), claim.assumes)
             for name, claim in spec.properties.items()
         },
         "theorems": {
@@ -293,16 +294,10 @@ def _outline_claim(
     }
 
 
-def _format_updates(action: Action) -> Iterator[str]:
-    for symbol, (parameters, body) in action.updates.items():
-        place = f"({', '.join(each.name for each in parameters)})" if parameters else ""
-        yield f"{symbol.name}{place} becomes {text(body)}"
-
-
 def define_size(size: Size) -> str:
     """Return the definition of a size."""
     parameters = f"({_list_variables(size.parameters)})" if size.parameters else ""
-    return f"{size.name}{parameters} = the number of {_list_variables([size.member])} with {text(size.body)}"
+    return f"{size.name}{parameters} = the number of {_list_variables([size.member])} with {format_formula(size.body)}"
 
 
 def _describe_theorems(spec: Specification) -> Iterator[str]:
@@ -331,13 +326,14 @@ def _describe_theorem(theorem: Theorem, assumptions: Iterable[str]) -> Iterator[
     yield from (f"  assumes: {assumption}" for assumption in assumptions)
     for part in theorem.rank:
         if not isinstance(part, Tuples):
-            yield f"  rank: {text(part)}"
+            yield f"  rank: {format_formula(part)}"
         elif part.variables:
-            yield f"  rank: those {_list_variables(part.variables)} with {text(part.body)}"
+            yield f"  rank: those {_list_variables(part.variables)} with {format_formula(part.body)}"
         else:
-            yield f"  rank: whether {text(part.body)}"
+            yield f"  rank: whether {format_formula(part.body)}"
     for action, condition in theorem.helpful.items():
-        yield f"  helpful action: {action}, {'whenever possible' if condition is None else f'if {text(condition.formula)}'}"
+        when = "whenever possible" if condition is None else f"if {format_formula(condition.formula)}"
+        yield f"  helpful action: {action}, {when}"
 
 
 def cite_source(source: str) -> str:
@@ -357,10 +353,10 @@ def state_theorem(theorem: Theorem) -> str:
     if theorem.shape is Shape.CHOOSES:
         quantifiers += f"for some {_list_variables(theorem.chosen[-1:])}: "
     if theorem.shape is not Shape.LEADS_TO:
-        return f"{quantifiers}eventually always ({text(theorem.goal)})"
+        return f"{quantifiers}eventually always ({format_formula(theorem.goal)})"
     if theorem.when is TRUE:
-        return f"{quantifiers}again and again ({text(theorem.goal)})"
-    return f"{quantifiers}({text(theorem.when)}) leads to ({text(theorem.goal)})"
+        return f"{quantifiers}again and again ({format_formula(theorem.goal)})"
+    return f"{quantifiers}({format_formula(theorem.when)}) leads to ({format_formula(theorem.goal)})"
 
 
 def list_assumptions(spec: Specification, theorem: Theorem) -> Iterator[str]:
@@ -372,12 +368,12 @@ def list_assumptions(spec: Specification, theorem: Theorem) -> Iterator[str]:
     if assumptions.faults:
         yield f"finitely many steps of {', '.join(assumptions.faults)}"
     for action, calm in assumptions.calm.items():
-        yield _add_reason(f"in the end, {action} only if {text(calm.guard.formula)}", calm.because)
+        yield _add_reason(f"in the end, {action} only if {format_formula(calm.guard.formula)}", calm.because)
     for stable in assumptions.stable.values():
-        yield _add_reason(f"in the end, always {text(stable.formula)}", stable.because)
+        yield _add_reason(f"in the end, always {format_formula(stable.formula)}", stable.because)
     for action, fair in assumptions.fair.items():
         each = f" for each {', '.join(fair.each)}" if fair.each else ""
-        only = "" if fair.only.formula is TRUE else f" with {text(fair.only.formula)}"
+        only = "" if fair.only.formula is TRUE else f" with {format_formula(fair.only.formula)}"
         yield _add_reason(f"weak fairness to {action}{each}{only}", fair.because)
 
 
@@ -423,7 +419,7 @@ def describe_sort(sort: Sort) -> str:
 def _describe_property(spec: Specification, property_: Property) -> Iterator[str]:
     kind = "step property" if property_.kind is Kind.STEP else property_.kind
     yield f"{property_.name} ({kind}){': ' if property_.sentence else ''}{property_.sentence}"
-    yield f"  {text(build_statement(spec, property_))}"
+    yield f"  {format_formula(build_statement(spec, property_))}"
     yield from (f"  {line}" for line in warn_of_strength(property_.strength))
     if property_.source:
         yield f"  {cite_source(property_.source)}"

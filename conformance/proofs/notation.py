@@ -1,14 +1,16 @@
-"""The notation of the formal model that `kubeproof spec` prints: its legend, and the updates of actions as assignments.
+"""The notation of the formal model that `kubeproof spec` prints: its legend, its formulas, and updates as assignments.
 
 The legend explains only what a specification uses, so a small one has a short legend.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
+from itertools import count
 
-from kubeproof.models.logic.formulas import And, Choice, Equal, Expression, Not, Or, Symbol, Variable
-from kubeproof.models.logic.rewriting import free_variables
+from kubeproof.models.logic.actions import Action
+from kubeproof.models.logic.formulas import And, Choice, Equal, Expression, Not, Or, Quantified, Symbol, Variable
+from kubeproof.models.logic.rewriting import Update, children, free_variables, substitute, with_children
 from kubeproof.models.logic.specification import Kind, Specification
 from kubeproof.models.logic.text import text
 
@@ -37,7 +39,38 @@ def explain_notation(spec: Specification) -> Iterator[str]:
         yield "A liveness proof has ranks, which measure the remaining work, and helpful actions, which reduce it."
 
 
-def format_update(symbol: Symbol, parameters: Sequence[Variable], body: Expression) -> str:
+def format_formula(expression: Expression) -> str:
+    """Return an expression as text, in which no quantifier seems to bind a variable from outside it."""
+    return text(_avoid_capture(expression))
+
+
+def _avoid_capture(expression: Expression) -> Expression:
+    if isinstance(expression, Quantified):
+        expression = Quantified(expression.universal, *_rename(expression.variables, expression.body, free_variables(expression)))
+    rewritten: Expression = with_children(expression, tuple(map(_avoid_capture, children(expression))))
+    return rewritten
+
+
+def _rename(variables: Sequence[Variable], body: Expression, outer: Iterable[Variable]) -> Update:
+    """Return some variables and a body with them, after numbering each variable that has the name of an `outer` one."""
+    clashing = {each.name for each in outer}
+    taken = clashing | {each.name for each in variables}
+    renamed = {}
+    for each in variables:
+        if each.name in clashing:
+            name = next(name for number in count(2) if (name := f"{each.name}{number}") not in taken)
+            taken.add(name)
+            renamed[each] = Variable(name, each.domain)
+    return Update(tuple(renamed.get(each, each) for each in variables), substitute(body, renamed))
+
+
+def list_updates(action: Action) -> Iterator[tuple[Symbol, tuple[Variable, ...], Expression]]:
+    """Yield the symbol, variables and body of each update. No variable has the name of one of the action's parameters."""
+    for symbol, update in action.updates.items():
+        yield symbol, *_rename(*update, action.parameters)
+
+
+def format_assignment(symbol: Symbol, parameters: Sequence[Variable], body: Expression) -> str:
     """Return an update as an assignment, such as `a(n) becomes true`, or else as the new value for all arguments."""
     if assignment := _split_assignment(symbol(*parameters), body):
         conditions, value = assignment
@@ -45,8 +78,8 @@ def format_update(symbol: Symbol, parameters: Sequence[Variable], body: Expressi
         others = [*places.values(), *([] if isinstance(value, str) else [value])]
         is_independent = all(free_variables(each).isdisjoint(places) for each in others)
         if len(places) == len(conditions) and places.keys() <= set(parameters) and is_independent:
-            return _write_update(symbol, [places.get(each, each) for each in parameters], value)
-    return _write_update(symbol, parameters, body)
+            return format_update(symbol, [places.get(each, each) for each in parameters], value)
+    return format_update(symbol, parameters, body)
 
 
 def _split_assignment(before: Expression, body: Expression) -> tuple[Sequence[Expression], Expression | str] | None:
@@ -66,6 +99,7 @@ def _split_assignment(before: Expression, body: Expression) -> tuple[Sequence[Ex
     return where.parts if isinstance(where, And) else (where,), value
 
 
-def _write_update(symbol: Symbol, arguments: Sequence[Expression], value: Expression | str) -> str:
+def format_update(symbol: Symbol, arguments: Sequence[Expression], value: Expression | str) -> str:
+    """Return what a symbol becomes for some arguments."""
     place = f"({', '.join(map(text, arguments))})" if arguments else ""
-    return f"{symbol.name}{place} becomes {value if isinstance(value, str) else text(value)}"
+    return f"{symbol.name}{place} becomes {value if isinstance(value, str) else format_formula(value)}"

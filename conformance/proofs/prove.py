@@ -25,6 +25,7 @@ from kubeproof.conformance.proofs.chain import (
     name_hypothesis,
 )
 from kubeproof.conformance.proofs.describe import build_statement, list_assumptions, list_ghost_guards
+from kubeproof.conformance.proofs.notation import format_formula
 from kubeproof.conformance.proofs.refutation import refute_unproven
 from kubeproof.conformance.proofs.work import (
     CONTROLS,
@@ -47,7 +48,6 @@ from kubeproof.models.logic.obligations import all_names, names_below, rests_on
 from kubeproof.models.logic.prover import Outcome, Task
 from kubeproof.models.logic.rankings import explain_premise
 from kubeproof.models.logic.specification import Kind, Property, Specification, Strength
-from kubeproof.models.logic.text import text
 from kubeproof.models.logic.theorems import Shape, Theorem
 from kubeproof.models.logic.unbounded import Status
 
@@ -247,7 +247,7 @@ def _describe_target(details: ProofDetails, spec: Specification, target: Propert
         details.strength = target.strength.value
         details.assumes = list(map(str, target.assumes))
         if not target.sentence:
-            details.formula = text(build_statement(spec, target))
+            details.formula = format_formula(build_statement(spec, target))
     else:
         details.liveness = True
         details.strength = Strength.EVENTUAL.value

@@ -26,7 +26,7 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput, Verdict
 from kubeproof.conformance.workers.processes import make_local_executor
 from kubeproof.models import catalogue
-from kubeproof.models.logic import ANY, FALSE, Action, Element, Specification, hints, ite
+from kubeproof.models.logic import ANY, FALSE, Action, Element, Formula, Specification, forall, hints, ite
 from kubeproof.models.logic.obligations import obligation
 from kubeproof.models.logic.prover import Opinion, Prover
 from kubeproof.models.logic.smtlib import smtlib
@@ -291,3 +291,20 @@ def test_only_the_update_of_one_place_is_printed_as_an_assignment() -> None:
     ]
     assert "is a guard: a named condition" in text
     assert "liveness" not in text
+
+
+def test_different_variables_are_printed_with_different_names() -> None:
+    spec = Specification("desks", "", (Desk,))
+    near = spec.relation("near", Desk, Desk)
+
+    def is_central(x: Desk) -> Formula:
+        return forall(Desk, lambda d: near(x, d))
+
+    @spec.action
+    def move(do: Action, d: Desk, d2: Desk) -> None:
+        do.require(is_central(d) & is_central(d2), "central")
+        do.set(near, lambda d, e: near(e, d) | near(d2, e))
+
+    text = "\n".join(describe_specification(spec))
+    assert "if central: (for all d2: desk: near(d, d2)) and (for all d: desk: near(d2, d))" in text
+    assert "near(d3, e) becomes near(e, d3) or near(d2, e)" in text
