@@ -184,7 +184,7 @@ def _describe_mutant(spec: Specification, mutant: Mutant) -> str:
 def describe_change(spec: Specification, mutant: Mutant) -> str:
     """Return how a mutant differs from its specification."""
     changes = [f"without the guard {guard}" for guard in mutant.without]
-    changes += [f"with {'another' if each.name in spec.actions else 'a further'} action {each.name}" for each in mutant.actions]
+    changes += [f"with {'a changed' if each.name in spec.actions else 'a further'} action {each.name}" for each in mutant.actions]
     changes += [f"with the axiom {axiom.name}: {format_formula(axiom.formula)}" for axiom in mutant.axioms]
     return "; ".join(changes)
 
@@ -200,6 +200,14 @@ def list_guard_remarks(spec: Specification, guard: str) -> Iterator[str]:
 def warn_of_claim(spec: Specification, claim: Property | Theorem) -> str:
     """Return why a promised property is no guarantee of a release, or nothing."""
     return warn_of_unmet(list_unmet(spec, claim)) if claim.source else ""
+
+
+def explain_unmet(spec: Specification) -> Iterator[str]:
+    """Yield the sentence of each hypothesis that `warn_of_claim` names."""
+    claims: list[Property | Theorem] = [*spec.properties.values(), *spec.theorems.values()]
+    for claim in claims:
+        if claim.source:
+            yield from (f"{each.name}: {each.sentence}" for each in list_hypotheses(spec, claim) if each.unmet)
 
 
 def state_claim(spec: Specification, claim: Property | Theorem) -> str:

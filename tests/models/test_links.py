@@ -352,7 +352,7 @@ def one_writer(n: Node, m: Node):
 @pytest.mark.parametrize(
     ("assumed", "hypotheses", "code", "line"),
     [
-        ("", "()", 0, "ghost variables, which exist only for the proof: acquire.quiet reads writes"),
+        ("", "()", 0, "cannot check them, so it must ensure them in another way:\n  acquire.quiet reads writes\n"),
         ("'acquire.quiet'", "()", 0, "without a proof:\n  acquire.quiet: whenever the action acquire happens, its guard quiet"),
         ("'acquire.quiet'", "[Hypothesis('oracle', 'it knows', guards=('lock.acquire.quiet',))]", 0, "oracle: it knows"),
     ],

@@ -69,7 +69,8 @@ def prove(list_: bool, jobs: int | None, cluster: Cluster | None, report: Report
     if list_:
         print_listing(_list_properties(options.specs) if options.specs else _list_specifications(), as_json=report.as_json)
         if options.specs and not report.as_json:
-            print_note("These are the claims; nothing was checked. `kubeproof spec SPEC` explains each of their assumptions.")
+            for line in _explain_listing(options.specs):
+                print_note(line)
         return 0
     pending = prove_specifications(options, report.make_execution(jobs, cluster), report.make_limits(), resumes=True)
     present = partial(ProofPresenter, explain=options.explain, named=[*options.specs, options.property or ""])
@@ -127,6 +128,16 @@ def _list_properties(names: Iterable[str]) -> Iterator[dict[str, str]]:
             for id_, claim in claims.items():
                 if claim.sentence:
                     yield {"spec": name, "property": id_, "description": state_claim(specification, claim)}
+
+
+def _explain_listing(names: Iterable[str]) -> Iterator[str]:
+    """Yield what follows a list of properties: the sentence of each assumption that it names."""
+    from kubeproof.conformance.proofs.describe import explain_unmet
+    from kubeproof.conformance.proofs.work import load_specification
+
+    if sentences := dict.fromkeys(line for name in names for line in explain_unmet(load_specification(name))):
+        yield from ("Assumed, although real clusters do not ensure it:", *(f"  {line}" for line in sentences))
+    yield "These are the claims; nothing was checked. `kubeproof spec SPEC` lists all their assumptions."
 
 
 def _list_specifications() -> Iterator[dict[str, str]]:

@@ -308,7 +308,7 @@ def format_assumptions(results: Sequence[Result], explain: bool) -> Iterator[str
 
 
 def warn_of_ghosts(results: Sequence[Result], explain: bool = False) -> Iterator[str]:
-    """Yield a line for each specification whose guards read ghosts. Those that ship do so on purpose."""
+    """Yield the guards of each specification that read ghosts. Those that ship do so on purpose."""
     from kubeproof.models.catalogue import NAMES
 
     guards = {}
@@ -318,9 +318,10 @@ def warn_of_ghosts(results: Sequence[Result], explain: bool = False) -> Iterator
             guards[result.details.spec] = result.details.ghost_guards
     for spec, names in guards.items():
         yield make_printable(
-            f"Real code cannot check these guards of {spec} (named ACTION.GUARD), because they read ghost variables, which"
-            f" exist only for the proof: {'; '.join(names)}"
+            f"These guards of {spec} (named ACTION.GUARD) read ghost variables, which exist only for the proof. Real code cannot"
+            " check them, so it must ensure them in another way:"
         )
+        yield from indent(names, "  ")
 
 
 def format_strengthenings(results: Sequence[Result]) -> Iterator[str]:

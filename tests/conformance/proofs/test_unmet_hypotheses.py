@@ -91,6 +91,12 @@ def test_other_commands_warn(command: str, is_marked: bool) -> None:
     assert (WARNING in text or SUMMARY in text) == is_marked
 
 
+def test_a_list_explains_each_assumption_that_it_names_once() -> None:
+    done = run(["prove", "--list", "lease"])
+    assert done.stdout.count("the assumption no_stale_proposals") > 1
+    assert done.stderr.count("  no_stale_proposals: what an etcd leader proposes") == 1
+
+
 def test_a_specification_opens_with_its_claims_and_their_warnings() -> None:
     spec = catalogue.load("conditional_binding")
     claim = f"  capacity_is_kept: {spec.properties['capacity_is_kept'].sentence}"
