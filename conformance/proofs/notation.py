@@ -72,7 +72,7 @@ def list_updates(action: Action) -> Iterator[tuple[Symbol, tuple[Variable, ...],
 
 def format_assignment(symbol: Symbol, parameters: Sequence[Variable], body: Expression) -> str:
     """Return an update as an assignment, such as `a(n) becomes true`, or else as the new value for all arguments."""
-    if assignment := _split_assignment(symbol(*parameters), body):
+    if assignment := _split_assignment(_format_place(symbol, parameters), body):
         conditions, value = assignment
         places = {each.left: each.right for each in conditions if isinstance(each, Equal) and isinstance(each.left, Variable)}
         others = [*places.values(), *([] if isinstance(value, str) else [value])]
@@ -82,7 +82,7 @@ def format_assignment(symbol: Symbol, parameters: Sequence[Variable], body: Expr
     return format_update(symbol, parameters, body)
 
 
-def _split_assignment(before: Expression, body: Expression) -> tuple[Sequence[Expression], Expression | str] | None:
+def _split_assignment(before: str, body: Expression) -> tuple[Sequence[Expression], Expression | str] | None:
     """Return where an update changes its symbol and to what, if it has the shape that `add`, `remove` or `assign` gives it."""
     value: Expression | str
     match body:
@@ -94,12 +94,15 @@ def _split_assignment(before: Expression, body: Expression) -> tuple[Sequence[Ex
             pass
         case _:
             return None
-    if text(kept) != text(before):
+    if text(kept) != before:
         return None
     return where.parts if isinstance(where, And) else (where,), value
 
 
 def format_update(symbol: Symbol, arguments: Sequence[Expression], value: Expression | str) -> str:
     """Return what a symbol becomes for some arguments."""
-    place = f"({', '.join(map(text, arguments))})" if arguments else ""
-    return f"{symbol.name}{place} becomes {value if isinstance(value, str) else format_formula(value)}"
+    return f"{_format_place(symbol, arguments)} becomes {value if isinstance(value, str) else format_formula(value)}"
+
+
+def _format_place(symbol: Symbol, arguments: Sequence[Expression]) -> str:
+    return f"{symbol.name}({', '.join(map(text, arguments))})" if arguments else symbol.name
