@@ -61,11 +61,13 @@ class Release(StrEnum):
     def label(self) -> str:
         """Its name in results. Where space is short, the part before a colon is enough."""
         if self is MIXED:
-            return "mix of 1.34 to 1.36: API and scheduler of 1.36, informers of 1.35, controllers of 1.34"
+            return f"mix of {MIXED_RANGE}: API and scheduler of 1.36, informers of 1.35, controllers of 1.34"
         return self.value
 
 
 MIXED = Release.MIXED
+MIXED_RANGE = "1.34 to 1.36"
+"""The releases from which the mix has its components."""
 DEFAULT_RELEASE = Release.V1_36
 """The release for which a command stands, unless its input or an option names another."""
 PATCHES = {

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from msgspec import structs
 
 from kubeproof.conformance.run.verdict import Result, Verdict, format_step_count
-from kubeproof.impl.release import MIXED
+from kubeproof.impl.release import MIXED, MIXED_RANGE
 
 AFTER_RANDOM_WALKS = "next: random steps can only find violations; for `holds`, search a small size exhaustively"
 
@@ -86,7 +86,7 @@ def format_release(result: Result) -> str:
     """Return the release for which the reference has stood in, or nothing if the result has none."""
     label = getattr(result.details, "release", None)
     if label == MIXED.label:
-        return "components from Kubernetes 1.34 to 1.36"
+        return f"components from Kubernetes {MIXED_RANGE}"
     return f"Kubernetes {label}" if label else ""
 
 

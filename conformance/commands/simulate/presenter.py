@@ -23,7 +23,6 @@ MAIN_CLAIMS = {
     "members_agree": "Members of etcd that have applied the same entries have the same data.",
     "state_machine_safety": "All nodes agree on what is committed.",
     "cas_no_lost_update": "No write with an outdated resourceVersion is accepted.",
-    "bound_once": "No pod is bound to a second node.",
     "bind_once": "No pod is bound to a second node.",
 }
 """The best known properties of the systems that ship. They stand for the dozens that a run checks."""

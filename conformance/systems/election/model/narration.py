@@ -1,7 +1,7 @@
 """Words the steps of the leader election model, for the counterexamples that `kubeproof explore` prints.
 
 Whole states would bury the news under timers. So a step has its sentence from verbs.py, and then only what it changes, as in
-"the API server processes the update of candidate b: b becomes leader; the Lease goes to b".
+"the API server processes the update of candidate b: the Lease goes to b; b becomes leader".
 """
 
 from __future__ import annotations
@@ -46,13 +46,8 @@ def _narrate_action(verbs: Mapping[str, str], names: Sequence[str], states: tupl
         if not (isinstance(before, Candidate) and isinstance(after, Candidate)):
             continue
         if changes := [*_describe_elector(before.elector, after.elector)]:
-            effects.append(f"{names[component]} {_join(changes)}")
+            effects.append(f"{names[component]} {' and '.join(changes)}")
     return Narrated(actor, f"{sentence}: {'; '.join(effects)}" if effects else sentence)
-
-
-def _join(clauses: Sequence[str]) -> str:
-    *first, last = clauses
-    return f"{', '.join(first)} and {last}" if first else last
 
 
 def _describe_service(before: Local, taken: Taken) -> Iterator[str]:
