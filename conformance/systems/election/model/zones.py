@@ -26,11 +26,13 @@ from kubeproof.conformance.explore.plain import (
     make_initial_state,
     take,
 )
-from kubeproof.conformance.explore.system import Action, Event, Local, Message, Model, Property, Step
+from kubeproof.conformance.explore.system import Action, Event, Local, Message, Model, Narrated, Property, Step
 from kubeproof.conformance.run.limits import LimitReached
 from kubeproof.conformance.systems.election.model.candidate import Candidate
+from kubeproof.conformance.systems.election.model.narration import narrate
 from kubeproof.impl.election.clock import Timer
 
+COMPONENT = "election"
 ZONES_MAX = 100_000
 """The greatest number of zones. Beyond it, the verdict is unknown."""
 
@@ -280,6 +282,20 @@ class Zones:
                 part = delay(part, (chosen[clock - 1][1] for clock in running))
             yield Zone(state, part)
 
+    def narrate(self, path: Sequence[tuple[tuple[Local, ...], Action]]) -> list[Narrated]:
+        """Word each step between zones as the step of the model for which it stands."""
+        steps = []
+        for (zone,), action in path:
+            event = action.taken[0].cause
+            assert isinstance(zone, Zone)
+            assert isinstance(event, Event)
+            assert isinstance(event.argument, int)
+            original, _ = [*self.generate_successors(zone)][event.argument]
+            steps.append((zone.state.locals, original))
+        verbs = {**self.model.verbs, **{joint.name: "time passes" for joint in self.model.joint_events}}
+        # Saved paths have the only component of the zone model as their actor.
+        return [step._replace(actor=COMPONENT) for step in narrate(verbs, self.model.component_names, steps)]
+
     def describe(self, zone: Zone) -> str:
         """Return a line with the state of each component, and how far the timers may be."""
         state, bounds = zone
@@ -295,15 +311,10 @@ class Zones:
 def build_zone_model(model: Model, timers: Callable[[int, Local], Iterable[Timer]]) -> Model:
     """Return a model whose states are the zones of another one. It has the same properties, witnesses and labels."""
     zones = Zones(model, timers)
-    verbs = {
-        _name_event(name, actor): verb.replace("$actor", actor)
-        for name, verb in model.verbs.items()
-        for actor in model.component_names
-    }
     return replace(
         model,
         system=zones,
-        component_names=("election",),
+        component_names=(COMPONENT,),
         budgets={},
         joint_events=(),
         symmetry=None,
@@ -311,8 +322,8 @@ def build_zone_model(model: Model, timers: Callable[[int, Local], Iterable[Timer
         sometimes=tuple(_lift_to_zones(witness, any) for witness in model.sometimes),
         may_end=None if model.may_end is None else lambda zone: model.may_end(*zone.state.locals),  # type: ignore[misc]
         describe=zones.describe,
-        narrate=None,
-        verbs=verbs | {joint.name: "time passes" for joint in model.joint_events},
+        narrate=zones.narrate,
+        verbs={},
     )
 
 

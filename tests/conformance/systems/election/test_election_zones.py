@@ -108,8 +108,11 @@ def test_a_counterexample_with_symbolic_time_can_be_replayed() -> None:
     result = explore("election-timing-just-below-operators", (), Limits())
     evidence = result.details["evidence"]
     assert isinstance(evidence, list)
-    assert "a: is leader, renews" in evidence[-1]["what"]
-    assert "b: is leader, renews" in evidence[-1]["what"]
+    lines = [item["what"] for item in evidence]
+    assert any("a becomes leader" in line for line in lines)
+    assert not any("a stops leading" in line for line in lines)
+    assert any("time passes: a has no time left to renew; b has seen no renewal" in line for line in lines)
+    assert lines[-1].endswith("the Lease goes to b; b becomes leader")
     assert replay(str(result.details["counterexample"]), Limits()).verdict is Verdict.HOLDS
 
 
