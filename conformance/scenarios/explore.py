@@ -534,7 +534,7 @@ def _attach_missed_goal(hazard: ExploredHazard, name: str, scenario: Scenario, m
     """Mark a hazard as reached by a run that misses a goal."""
     way = [*missed.way, *missed.loop]
     path = _write_run(name, f"-{missed.property}", scenario, model, way, missed.refines)
-    hazard.sentence = f"Kubernetes does not guarantee this: {missed.sentence}"
+    hazard.sentence = f'Kubernetes can miss the goal "{missed.sentence.removesuffix(".")}".'
     _attach_run(hazard, name, scenario, model, way, path)
 
 

@@ -100,7 +100,7 @@ def services_have_their_balancer(history: History) -> Check:
 def _describe_balancers(balancers: Iterable[tuple[Any, ...]]) -> str:
     """Describe load balancers, each of which is a Service, the nodes behind it, and its addresses."""
     texts = [
-        f"a load balancer for {service} at {', '.join(addresses) or 'no address'} with the nodes {', '.join(nodes) or '(none)'}"
+        f"a load balancer for {service} at {', '.join(addresses) or 'no address'} with the backends [{', '.join(nodes)}]"
         for service, nodes, *addresses in sorted(balancers)
     ]
     return " and ".join(texts) or "no load balancer"

@@ -122,7 +122,9 @@ class Step(NamedTuple):
         what = self.what
         if isinstance(what, Write):
             what = sentences.compose_sentence(what.actor, [sentences.describe_object_change(what.old, what.new)])
-        return f"{what} ({self.violation})" if self.violation else what
+        if not self.violation:
+            return what
+        return f"{what}; this breaks {sentences.join_with_and(sorted(self.violated))}: {self.violation}"
 
 
 class _LateCall(NamedTuple):
@@ -515,7 +517,7 @@ class Execution(Processes):
         self._cloud.resync = None
         findings = self._checker.check_event(RESYNC, overdue, self.history)
         if any(map(is_violated, findings.values())):
-            self._record_step(RESYNC, "all processes are idle, and a resync is tried out", RESYNC, overdue)
+            self._record_step(RESYNC, "all processes are idle, but a resync would find work", RESYNC, overdue)
         else:
             self.steps[-1] = self.steps[-1]._replace(kept=self.steps[-1].kept | {*findings})
 
@@ -531,7 +533,7 @@ class Execution(Processes):
         violated = {id_: describe(finding) for id_, finding in findings.items() if is_violated(finding)}
         objects = self.history.objects
         now = self.history.now
-        violation = "; ".join(violated.values())
+        violation = "; ".join(violated[id_] for id_ in sorted(violated))
         cached = self._cached_at_turn or read_cached(self._running.get(MANAGER), self.history)
         is_request = what.actor != "user" if isinstance(what, Write) else name in (ERROR, CALL)
         sender_cache = self._sender_cache if is_request else None

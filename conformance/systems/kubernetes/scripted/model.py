@@ -172,7 +172,7 @@ def _make_invariant(id_: str, sentence: str) -> Property:
 
 def _make_hazard(rule: Rule) -> Property:
     promise = rule.sentence.partition(". ")[0].removesuffix(".")  # Further sentences give exceptions or consequences.
-    sentence = f"Kubernetes does not guarantee this: {promise}."
+    sentence = f'Kubernetes can break the rule "{promise}".'
     return Property(rule.id, sentence, lambda state: rule.id not in state.violated)
 
 
