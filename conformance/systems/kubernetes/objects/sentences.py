@@ -251,7 +251,9 @@ def _explain_rejection(response: Response) -> str:
     """Return the message of an error. For a rejected eviction that is generic, so return the cause, which names the budget."""
     causes = _get_field(response.body, "details", "causes") or ()
     budgets = [cause["message"] for cause in causes if _get_field(cause, "reason") == "DisruptionBudget" and "message" in cause]
-    return str(next(iter(budgets), None) or conceal(_get_field(response.body, "message")) or f"status {response.code}")
+    message = str(next(iter(budgets), None) or conceal(_get_field(response.body, "message")) or f"status {response.code}")
+    # The API server's words for a conflict repeat the object, and give advice to its client.
+    return "its resourceVersion is outdated" if "the object has been modified" in message else message
 
 
 @cache

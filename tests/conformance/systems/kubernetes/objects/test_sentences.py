@@ -79,6 +79,10 @@ def said(server: Alone, request: Request) -> str:
             Request("DELETE", PODS.path("shop", "db")),
             'tries to delete pod shop/db, which is rejected: pods "db" not found',
         ),
+        (
+            requests.merge(SET, {"metadata": {"resourceVersion": "1"}}),
+            "tries to update ReplicaSet web, which is rejected: its resourceVersion is outdated",
+        ),
     ],
 )
 def test_a_request_is_worded(server: Alone, request_: Request, text: str) -> None:
