@@ -245,8 +245,8 @@ def _format_coverage(result: Result, details: ExplorationDetails) -> list[str]:
         lines += detail(_format_unreached(details), "unreached hazard")
         lines += detail([f"assumed: {text}" for text in details.assumed or ()], "assumption")
         lines += detail([*bounds, *_format_statistics(details)])
-    elif details.needs_all_steps:
-        lines += bounds
+    elif details.needs_all_steps and bounds:
+        lines += ["the violation is shown within the bounds; a step beyond them might still lead to the goal", *bounds]
     return lines
 
 
@@ -312,7 +312,7 @@ def _format_bounds(bounds: Mapping[str, SearchBound]) -> list[str]:
     """Say how many transitions each bound has pruned, and how to explore them."""
     if not bounds:
         return []
-    counts = ", ".join(f"{bound.dropped:,} because of {name}={bound.value}" for name, bound in bounds.items())
+    counts = ", ".join(f"{bound.dropped:,} beyond the bound {name}={bound.value}" for name, bound in bounds.items())
     ways = []
     if sizes := [f"{name}={bound.value + 1}" for name, bound in bounds.items() if bound.is_size]:
         ways.append(f"use --set {' '.join(sizes)}")
