@@ -34,7 +34,8 @@ def make_jobs(options: SimulateOptions, execution: Execution) -> list[Job]:
     def simulate_subject(subject: str, limits: Limits) -> Result:
         return simulate(seeds[subject], limits)
 
-    present = prefer(partial(SimulationPresenter, is_only_seed=options.seeds == 1), SimulationDetails)
+    presenter = partial(SimulationPresenter, is_only_seed=options.seeds == 1, requested_events=options.events)
+    present = prefer(presenter, SimulationDetails)
     jobs = [Job(options.kind, subject, simulate_subject, present) for subject in seeds]
     if len(jobs) == 1:
         return execution.distribute(jobs, execution.cluster)

@@ -34,6 +34,8 @@ class SimulationPresenter(Presenter[SimulationDetails]):
 
     is_only_seed: bool = False
     """If so, a run without a violation says what to try next. Of many seeds, only the first says what holds."""
+    requested_events: int | None = None
+    """The value of --events. A run ends only between two steps, so it may have more."""
 
     @property
     def run(self) -> str | None:
@@ -55,13 +57,15 @@ class SimulationPresenter(Presenter[SimulationDetails]):
             yield f"faults {','.join(details.faults)}" if details.faults else "no faults"
         if details.nodes is not UNSET:
             yield "1 node" if details.nodes == 1 else f"{details.nodes:,} nodes"
-        if details.elections != 0:
-            yield from super().list_work(has_statistics=has_statistics)
-            return
-        # The entries of the initial membership are committed without a leader, which would read as a contradiction.
-        early = replace(self.result, details=structs.replace(details, elections=UNSET, commit=UNSET))
-        yield from list_amounts(early, has_statistics=has_statistics)
-        yield "no leader elected yet"
+        if self.requested_events and (details.events or 0) > self.requested_events:
+            yield f"{details.events:,} events for a requested minimum of {self.requested_events:,}"
+            details = structs.replace(details, events=UNSET)
+        if details.elections == 0:
+            # The entries of the initial membership are committed without a leader, which would read as a contradiction.
+            details = structs.replace(details, elections=UNSET, commit=UNSET)
+        yield from list_amounts(replace(self.result, details=details), has_statistics=has_statistics)
+        if self.details.elections == 0:
+            yield "no leader elected yet"
 
     def state_outcome(self) -> str:
         details = self.details

@@ -276,9 +276,9 @@ def explain_property(start: Start, claim: Property, action: Action | None = None
         body = claim.holds()
     values = _find_values(start, ~body, claim.variables, known) or {}
     reason = f"property {claim.name} is false"
-    if claim.variables:
-        reason += f" for {_format_values(claim.variables, values)}"
     culprits = find_culprits(start, body, {**known, **values})
+    if instance := [f"{name_of(variable.sort)} {format_value(values[variable])}" for variable in claim.variables]:
+        reason += f" for {' and '.join(instance)}"
     if culprits.text:
         reason += f": before the step, {culprits.text}" if claim.kind is Kind.STEP else f": {culprits.text}"
     return Obstacle("", reason, property=claim.name, progress=FITS + ENABLED, cells=culprits.cells)

@@ -24,6 +24,10 @@ def test_a_simulation_claims_nothing_that_it_has_not_checked():
     assert not any("election_safety" in line for line in tell("simulate", "raft", "--events", 10))
 
 
+def test_a_simulation_explains_more_events_than_were_requested():
+    assert "49 events for a requested minimum of 10, no leader elected yet" in tell("simulate", "raft", "--events", 10)[0]
+
+
 def test_many_seeds_say_once_what_holds():
     lines = tell("simulate", "--spec", FENCING, "--events", 20, "--seeds", 3, "--jobs", 1)
     assert lines.count("HOLDS means that the random run of a seed violates no checked property") == 1

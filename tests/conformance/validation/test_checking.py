@@ -130,7 +130,7 @@ def test_other_guards_of_the_furthest_states_are_listed():
 def test_a_false_invariant_is_reported_at_its_line():
     decision, message, _ = check(specs.careless, [step("take", "a"), step("count_up"), step("take", "b")])
     assert decision.properties == {"exclusive": "violated"}
-    assert re.match(r"line 3: take\(n=b\): property exclusive is false for n=., m=.: owns", message)
+    assert re.match(r"line 3: take\(n=b\): property exclusive is false for node . and node .: owns", message)
 
 
 def test_a_false_property_of_steps_is_reported_at_its_line():

@@ -32,7 +32,7 @@ NEEDS = {
     "spread_over_nodes": "bindings of pods with anti-affinity",
     "stopped_leaders_release": "leaders that are told to stop",
     "unique_pod_cidr": "nodes that get a pod CIDR",
-    "updates_kept": "workload `scripts`",
+    "updates_kept": "--workload scripts",
 }
 """What must happen in a run for each property to be checked. Their violation ends a run; that of other rules does not."""
 PRINTED = {"tokens_stay": "owned_objects_stay"}

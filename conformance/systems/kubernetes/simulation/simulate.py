@@ -160,7 +160,7 @@ class _Simulation:
         account.checked = [name for name in account.checked if name not in account.outside]
         account.checked += sorted(self._safety.checked.union(*[people.checked for people in self._people.values()]))
         account.checked.append(CONVERGENCE)
-        lacking = {name: f"no {needs}" for name, needs in NEEDS.items()} | account.outside
+        lacking = {name: f"this run had no {needs}" for name, needs in NEEDS.items()} | account.outside
         account.outside = {name: why for name, why in lacking.items() if name not in account.checked}
         account.outside |= {name: reason for name, reason in NOT_GUARANTEED.items() if name in account.checked}
 

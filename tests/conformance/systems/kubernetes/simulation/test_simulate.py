@@ -30,7 +30,7 @@ def test_clusters_are_safe_and_come_to_rest(seed: int, topology: str) -> None:
     for name in ("convergence", "one_active_leader"):
         assert name not in outcome.details["properties"]
         assert "real Kubernetes can violate it" in outcome.details["not_judged"][name]
-    assert outcome.details["not_judged"]["updates_kept"] == "no workload `scripts`"
+    assert outcome.details["not_judged"]["updates_kept"] == "this run had no --workload scripts"
 
 
 @pytest.mark.slow
