@@ -123,7 +123,9 @@ class Misfit(NamedTuple):
 
     def explain(self) -> list[str]:
         """Return the lines that replace the reader's own error, for a foreign file."""
-        what = f"this looks like {self.kind.noun}, which `kubeproof {self.reader}` does not read"
+        flags = [reader.removeprefix(self.reader) for reader in self.kind.readers if reader.startswith(f"{self.reader} --")]
+        refusal = f"reads only after{flags[0]}" if flags else "does not read"
+        what = f"this looks like {self.kind.noun}, which `kubeproof {self.reader}` {refusal}"
         return [what, f"next: {_fill_in(self.kind.advice, self.path)}"]
 
 

@@ -56,6 +56,11 @@ def test_each_command_names_the_reader_of_each_other_file(command):
             assert f"`kubeproof {reader} {file}" in run(COMMANDS[command].replace("FILE", file))
 
 
+def test_a_file_for_an_option_is_not_said_to_be_unreadable():
+    model = shlex.quote(str(Path(__file__).parents[3] / "docs/tutorial/lock.py"))
+    assert "which `kubeproof explore` reads only after --model" in run(f"explore {model}")
+
+
 def test_a_file_for_another_command_is_explained_once_and_without_the_parser():
     chart = shlex.quote(str(EXAMPLES / "chart.yaml"))
     assert [line.strip() for line in run(f"explore {chart}").splitlines()[1:]] == [
