@@ -15,6 +15,7 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.scenarios.coverage import describe_scenario
 from kubeproof.conformance.scenarios.explore import How, explore
 from kubeproof.conformance.scenarios.scenario import load
+from kubeproof.conformance.systems.kubernetes.scripted.execution import Step
 from kubeproof.models.guards import get_guard_sentence
 from tests.timing import expire_after
 
@@ -83,6 +84,11 @@ def test_a_stopped_search_names_its_bounds() -> None:
     lines = tell("two-phase-commit", "managers=5", limits=expire_after(checks=2))
     assert any(line.startswith("no violation so far; smaller bounds finish sooner") for line in lines)
     assert "bounds (--set changes them): 5 resource managers" in lines
+
+
+def test_a_step_of_a_script_names_the_rule_that_it_breaks() -> None:
+    step = Step("call", "the cloud acts", {}, violated=frozenset({"routes_stay"}), violation="expected a route, got none")
+    assert step.sentence == "the cloud acts; this breaks routes_stay: expected a route, got none"
 
 
 @pytest.mark.long

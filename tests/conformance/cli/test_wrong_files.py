@@ -57,7 +57,7 @@ def test_each_command_names_the_reader_of_each_other_file(command):
 
 
 def test_a_file_for_an_option_is_not_said_to_be_unreadable():
-    model = shlex.quote(str(Path(__file__).parents[3] / "docs/tutorial/lock.py"))
+    model = shlex.quote(str(ROOT / "docs/tutorial/lock.py"))
     assert "which `kubeproof explore` reads only after --model" in run(f"explore {model}")
 
 

@@ -147,7 +147,7 @@ def test_only_without_dropped_steps_something_cannot_happen() -> None:
     by_budget = explored(fields=fields, events='[Event("count", costs="c")]')
     assert by_budget.details["bounds"] == {"c": {"value": 2, "dropped": 1, "is_size": False}}
     assert (
-        "not reachable within c=2: five\n          steps left out by the search: 1 beyond the bound c=2; to explore more, raise c in"
+        "not reachable within c=2: five\n          steps left out by the search: 1 beyond the bound c=2; to explore more, raise c"
         in text(by_budget)
     )
     by_itself = explored(fields=fields, events='[Event("count")]', step='Step(state + 1, beyond="top" if state == 3 else None)')
