@@ -19,9 +19,7 @@ GUESS = (
     f"but the name of the release, {GUESSED_RELEASE}, is a guess: "
     'give the real one in a helmfile, or with `command = "helm template NAME CHART"`'
 )
-LEFTOVER = (
-    f"since it has Helm's placeholder `{GUESSED_RELEASE}` and the pods do not: give it the labels of the pods"
-)
+LEFTOVER = f"since it has Helm's placeholder `{GUESSED_RELEASE}` and the pods do not: give it the labels of the pods"
 
 
 def find_unmatched_selectors(version: AppVersion) -> Iterator[Risk]:
