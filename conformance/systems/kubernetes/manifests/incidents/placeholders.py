@@ -14,7 +14,9 @@ from kubeproof.conformance.systems.kubernetes.inputs.rendering import GUESSED_RE
 
 NAME = "<release>"
 NAMESPACE = "<namespace>"
-NAMESPACE_LABEL = "kubernetes.io/metadata.name"
+NAMESPACE_FIELDS = ("namespace", "namespaces", "kubernetes.io/metadata.name")
+KEY_FIELDS = ("key", "matchLabelKeys", "mismatchLabelKeys", "topologyKey")
+"""The fields that hold keys of labels. A key such as `release-name` is the same in each release."""
 
 
 class Guesses(NamedTuple):
@@ -30,9 +32,11 @@ class Guesses(NamedTuple):
             return {name: self.mask(child, value.get("key", "") if name == "values" else name) for name, child in value.items()}
         if isinstance(value, list):
             return [self.mask(child, field) for child in value]
-        if self.namespace and value == "default" and field in ("namespace", "namespaces", NAMESPACE_LABEL):
+        if self.namespace and value == "default" and field in NAMESPACE_FIELDS:
             return NAMESPACE
-        return value.replace(GUESSED_RELEASE, NAME) if self.name and isinstance(value, str) else value
+        if self.name and isinstance(value, str) and field not in KEY_FIELDS:
+            return value.replace(GUESSED_RELEASE, NAME)
+        return value
 
 
 def explain_placeholders(patch: Any) -> Iterator[str]:
@@ -41,4 +45,4 @@ def explain_placeholders(patch: Any) -> Iterator[str]:
     if NAME in text:
         yield f"replace {NAME} by the name of your release, as `helm template NAME` renders these fields"
     if NAMESPACE in text:
-        yield f"replace {NAMESPACE} by the namespace of your release"
+        yield f"replace {NAMESPACE} by the namespace of your release, or by `default` where the chart itself names that"

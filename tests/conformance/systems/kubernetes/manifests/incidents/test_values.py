@@ -10,7 +10,7 @@ import yaml
 
 import kubeproof
 from kubeproof.conformance.systems.kubernetes.inputs.values import read_keys
-from kubeproof.conformance.systems.kubernetes.manifests.incidents.placeholders import Guesses
+from kubeproof.conformance.systems.kubernetes.manifests.incidents.placeholders import Guesses, explain_placeholders
 from tests.conformance.systems.kubernetes.manifests.incidents import shops
 
 needs_helm = pytest.mark.skipif(not shutil.which("helm"), reason="helm is not on the PATH")
@@ -92,6 +92,15 @@ def test_only_a_guessed_namespace_becomes_a_placeholder():
 
     assert Guesses(namespace=True).mask(make_webhook("default")) == make_webhook("<namespace>")
     assert Guesses(name=True).mask(make_webhook("default")) == make_webhook("default")
+    [comment] = explain_placeholders(make_webhook("<namespace>"))
+    assert comment.endswith("of your release, or by `default` where the chart itself names that")
+
+
+def test_the_key_of_a_label_gets_no_placeholder():
+    def make_term(release):
+        return {"matchLabelKeys": ["release-name"], "matchExpressions": [{"key": "a.io/release-name", "values": [release]}]}
+
+    assert Guesses(name=True).mask(make_term("release-name")) == make_term("<release>")
 
 
 def test_a_rendered_file_with_a_real_name_is_not_called_a_guess(tmp_path):
