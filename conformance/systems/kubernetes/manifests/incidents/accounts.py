@@ -194,7 +194,8 @@ def _list_outside(outcome: Outcome, inputs: Inputs, *, is_configured: bool) -> I
         option = spell_option("single_replicas", is_configured=is_configured)
         harm = ""
         if webhooks := [webhook.name for webhook in find_fail_closed(inputs.objects) if webhook.service in outcome.outages]:
-            harm = f", although the API server then rejects the requests that need the webhook {abbreviate_names(webhooks)}"
+            needed = f"{'the webhook' if len(webhooks) == 1 else 'the webhooks'} {abbreviate_names(webhooks)}"
+            harm = f", although the API server then rejects the requests that need {needed}"
         yield "available", f"the outage of a single pod is not counted for {names}{harm}; {option} counts it"
     for name in dict.fromkeys(loss.property for loss in outcome.losses if loss.property in outcome.checked):
         names = abbreviate_names([*dict.fromkeys(str(loss.subject) for loss in outcome.losses if loss.property == name)])
