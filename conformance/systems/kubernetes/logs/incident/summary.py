@@ -103,12 +103,15 @@ def _describe_cause(main: TimelineMark, sign: TimelineMark | None) -> str:
 
 
 def _describe_longest(main: TimelineMark, incident: Incident) -> str:
-    """Return a sentence about the longest time with a stale leader or without one, if that of the main event is shorter."""
+    """Return a sentence about the longest time with a stale leader or without one, if that of the main event is shorter.
+
+    Both may belong to one incident, and the main event may have no known length. So the sentence does not compare them.
+    """
     marks = [mark for lane in incident.lanes for mark in lane.marks if main.duration_s or mark.severity == main.severity]
     longest = max(marks, key=lambda mark: mark.duration_s)
     if round(longest.duration_s, 1) <= round(main.duration_s, 1):
         return ""
-    return f" The longest incident is another one: at {_format_time(longest)} {_PROPERTY.sub('', longest.what)}."
+    return f" Also, at {_format_time(longest)} {_PROPERTY.sub('', longest.what)}."
 
 
 def _format_time(mark: TimelineMark) -> str:

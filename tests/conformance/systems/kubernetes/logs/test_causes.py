@@ -419,7 +419,7 @@ def test_another_sync_explains_no_election(tmp_path, syncs, member):
 def test_the_summary_names_a_later_incident_that_is_longer(tmp_path, steps_down, is_named):
     what, _, why = summarize(saved(tmp_path, cluster(a=wins(40, "a", 4), b=follows(steps_down, "b", "a", 4))))
     assert "cp-a does not step down until 10.0 s" in what
-    assert ("The longest incident" in why, "cp-b does not step down until 20.0 s" in why) == (is_named, is_named)
+    assert (" Also, at " in why, "cp-b does not step down until 20.0 s" in why) == (is_named, is_named)
 
 
 def test_the_page_counts_checks_and_properties_in_words(tmp_path):
