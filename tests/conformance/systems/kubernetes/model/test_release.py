@@ -18,6 +18,8 @@ def test_a_property_that_the_release_violates_does_not_hold(tmp_path: Path, monk
     scenario = load("cluster-taint")
     fixed = explore_scenario("cluster-taint", scenario, Limits())
     assert fixed.verdict is Verdict.HOLDS
-    assert "real Kubernetes can violate it through its bug unseen_taints_stay" in fixed.details["not_judged"]["evicted_for_a_reason"]
+    assert (
+        "real Kubernetes can violate it through its bug unseen_taints_stay" in fixed.details["not_judged"]["evicted_for_a_reason"]
+    )
     scenario.bugs = [scenario.options["without"]]
     assert explore_scenario("cluster-taint", scenario, Limits()).property == "evicted_for_a_reason"
