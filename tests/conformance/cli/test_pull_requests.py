@@ -220,7 +220,7 @@ def test_a_reason_stands_once_and_what_is_not_checked_has_one():
     write({"cache.yaml": "{apiVersion: example.com/v1, kind: Cache, metadata: {name: a}, spec: {replicas: 2}}"})
     for command in "manifests . --event install --event drain --nodes 2 --no-suggestions", "verify --base HEAD":
         output = CliRunner().invoke(cli, command.split(), env={"GITHUB_ACTIONS": None}).output
-        assert output.count("not explored: Cache a") == 1
+        assert output.count("not explored: Cache a") == output.count("Cache a") == 1
     assert "accepted violations: drain_ends" in output
     assert invoke("verify --base HEAD")[1][1]["properties"]["drain_ends"] == "unknown", "the cache may block a drain, too"
     write({"kubeproof.toml": Path("kubeproof.toml").read_text() + '\naccept = [{ property = "left_out", reason = "known" }]'})

@@ -316,8 +316,9 @@ def _add_refusals(inputs: Inputs, application: Application, accepted: Sequence[A
 
 def _count_coverage(base: Base, subject: str, inputs: Inputs, results: list[Result]) -> list[Result]:
     """Tell the base what was checked of an application, and return its results. If its change is left out, none holds."""
-    owners = [owner for owner in inputs.left_out if owner.ref in inputs.changed]
-    base.unchecked += [f"{describe(owner)} in {name_application(subject)}" for owner in owners]
+    owners = [describe(owner) for owner in inputs.left_out if owner.ref in inputs.changed]
+    reasons = "\n".join(gap.reason for result in results if result.verdict is Verdict.UNKNOWN for gap in result.gaps)
+    base.unchecked += [f"{owner} in {name_application(subject)}" for owner in owners if owner not in reasons]
     if _is_change_left_out(inputs):
         for result in filter(None, results):
             if isinstance(result.details, ManifestsDetails):
