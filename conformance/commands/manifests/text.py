@@ -17,7 +17,7 @@ from typing import NamedTuple
 from kubeproof.conformance.commands.manifests.causes import Cause, Obstacle, Symptom, find_causes, find_obstacles, find_warnings
 from kubeproof.conformance.commands.manifests.wording import OCCASIONS, join_claims, name_claims, name_event, state_claims
 from kubeproof.conformance.report.headings import Heading
-from kubeproof.conformance.report.lines import INDENT, abridge, detail, indent, keep_first, keep_whole, set_layout, wrap
+from kubeproof.conformance.report.lines import INDENT, abridge, detail, indent, keep_first, keep_whole, say_once, set_layout, wrap
 from kubeproof.conformance.report.results import format_time, format_verdict, make_printable
 from kubeproof.conformance.run.details.manifests import BaseDetails, ManifestsDetails, ManifestViolation, Place, Suggestion
 from kubeproof.conformance.run.properties import list_checked, list_unchecked, list_violated
@@ -117,7 +117,8 @@ def _state_held(result: Result, held: Sequence[str]) -> Iterator[str]:
     if claims := state_claims(held):
         if event.event in OCCASIONS and _has_searched(result):
             claims = f"{OCCASIONS[event.event]}: {claims}"
-        yield f"apart from that, {claims}" if messages else claims
+        # The same events hold for many applications, whose titles still name the properties.
+        yield f"apart from that, {claims}" if messages else say_once(claims)
 
 
 def _list_exceptions(event: ManifestsDetails, *, has_closing_notes: bool) -> list[str]:
@@ -305,7 +306,7 @@ def format_closing_notes(results: Sequence[Result], *, has_warnings: bool = True
         *_format_remarks("Accepted violations", collect(_list_accepted), "more accepted violation"),
         *_format_remarks("Not checked", _collect_unchecked(results), "more unchecked property"),
         *_format_notes(results),
-        *_format_assumptions(specific, general + releases),
+        *_format_selection("assumption", [*specific, *general, *releases], specific),
         *_format_remarks("Not modelled", omissions, "more unmodelled part"),
         *([f"next: to get a tested fix, run it again without {no_suggestions}"] if has_unsought_fixes else ()),
     ]
@@ -321,22 +322,20 @@ def format_hazards(results: Sequence[Result]) -> list[str]:
 def _format_notes(results: Sequence[Result]) -> list[str]:
     """Return the notes. Beside a violation, the default has only those about the input, since they may explain it."""
     notes = _collect_remarks(results, _list_plain_notes)
-    whole = _format_remarks("Notes", notes, "more note", single="Note")
-    if not any(map(list_violated, results)):
-        return whole
-    shown = _collect_remarks(
-        results, lambda event: [text for text in _list_plain_notes(event) if text not in event.notes_of_search]
-    )
-    brief = _format_remarks("Notes", shown[:BRIEF_REMARKS_MAX], "", single="Note")
-    return abridge(whole, brief, "more note" if shown else "note", len(notes) - len(shown[:BRIEF_REMARKS_MAX]))
+    is_violated = any(map(list_violated, results))
+    return _format_selection("note", notes, _collect_remarks(results, _list_input_notes) if is_violated else notes)
 
 
-def _format_assumptions(specific: Sequence[str], general: Sequence[str]) -> list[str]:
-    """Return the assumptions. By default only the first few about the input are printed, and not those of every search."""
-    whole = _format_remarks("Assumptions", [*specific, *general], "")
-    shown = specific[:BRIEF_REMARKS_MAX]
-    brief = _format_remarks("Assumptions", shown, "", single="Assumption")
-    return abridge(whole, brief, "more assumption" if shown else "assumption", len(specific) + len(general) - len(shown))
+def _list_input_notes(event: ManifestsDetails) -> list[str]:
+    return [text for text in _list_plain_notes(event) if text not in event.notes_of_search]
+
+
+def _format_selection(noun: str, remarks: Sequence[str], important: Sequence[str]) -> list[str]:
+    """Return a list of remarks, of which the default output has the first important ones. An only one follows its title."""
+    title = noun.capitalize()
+    shown = important[:BRIEF_REMARKS_MAX]
+    brief = [f"{title}: {make_printable(shown[0])}"] if len(shown) == 1 else _format_remarks(f"{title}s", shown)
+    return abridge(_format_remarks(f"{title}s", remarks), brief, f"more {noun}" if shown else noun, len(remarks) - len(shown))
 
 
 def _join_told(results: Sequence[Result]) -> str:
@@ -428,13 +427,11 @@ def _name_applications(subjects: Sequence[str]) -> str:
     return join_with_and([first, *others] if len(others) < 2 else [first, format_count(len(others), "other")])
 
 
-def _format_remarks(title: str, remarks: Sequence[str], noun: str, single: str = "") -> list[str]:
-    """Return a list with its title. By default, an only remark shares a line with the title `single`, if that is given."""
+def _format_remarks(title: str, remarks: Sequence[str], noun: str = "") -> list[str]:
     if not remarks:
         return []
-    texts = [*map(make_printable, remarks)]
-    lines = [*detail([""]), f"{title}:", *keep_first([f"  - {text}" for text in texts], BRIEF_REMARKS_MAX, noun)]
-    return abridge(lines, [f"{single}: {texts[0]}"]) if single and len(texts) == 1 else lines
+    items = [f"  - {make_printable(text)}" for text in remarks]
+    return [*detail([""]), f"{title}:", *keep_first(items, BRIEF_REMARKS_MAX, noun)]
 
 
 def _truncate(texts: list[str]) -> list[str]:

@@ -164,7 +164,7 @@ class ManifestsDetails(EvidenceDetails):
     assumptions_made: list[str] = field(default_factory=list)
     """What was assumed where the manifests do not decide."""
     assumptions_of_search: list[str] = field(default_factory=list)
-    """Those of `assumptions_made` that the search makes, and not the reading of the input."""
+    """Those of `assumptions_made` that are about the search in general, and not about this input."""
     not_modelled: list[str] = field(default_factory=list)
     """What the input has, but the search does not consider."""
     release: str | UnsetType = UNSET

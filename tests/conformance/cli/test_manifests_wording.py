@@ -13,7 +13,7 @@ from kubeproof.conformance.cli.init import EXAMPLES
 from kubeproof.conformance.commands.manifests.text import format_closing_notes, format_hazards, format_manifests_result
 from kubeproof.conformance.commands.manifests.wording import CLAIMS
 from kubeproof.conformance.commands.verify.summary import format_total
-from kubeproof.conformance.report.lines import select_brief
+from kubeproof.conformance.report.lines import drop_repetitions, select_brief
 from kubeproof.conformance.run.decision import Account, decide
 from kubeproof.conformance.run.details.manifests import AcceptedViolation, BaseDetails
 from kubeproof.conformance.run.limits import Limits
@@ -200,6 +200,26 @@ def test_only_assumptions_about_the_input_are_printed_by_default(installed):
     [assumption] = select_brief(lines, omitted)
     assert assumption.startswith("Assumption: the cluster has 6 nodes in 3 zones (each zone has a spare one)")
     assert omitted["more assumption"] == sum(line.startswith("  - ") for line in lines) - 1
+
+
+def test_what_decides_a_verdict_is_printed_by_default():
+    results = check_applications(Settings(files=[str(EXAMPLES / "chart.yaml")], events=["zone_loss"]), Limits(), (), ())
+    assert "all nodes count as equally loaded" in "\n".join(select_brief(format_closing_notes(results), Counter()))
+    [result] = check_applications(Settings(files=[str(DOCS / "tutorial/wiki.yaml")], events=["install"]), Limits(), (), ())
+    assert [text for text in result.details.assumptions_made if text.startswith("A claim ")]
+    assert not [text for text in result.details.assumptions_of_search if text.startswith("A claim ")]
+
+
+def test_what_holds_for_several_applications_is_said_once(installed):
+    lines = [line for name in "ab" for line in format_manifests_result(replace(installed, subject=name), is_named=True)]
+    assert [line.split()[0] for line in drop_repetitions(lines, set())] == ["HOLDS", "during", "HOLDS"]
+
+
+def test_a_note_counts_most_of_the_workloads_that_share_it(tmp_path):
+    chart = (EXAMPLES / "chart.yaml").read_text()
+    (tmp_path / "all.yaml").write_text("\n---\n".join(chart.replace("shop", f"app{number}") for number in range(7)))
+    [result] = check_applications(Settings(files=[str(tmp_path / "all.yaml")], events=["install"]), Limits(), (), ())
+    assert result.details.notes[0].endswith("Deployment app4 and 2 others")
 
 
 def test_a_summary_says_what_each_hazard_of_a_failover_is(installed):

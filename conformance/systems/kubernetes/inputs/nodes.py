@@ -88,7 +88,7 @@ def generate_nodes(wanted: Nodes, objects: Sequence[Found]) -> tuple[list[Found]
     ]
     names = _name_nodes(labelled, [*of_volumes, *selections], host_keys)
     nodes = [_make_node(name, own | dict.fromkeys(host_keys, name), size) for name, own in zip(names, labelled, strict=True)]
-    spare = "" if wanted.number else f" ({'each zone has a spare one' if zones > 1 else 'one is spare'})"
+    spare = "" if wanted.number else f" ({'each zone has a spare one' if zones > 1 else 'one node is spare'})"
     capacity = wanted.size or "capacity for all pods"
     assumptions = [f"the cluster has {format_count(count, 'node')} in {format_count(zones, 'zone')}{spare}, each with {capacity}"]
     for number, pool in enumerate(pools):

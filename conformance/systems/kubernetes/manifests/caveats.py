@@ -2,6 +2,7 @@
 
 - `explain_impossible` explains why an event cannot happen, such as a zone loss in a cluster with one zone.
 - `list_assumptions` lists what the verdicts rest on, such as that new pods eventually become ready.
+- `list_guesses` lists those assumptions that may be wrong for this very input, such as where its volumes are.
 - `list_not_modelled` lists the objects and fields that the search ignores.
 
 Only the statements that apply to the given input are returned.
@@ -17,8 +18,8 @@ from kubeproof.conformance.systems.kubernetes.manifests.cluster.inventory import
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.stoppages import Stoppages
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.webhooks import UNKNOWABLE
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.workloads import ROLLING, Workload
-from kubeproof.conformance.systems.kubernetes.manifests.events import Stage
-from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Note
+from kubeproof.conformance.systems.kubernetes.manifests.events import Stage, parse_event
+from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Note, Outcome
 from kubeproof.conformance.systems.kubernetes.manifests.world.world import Cluster
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, make_ref
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count, join_with_and
@@ -41,6 +42,8 @@ POD_FIELDS = {
     "activeDeadlineSeconds": "the activeDeadlineSeconds of its pods never pass",
 }
 UNCOUNTED = ("count/replicasets.apps", "count/controllerrevisions.apps")
+NODE_FAILURES = frozenset(("node_loss", "zone_loss"))
+EVEN_LOAD = "The scheduler picks any of its best-scoring nodes, and all nodes count as equally loaded."
 
 
 def explain_impossible(inventory: Inventory, stages: Sequence[Stage]) -> str:
@@ -62,7 +65,7 @@ def explain_impossible(inventory: Inventory, stages: Sequence[Stage]) -> str:
 
 
 def list_assumptions(cluster: Cluster, events: Sequence[Sequence[Stage]]) -> tuple[str, ...]:
-    """Return the assumptions on which the verdicts rest."""
+    """Return the general assumptions on which the verdicts rest."""
     inventory = cluster.inventory
     problem = cluster.inventory.problem
     stages = [stage for event in events for stage in event]
@@ -72,10 +75,10 @@ def list_assumptions(cluster: Cluster, events: Sequence[Sequence[Stage]]) -> tup
     has_recurring_pods = any(workload.is_recurring and not workload.is_transient for workload in inventory.workloads)
     runs_cron_jobs = "CronJob" in kinds and problem.deployer is not None
     has_drain = bool(names & {"drain", "upgrade"})
-    has_node_failure = bool(names & {"node_loss", "zone_loss"})
+    has_node_failure = bool(names & NODE_FAILURES)
     has_plain_failover = any({*stage.events} == {"failover"} for stage in stages)
     candidates = {
-        "The scheduler picks any of its best-scoring nodes, and all nodes count as equally loaded.": uses_scores,
+        EVEN_LOAD: uses_scores,
         "A pod may go to any node that fits, whatever its scores.": problem.scores == "any",
         "The scheduler scores all nodes, not only a part of them.": len(inventory.nodes) > NODES_MIN and uses_scores,
         "New pods become ready, and deleted ones terminate, after any time. Nothing else fails.": True,
@@ -92,8 +95,18 @@ def list_assumptions(cluster: Cluster, events: Sequence[Sequence[Stage]]) -> tup
         "The event failover alone means a failover during a rollout.": has_plain_failover,
         "Services, budgets, quotas and classes are those of the new version throughout.": problem.old is not None,
     }
-    applicable = [text for text, applies in candidates.items() if applies]
-    return *applicable, *inventory.storage.assumptions, *dict.fromkeys(_list_dependency_assumptions(cluster))
+    return tuple(text for text, applies in candidates.items() if applies)
+
+
+def list_guesses(cluster: Cluster, outcomes: Sequence[Outcome]) -> tuple[str, ...]:
+    """Return the assumptions that decide a verdict about this input, and that its user can tell to be wrong."""
+    inventory = cluster.inventory
+    guesses = [*inventory.storage.assumptions, *_list_dependency_assumptions(cluster)]
+    stages = [stage for outcome in outcomes if "available" in outcome.checked for stage in parse_event(outcome.event)]
+    # A busy cluster may put all pods of a Service on the node that fails.
+    if inventory.problem.scores == "even" and any(NODE_FAILURES.intersection(stage.events) for stage in stages):
+        guesses.append(EVEN_LOAD)
+    return tuple(dict.fromkeys(guesses))
 
 
 def _describe_control_plane(stoppages: Stoppages) -> str:

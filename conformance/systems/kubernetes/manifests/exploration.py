@@ -18,7 +18,12 @@ from typing import NamedTuple
 
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import LimitReached, Limits
-from kubeproof.conformance.systems.kubernetes.manifests.caveats import explain_impossible, list_assumptions, list_not_modelled
+from kubeproof.conformance.systems.kubernetes.manifests.caveats import (
+    explain_impossible,
+    list_assumptions,
+    list_guesses,
+    list_not_modelled,
+)
 from kubeproof.conformance.systems.kubernetes.manifests.cluster.workloads import Workload
 from kubeproof.conformance.systems.kubernetes.manifests.events import DEFAULT_EVENTS, parse_event
 from kubeproof.conformance.systems.kubernetes.manifests.losses import find_loss
@@ -159,6 +164,7 @@ class _Campaign:
             list_not_modelled(cluster.inventory),
             self.plan.list_groups(),
             note_hazards(cluster.inventory),
+            list_guesses(cluster, outcomes),
         )
 
 
@@ -171,6 +177,7 @@ def _combine(explorations: Sequence[Exploration], events: Sequence[str]) -> Expl
         tuple(dict.fromkeys([note for part in explorations for note in part.not_modelled])),
         tuple(dict.fromkeys([group for part in explorations for group in part.groups])),
         tuple(dict.fromkeys([note for part in explorations for note in part.notes])),
+        tuple(dict.fromkeys([text for part in explorations for text in part.guesses])),
     )
 
 

@@ -233,3 +233,5 @@ class Exploration:
     groups: tuple[tuple[Ref, ...], ...] = ()
     notes: tuple[Note, ...] = ()
     """The notes about the manifests themselves, which apply to every event."""
+    guesses: tuple[str, ...] = ()
+    """The assumptions about this very input. `assumptions` has the general ones."""

@@ -245,7 +245,7 @@ def _format_short(ref: Ref) -> str:
     return sentences.format_object_name(ref.kind, ref.name)
 
 
-def abbreviate_names(names: Sequence[str]) -> str:
+def abbreviate_names(names: Sequence[str], most: int = NAMES_SHOWN) -> str:
     """Return an enumeration of names, or of the first of many."""
-    others = len(names) - NAMES_SHOWN
-    return join_with_and([*names[:NAMES_SHOWN], format_count(others, "other")] if others > 1 else names)
+    others = len(names) - most
+    return join_with_and([*names[:most], format_count(others, "other")] if others > 1 else names)

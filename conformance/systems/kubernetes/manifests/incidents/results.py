@@ -67,6 +67,8 @@ NEW_VERSION_SHARE = 0.7
 VALIDATED_KINDS = {BY_RESOURCE[resource].name for resource in VALIDATED}
 RUNS_MAX = 20
 """Each Run has all objects, so only this many violations of an event get one."""
+ALIKE_MAX = 4
+"""A note names this many further objects to which it applies, and counts the others."""
 
 
 def check_manifests(
@@ -120,8 +122,8 @@ def check_manifests(
         chart=RenderedChart(chart.folder, [*chart.values]) if chart else None,
         notes=[*inputs.notes, *notes_of_search],
         notes_of_search=notes_of_search,
-        assumptions_made=[*dict.fromkeys([*inputs.assumptions, *exploration.assumptions])],
-        assumptions_of_search=[*exploration.assumptions],
+        assumptions_made=[*dict.fromkeys([*inputs.assumptions, *exploration.guesses, *exploration.assumptions])],
+        assumptions_of_search=[text for text in exploration.assumptions if text not in exploration.guesses],
         not_modelled=[*dict.fromkeys([*inputs.not_modelled, *remarks, *_format_notes(exploration.not_modelled), *omitted])],
     )
     basis.notes += [warning.what for warning in basis.warnings]
@@ -335,5 +337,5 @@ def _format_notes(notes: Iterable[Note]) -> list[str]:
     texts = []
     for first, *rest in alike.values():
         others = [format_ref(note.subject) for note in rest if note.subject]
-        texts.append(first.text + (f"; the same goes for {abbreviate_names(others)}" if others else ""))
+        texts.append(first.text + (f"; the same goes for {abbreviate_names(others, ALIKE_MAX)}" if others else ""))
     return texts
