@@ -277,7 +277,7 @@ def explain_property(start: Start, claim: Property, action: Action | None = None
     values = _find_values(start, ~body, claim.variables, known) or {}
     reason = f"property {claim.name} is false"
     culprits = find_culprits(start, body, {**known, **values})
-    if instance := [f"{name_of(variable.sort)} {format_value(values[variable])}" for variable in claim.variables]:
+    if instance := [_name_element(variable, values) for variable in claim.variables]:
         reason += f" for {' and '.join(instance)}"
     if culprits.text:
         reason += f": before the step, {culprits.text}" if claim.kind is Kind.STEP else f": {culprits.text}"
@@ -328,6 +328,13 @@ def _find_values(start: Start, formula: Formula, variables: Iterable[Variable], 
     query = start.compiler.compile_query(formula, tuple(known), outputs)
     found = start.insist(lambda: next(query(*known.values()), None))
     return None if found is None else {**known, **dict(zip(outputs, found, strict=True))}
+
+
+def _name_element(variable: Variable, values: Values) -> str:
+    """Return the value of a variable with its sort, as in "node a", unless it has that in its name, as "db1" has."""
+    sort = name_of(variable.sort)
+    value = format_value(values[variable])
+    return value if value.startswith(sort) else f"{sort} {value}"
 
 
 def _format_values(variables: Iterable[Variable], values: Values) -> str:

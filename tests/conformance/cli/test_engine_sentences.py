@@ -1,6 +1,7 @@
 """What `simulate`, `replay` and `interaction` say can be read without the manual."""
 
 import json
+import re
 from pathlib import Path
 
 from kubeproof.conformance.nodes.narration import describe_changes, name_message
@@ -26,6 +27,11 @@ def test_a_simulation_claims_nothing_that_it_has_not_checked():
 
 def test_a_simulation_explains_more_events_than_were_requested():
     assert "49 events for a requested minimum of 10, no leader elected yet" in tell("simulate", "raft", "--events", 10)[0]
+
+
+def test_a_false_property_names_its_elements_and_not_its_variables():
+    lines = tell("simulate", "--spec", ROOT / "docs/tutorial/failover.py", "--events", 500)
+    assert re.search(r"one_primary is false for db\d and db\d: ", lines[1])
 
 
 def test_many_seeds_say_once_what_holds():
