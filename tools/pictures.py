@@ -18,6 +18,8 @@ PICTURES = {
     "report": ("explore election-no-fencing", ".run .lanes"),
 }
 """For each picture, the command that writes a page, and the selector of the element to photograph."""
+WIDTHS = {"report": 1100}
+"""The pages that need a wider window, so that the element does not scroll."""
 STEPPING = "deleted_claim", 2
 """The documented hazard in the picture of the interactive page, and how many steps before its end the picture is taken."""
 
@@ -26,11 +28,12 @@ def main() -> None:
     with tempfile.TemporaryDirectory() as folder, sync_playwright() as playwright:
         shutil.copytree(ROOT / "conformance/cli/examples", Path(folder, "examples"))
         browser = playwright.chromium.launch(executable_path=shutil.which("chromium"))
-        tab = browser.new_page(viewport={"width": 900, "height": 700}, device_scale_factor=2)
+        tab = browser.new_page(device_scale_factor=2)
         for name, (command, selector) in PICTURES.items():
             page = Path(folder, f"{name}.html")
             # These examples are violated, so their exit code is not 0. A missing page fails below.
             subprocess.run([sys.executable, "-m", "kubeproof", *command.split(), "--report", page], cwd=folder, check=False)
+            tab.set_viewport_size({"width": WIDTHS.get(name, 900), "height": 700})
             tab.goto(page.as_uri())
             tab.locator(selector).first.screenshot(path=ROOT / f"docs/images/{name}.png")
         photograph_stepping(browser)
