@@ -38,20 +38,16 @@ class Explanation(NamedTuple):
     """The last other operation of the core that had returned."""
     prefix: list[Operation]
     """A legal order of the operations before `stuck` returned."""
-
-    def find_last_change(self, model: Model) -> Operation | None:
-        """If no core was found, return the last operation before `stuck` that is not known to be a read."""
-        if self.core:
-            return None
-        changes = [each for each in self.prefix if each.end < self.stuck.call and not model.is_read(each.request, each.answer)]
-        return max(changes, key=lambda operation: operation.end, default=None)
+    last_update: Operation | None = None
+    """For a read without a core: the last update of its object that had returned before it began."""
 
     def format_reason(self, model: Model) -> str:
         """Return the explanation as one sentence."""
         text = f"{describe_operation(model, self.stuck)} cannot be linearized"
         text += ": no order of the operations that fits their times gives this result"
-        if change := self.find_last_change(model):
-            return f"{text}; the last update that had returned before it began is {describe_operation(model, change)}"
+        if self.last_update:
+            update = "update" if model.partition(self.stuck.request) is None else "update of its key"
+            return f"{text}; the last {update} that had returned before it began is {describe_operation(model, self.last_update)}"
         if self.conflict is None:
             return text
         text += f"; it conflicts with {describe_operation(model, self.conflict)}"
@@ -80,7 +76,14 @@ def explain(model: Model, history: History, found: Found, limits: Limits) -> Exp
     others = [operation for operation in core if operation != stuck]
     before = [operation for operation in others if operation.end < stuck.call]
     conflict = max(before or others, key=lambda operation: operation.end, default=None)
-    return Explanation(stuck, core, conflict, prefix)
+    return Explanation(stuck, core, conflict, prefix, None if core else _find_last_update(model, history, stuck))
+
+
+def _find_last_update(model: Model, history: History, read: Operation) -> Operation | None:
+    if not model.is_read(read.request, read.answer):  # A custom model may not tell reads from updates at all.
+        return None
+    updates = [each for each in history if each.end < read.call and not model.is_read(each.request, each.answer)]
+    return max(updates, key=lambda operation: operation.end, default=None)
 
 
 def _truncate(history: History, end: float) -> list[Operation]:

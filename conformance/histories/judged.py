@@ -46,6 +46,6 @@ def _report_operation(model: Model, operation: Operation) -> ClientOperation:
 def _collect_evidence(path: str, model: Model, explanation: Explanation) -> list[Evidence]:
     """List the operation that cannot be linearized, and then those that exclude it, in the order of the file."""
     others = sorted((op for op in explanation.core if op != explanation.stuck), key=lambda op: op.call)
-    if change := explanation.find_last_change(model):
-        others.append(change)
+    if explanation.last_update:
+        others.append(explanation.last_update)
     return [Evidence(path, op.line, shortened(describe_operation(model, op))) for op in (explanation.stuck, *others)]

@@ -7,10 +7,12 @@ import pytest
 
 import kubeproof
 from kubeproof.conformance.commands.check.claims import CLAUSES, state_checked
-from kubeproof.conformance.histories.model import Model
+from kubeproof.conformance.histories.history import Operation
+from kubeproof.conformance.histories.judge import judge
+from kubeproof.conformance.histories.model import KeyValue, Model, Register
 from kubeproof.conformance.record.etcd.command import _summarize
 from kubeproof.conformance.report.requests import describe_api_event
-from kubeproof.conformance.run.limits import LimitReached
+from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.run import Event
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.comparison import Difference
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.same_answers import ResponseMismatch
@@ -120,3 +122,23 @@ def test_a_stale_read_without_a_small_conflict_is_told_with_the_last_update(tmp_
     assert "the last update that had returned before it began is write(2) by process 0" in text
     assert "line 3: write(2) by process 0" in text
     assert "check that the clients ask for linearizable reads" in text
+
+
+def explain_in_sequence(model, *steps):
+    history = [Operation(0, request, answer, 2 * number, 2 * number + 1) for number, (request, answer) in enumerate(steps)]
+    return judge(model, history, Limits()).explanation.format_reason(model)
+
+
+def test_the_last_update_is_that_of_the_key(monkeypatch):
+    monkeypatch.setattr("kubeproof.conformance.histories.explain.LARGEST_CORE", 0)
+    text = explain_in_sequence(KeyValue(), (("write", 1, 5), None), (("write", 2, 6), None), (("read", 1), None))
+    assert text.endswith("the last update of its key that had returned before it began is write(1, 5) by process 0")
+
+
+def test_no_read_of_a_custom_model_is_called_an_update(monkeypatch):
+    class Custom(Model):
+        step = Register.step
+
+    monkeypatch.setattr("kubeproof.conformance.histories.explain.LARGEST_CORE", 0)
+    text = explain_in_sequence(Custom(), (("write", 1), None), (("read",), 1), (("read",), None))
+    assert text.endswith("gives this result")
