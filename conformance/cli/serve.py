@@ -339,9 +339,12 @@ def _serve_command(options: Options, command: Sequence[str]) -> int:
             return ended.code
         result = check_file(str(cluster.run), None, Limits())
         if result.verdict is Verdict.UNKNOWN and cluster.run != complete:
-            problem = f"{make_printable(str(cluster.run))} hides confidential values, without which it cannot be checked later"
-            click.echo(f"kubeproof serve: {problem}; --keep-values saves them. The verdict below has used them.", err=True)
             result = check_file(str(complete), None, Limits())
+            if result.verdict is not Verdict.UNKNOWN:
+                problem = (
+                    f"{make_printable(str(cluster.run))} hides confidential values, without which it cannot be checked later"
+                )
+                click.echo(f"kubeproof serve: {problem}; --keep-values saves them. The verdict below has used them.", err=True)
         if Path(result.subject).is_relative_to(folder):
             result = replace(result, subject="the cluster during the command")
     if not (ended.code and result.verdict is Verdict.HOLDS):  # that verdict is about the server, and would read as a pass

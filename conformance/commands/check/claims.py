@@ -9,7 +9,7 @@ CLAUSES = {
     "election_safety": "at most one leader is elected in a term",
     "state_machine_safety": "no two nodes commit different entries at one index",
     "one_vote_per_term": "no node votes twice in a term",
-    "monotone_term": "no node's term goes back",
+    "monotone_term": "no node goes back to a term before the one that it has stored",
     "linearizable": "each operation can be explained as taking effect at one moment between its request and its response",
     "same_answers": "each response is one that kubeproof's model of the server gives, too",
     "same_decisions": "each decision of the scheduler is one that kubeproof's model of it may make, too",
@@ -19,7 +19,7 @@ CLAUSES = {
     "bind_once": "no pod moves to another node",
     "watch_ordered": "each watch delivers its events in order",
     "watch_unique": "no watch delivers an event twice",
-    "revision_monotone": "no response has a lower revision than an earlier one",
+    "revision_monotone": "no response has a lower revision than one that had returned before its request",
     "replay": "the model can take these steps, and they violate none of its invariants",
 }
 """What is true of a trace if a property holds. The first ones are preferred as examples."""

@@ -85,7 +85,7 @@ def _record_scenario(etcd: str, name: str, file: BinaryIO) -> RecordingSummary:
     if scenario is None:
         raise CannotBeRecorded(f"--scenario: expected one of {', '.join(SCENARIOS)}, got {name}")
     is_reproduced = scenario.record(name, etcd, file)
-    outcome = "reproduced" if is_reproduced else "not reproduced"
-    return RecordingSummary(
-        f"the known bug {name} is {outcome} on etcd {read_etcd_version(etcd)}: {scenario.about}", is_reproduced
-    )
+    server = f"etcd {read_etcd_version(etcd)}"
+    if is_reproduced:
+        return RecordingSummary(f"the known bug {name} is reproduced on {server}: {scenario.about}")
+    return RecordingSummary(f"the known bug {name} is not reproduced on {server}; with that bug, {scenario.about}", False)
