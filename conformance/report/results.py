@@ -65,17 +65,28 @@ def format_findings(presenter: AnyPresenter, *, all_violations: bool = False) ->
 
 def format_unchecked(result: Result) -> list[str]:
     """Return the properties that were not checked, with the reasons. That of an `unknown` is in its message."""
-    reasons = [f"not checked: {reason}" for reason in list_unchecked_reasons(result)]
+    reasons = [f"not checked: {_format_reason(reason, names)}" for reason, names in _group_unchecked(result).items()]
     # After bad input nothing is checked, which the default output need not count.
     return detail(reasons, "" if result.verdict is Verdict.INVALID else "unchecked property", len(list_unchecked(result)))
 
 
-def list_unchecked_reasons(result: Result) -> list[str]:
-    """Return each reason for which properties were not checked, with their ids."""
+def summarize_unchecked(result: Result) -> list[str]:
+    """Return the reasons for which many properties were not checked. Where many share one, only examples are named."""
+    count = len(list_unchecked(result))
+    lines = [f"these {count} properties were not checked, and why:"]
+    for reason, names in _group_unchecked(result).items():
+        if len(names) > FEW_NAMES:
+            lines.append(f"  {len(names)} properties, such as {names[0]} and {names[1]} (--json names all): {reason}")
+        else:
+            lines.append(f"  {_format_reason(reason, names)}")
+    return detail(lines, "unchecked property", count)
+
+
+def _group_unchecked(result: Result) -> dict[str, list[str]]:
     by_reason: dict[str, list[str]] = {}
     for name, reason in list_unchecked(result).items():
         by_reason.setdefault(reason, []).append(name)
-    return [_format_reason(reason, names) for reason, names in by_reason.items()]
+    return by_reason
 
 
 def _format_reason(reason: str, names: Sequence[str]) -> str:

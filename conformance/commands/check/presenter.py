@@ -20,7 +20,7 @@ from kubeproof.conformance.report.results import (
     format_findings,
     format_heading,
     format_rejection,
-    list_unchecked_reasons,
+    summarize_unchecked,
 )
 from kubeproof.conformance.run.details.check import CheckDetails, TimelineLane
 from kubeproof.conformance.run.details.evidence import Evidence, FailedGuard, PropertyViolation
@@ -206,11 +206,10 @@ class CheckPresenter(Presenter[CheckDetails]):
         yield from format_rejection(self, get_evidence(self.result)[1:], has_guard=False)
 
     def format_unchecked(self) -> list[str]:
-        lines = super().format_unchecked()
-        if len(lines) > FEW_NAMES and self.details.incident:
-            count = len(list_unchecked(self.result))
-            rows = indent(list_unchecked_reasons(self.result), "  ")
-            lines = detail([f"these {count} properties were not checked, and why:", *rows], "unchecked property", count)
+        if self.details.incident and len(list_unchecked(self.result)) > FEW_NAMES:
+            lines = summarize_unchecked(self.result)
+        else:
+            lines = super().format_unchecked()
         if self.result.verdict is Verdict.HOLDS and len(checked := list_checked(self.result)) > 1:
             lines = [*detail([f"checked: {', '.join(checked)}; `kubeproof help ID` explains each"]), *lines]
         if self.details.actions and self.details.format != "specification":  # Those who write steps have this in the message.

@@ -4,6 +4,7 @@ import json
 import os
 import re
 import sys
+from collections import Counter
 from pathlib import Path
 
 import pytest
@@ -81,7 +82,10 @@ def test_unchecked_properties_are_counted_and_verbose_has_their_reasons():
     unchecked = json.loads(run(f"{command} --json").stdout)["not_judged"]
     assert run(command).stdout.splitlines()[-1] == f"-v also prints: 1 assumption, {len(unchecked)} unchecked properties"
     text = run(f"{command} -v").stdout
-    assert all(name in text and reason in text for name, reason in unchecked.items())
+    for reason, count in Counter(unchecked.values()).items():
+        [line] = [line for line in text.splitlines() if line.endswith(f": {reason}")]
+        names = [name for name in unchecked if unchecked[name] == reason]
+        assert (f"{count} properties, such as {names[0]}" if count > 5 else ", ".join(names)) in line
 
 
 @pytest.mark.parametrize(

@@ -104,10 +104,11 @@ def test_a_folder_without_logs_says_how_to_find_out_why(tmp_path):
     assert "ordinary logs), got a folder that has none: check one of its files alone" in done.stdout + done.stderr
 
 
-def test_a_long_list_of_ids_follows_its_reason(tell):
+def test_examples_stand_for_a_long_list_of_ids(tell):
     text = tell(watch_pod("a", "b"), "-v")
     assert re.search(
-        r"were not checked, and why:\n(.*\n)* +\d+ properties: the logs have no write of the kind in question \(\w+, ", text
+        r"were not checked, and why:\n(.*\n)* +\d+ properties, such as \w+ and \w+ \(--json names all\): the logs have no write",
+        text,
     )
     assert text.index("--audit-policy") < text.index("summary: ") < text.index("were not checked, and why:")
 
