@@ -16,6 +16,8 @@ from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.names import suggest_similar
 from kubeproof.conformance.run.verdict import Result, Verdict
 
+NO_SUCH_PROPERTY = "no property has this name"
+"""Why a misspelt requirement is not checked."""
 AS_EXPECTED = "as_expected"
 """The property of an input with an expected verdict, such as a scenario or a mutant: it gets that verdict."""
 
@@ -66,7 +68,7 @@ def require_properties(result: Result, names: Iterable[str]) -> Result:
     """Return the result, but `unknown` if it says `holds` although one of these properties was not checked, or does not exist."""
     done = list_checked(result)
     lacking = list_unchecked(result)
-    missing = {name: lacking.get(name, "no property has this name") for name in names if name not in done}
+    missing = {name: lacking.get(name, NO_SUCH_PROPERTY) for name in names if name not in done}
     # A violation or invalid input says more than a missing property, so only `holds` is replaced.
     if result.verdict is not Verdict.HOLDS or not missing:
         return result

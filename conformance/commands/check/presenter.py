@@ -26,7 +26,7 @@ from kubeproof.conformance.run.details.check import CheckDetails, TimelineLane
 from kubeproof.conformance.run.details.evidence import Evidence, FailedGuard, PropertyViolation
 from kubeproof.conformance.run.details.manifests import ManifestViolation
 from kubeproof.conformance.run.gaps import GapKind
-from kubeproof.conformance.run.properties import list_checked, list_unchecked, list_violated
+from kubeproof.conformance.run.properties import NO_SUCH_PROPERTY, list_checked, list_unchecked, list_violated
 from kubeproof.conformance.run.run import Header, peek_header
 from kubeproof.conformance.run.verdict import Verdict
 
@@ -126,10 +126,13 @@ class CheckPresenter(Presenter[CheckDetails]):
     def advise_on_gaps(self) -> str:
         if any(gap.kind is not GapKind.UNCHECKED for gap in self.result.gaps):
             return ""
+        if NO_SUCH_PROPERTY in list_unchecked(self.result).values():
+            return "next: correct --require"
+        policy = f", written with {writes.POLICY}" if writes.needs_policy(self.details) else ""
         if any(gap.properties == () for gap in self.result.gaps):
-            return "next: correct --require, or check a recording that has what the property needs"
+            return f"next: omit --require, or check a recording that has what the property needs{policy}"
         if self.details.format == "kubernetes":
-            return "next: for a verdict, check the logs of all control-plane nodes together, over a longer time"
+            return f"next: for a verdict, check the logs of all control-plane nodes together, over a longer time{policy}"
         return "next: for a verdict, check a recording that has what is missing"
 
     def advise_on_violation(self) -> str:
@@ -161,10 +164,11 @@ class CheckPresenter(Presenter[CheckDetails]):
         return f"{step}; {point_to_help(self.result)}"
 
     def format_text(self) -> list[str]:
+        is_advised = self.result.verdict is Verdict.UNKNOWN and self.advise_on_gaps() and writes.needs_policy(self.details)
         # Logs may leave a hundred properties unchecked, which would bury the timeline.
         body = [
             *self.format_findings(),
-            *writes.format_log_notes(self.details),
+            *writes.format_log_notes(self.details, has_policy_advice=not is_advised),
             *self._format_incident(),
             *self.format_unchecked(),
         ]

@@ -17,10 +17,10 @@ SHOWN_MAX = 5
 ADD_SNAPSHOT = (
     "to check more writes, add a snapshot of the objects that are older than the log: see `kubeproof help snapshots.md`"
 )
-CHANGE_POLICY = "to check more properties, give kube-apiserver the audit policy that `kubeproof check --audit-policy` prints"
+POLICY = "the audit policy that `kubeproof check --audit-policy` prints"
 
 
-def format_log_notes(details: CheckDetails) -> list[str]:
+def format_log_notes(details: CheckDetails, *, has_policy_advice: bool = True) -> list[str]:
     """Return what was assumed and what is in doubt, and how to check more."""
     body = []
     if isinstance(lag_s := details.cache_lag_s, int | float):
@@ -34,8 +34,18 @@ def format_log_notes(details: CheckDetails) -> list[str]:
         doubted.add(suspect.property)
     if details.snapshot_command:
         body.append(ADD_SNAPSHOT)
-    body += _advise_on_policy(details)
+    if has_policy_advice:
+        body += _advise_on_policy(details)
     return body
+
+
+def needs_policy(details: CheckDetails) -> bool:
+    """Return whether the audit policy seems to omit writes."""
+    if not details.audit_rules:
+        return False
+    from kubeproof.conformance.systems.kubernetes.logs.policy import lacks_writes
+
+    return lacks_writes(details.audit_rules)
 
 
 def _cite_write(violation: PropertyViolation) -> str:
@@ -47,13 +57,9 @@ def _advise_on_policy(details: CheckDetails) -> list[str]:
     if details.provider and details.not_judged:
         advice = "to check more, run `kubeproof record kubernetes --all-fields`, and add the audit log of that time"
         return [f"the audit policy of {details.provider} is fixed: {advice}"]
-    if not details.audit_rules:
-        return []
-    from kubeproof.conformance.systems.kubernetes.logs.policy import lacks_writes
-
-    if lacks_writes(details.audit_rules):  # That policy covers them all, and JSON has each of the many rules.
-        return [CHANGE_POLICY]
-    return detail([keep_whole(_format_audit_rule(rule, names)) for rule, names in details.audit_rules.items()])
+    if needs_policy(details):  # That policy covers them all, and JSON has each of the many rules.
+        return [f"to check more properties, give kube-apiserver {POLICY}"]
+    return detail([keep_whole(_format_audit_rule(rule, names)) for rule, names in (details.audit_rules or {}).items()])
 
 
 def _format_audit_rule(rule: str, names: Sequence[str]) -> str:

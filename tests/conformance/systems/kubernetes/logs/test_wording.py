@@ -59,7 +59,9 @@ def test_one_log_of_a_candidate_says_which_others_to_add(tell):
 
 
 def test_a_misspelt_requirement_is_not_blamed_on_the_logs(tell):
-    assert "next: correct --require" in tell(watch_pod("a", "a"), "--require", "bind_onec")
+    text = tell(watch_pod("a", "a"), "--require", "bind_onec")
+    assert "next: correct --require\n" in text
+    assert "audit policy" not in text
 
 
 def test_a_single_write_has_one_reason_and_no_script(tell):
@@ -69,6 +71,8 @@ def test_a_single_write_has_one_reason_and_no_script(tell):
     assert text.count("could not be checked") <= 1
     assert "see `kubeproof help snapshots.md`" in text
     assert "bash" not in text
+    assert "over a longer time, written with the audit policy that" in text
+    assert text.count("--audit-policy") == 1
 
 
 def test_events_about_pods_are_not_taken_for_pods(tell):
