@@ -191,6 +191,11 @@ class CheckPresenter(Presenter[CheckDetails]):
         lines = format_findings(self, all_violations=self.all_violations)
         if self.details.incident and self.heading is Heading.HOLDS:  # The message has only remarks, some of which are bad news.
             return [state_checked(list_checked(self.result)), *lines]
+        if self.details.specifications and self.violations:  # What is true of the other writes would bury the violation.
+            main, *rest = lines
+            first = f"{self.result.property}: {self.violations[0].message}"
+            if main.startswith(f"{first}; "):
+                return [first, *rest, f"apart from that: {main.removeprefix(f'{first}; ')}"]
         return lines
 
     def format_guard(self, guard: FailedGuard) -> list[str]:

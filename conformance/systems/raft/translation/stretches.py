@@ -28,7 +28,9 @@ def translate(lines: Sequence[TraceLine], limits: Limits) -> Translation:
     departures: list[Uncovered] = []
     if voters := find_first_voters(lines):
         departures += filter(None, [find_change_of_voters(lines, voters) or find_dissent(lines, voters)])
-        translation.remarks.append(f"the voters are taken to be {voters}, as the first candidate or leader has them")
+        translation.remarks.append(
+            f"the voters are taken to be {voters}, which is the membership that the first candidate or leader reports"
+        )
     origins = Origins(lines)
     origin = find_first_start(lines) or origins.find_next(_find_common_start(lines))
     if absent := _find_absent_node(lines, origin):

@@ -150,7 +150,10 @@ def test_the_command_line_the_page_and_the_configuration(surplus, tmp_path):
     assert (answer["verdict"], answer["property"]) == ("violated", "replica_set")
     assert answer["specifications"]["replica_set"]["rejected"] == 1
     page = tmp_path / "page.html"
-    assert run(["check", str(path), "--spec", "all", "--report", str(page)]).returncode == 1
+    done = run(["check", str(path), "--spec", "all", "--report", str(page)])
+    assert done.returncode == 1
+    assert "the guard create.too_few_pods does not hold\n" in done.stdout
+    assert "  apart from that: the trace follows the specifications api, " in done.stdout
     assert "create.too_few_pods" in page.read_text()
     configuration = tmp_path / "kubeproof.toml"
     configuration.write_text('[[check]]\nfiles = ["audit.log"]\nspec = "all"\ncache_lag = 10\n')
