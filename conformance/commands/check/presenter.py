@@ -133,7 +133,7 @@ class CheckPresenter(Presenter[CheckDetails]):
             return f"next: omit --require, or check a recording that has what the property needs{policy}"
         if self.details.format == "kubernetes":
             return f"next: for a verdict, check the logs of all control-plane nodes together, over a longer time{policy}"
-        return "next: for a verdict, check a recording that has what is missing"
+        return f"next: for a verdict, check a recording that has what is missing{policy}"
 
     def advise_on_violation(self) -> str:
         advice = super().advise_on_violation()
