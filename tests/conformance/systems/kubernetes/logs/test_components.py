@@ -293,7 +293,9 @@ def test_a_write_counts_although_another_request_has_returned_its_version():
 def test_a_date_before_the_year_1_is_not_drawn(tmp_path):
     (tmp_path / "a.log").write_text(f"0001-01-01T00:00:00+01:00 {klog(BEGIN, ACQUIRES)}\n")
     result = saved(tmp_path, {"b": [(20, ACQUIRES)]}, klog)
-    assert CheckPresenter(result, has_timeline=True).format_text()[-1].lstrip().startswith("23:59:50  b acquires")
+    presenter = CheckPresenter(result, has_timeline=True)
+    end_of_timeline = presenter.format_text()[-1 - len(presenter.format_unchecked())]
+    assert end_of_timeline.lstrip().startswith("23:59:50  b acquires")
 
 
 def test_lines_without_times(tmp_path):

@@ -339,7 +339,7 @@ def test_planted_bug(tmp_path: Path, name: str) -> None:
         return
     spec, action, guard = guards[name]
     assert result.details["guard"] == {"spec": spec, "action": action, "guard": guard}
-    assert present(result).format_text()[2].endswith(f"`kubeproof help {spec}.{action}.{guard}`")
+    assert present(result).format_text()[2].lstrip().startswith(f"`kubeproof help {spec}.{action}.{guard}` explains")
 
 
 def test_an_address_is_given_to_another_service(tmp_path: Path) -> None:
