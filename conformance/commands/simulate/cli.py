@@ -57,7 +57,7 @@ def _complete_setting(_context: click.Context, _parameter: click.Parameter, inco
     metavar="N",
     help="Simulate N clusters: this seed and the next.",
 )
-@click.option("--events", type=int, metavar="N", help="raft: run for at least N events (10000). --spec: after N steps (100).")
+@click.option("--events", type=int, metavar="N", help="raft: run at least N events (10000). --spec: run N steps (100).")
 @make_list_option(
     "--faults",
     "Faults of the environment: crash, partition and others. cluster, etcd: or `all`.",
