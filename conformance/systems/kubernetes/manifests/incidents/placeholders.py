@@ -2,6 +2,7 @@
 
 A chart that nothing deploys is rendered as `release-name` in `default`. A selector with such a value would pass each check here,
 and match nothing in the user's cluster. So a patch gets a placeholder, which the API server rejects if it is left in.
+A patch of objects that the user has rendered must still apply to them, so it keeps the name and gets a comment.
 """
 
 from __future__ import annotations
@@ -44,5 +45,7 @@ def explain_placeholders(patch: Any) -> Iterator[str]:
     text = json.dumps(patch)
     if NAME in text:
         yield f"replace {NAME} by the name of your release, as `helm template NAME` renders these fields"
+    if Guesses(name=True).mask(patch) != patch:
+        yield f"`{GUESSED_RELEASE}` is Helm's placeholder: if your release has another name, use that in these fields"
     if NAMESPACE in text:
         yield f"replace {NAMESPACE} by the namespace of your release, or by `default` where the chart itself names that"

@@ -96,6 +96,12 @@ def test_only_a_guessed_namespace_becomes_a_placeholder():
     assert comment.endswith("of your release, or by `default` where the chart itself names that")
 
 
+def test_a_patch_of_rendered_objects_warns_of_the_name_that_helm_has_chosen():
+    [comment] = explain_placeholders({"matchLabels": {"app.kubernetes.io/instance": "release-name"}})
+    assert comment.startswith("`release-name` is Helm's placeholder")
+    assert [*explain_placeholders({"matchLabels": {"release-name": "edge"}})] == []
+
+
 def test_the_key_of_a_label_gets_no_placeholder():
     def make_term(release):
         return {"matchLabelKeys": ["release-name"], "matchExpressions": [{"key": "a.io/release-name", "values": [release]}]}
