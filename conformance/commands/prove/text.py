@@ -136,7 +136,7 @@ def format_proof(result: Result, explain: bool, named: Collection[str] = (), ear
         return lines
     if result.verdict is Verdict.HOLDS:
         return detail(lines, "sanity check" if details.strength is UNSET else "supporting proof", 1)
-    if _is_cut_short(result) and any(each.message == result.message for each in filter(_is_cut_short, shown)):
+    if _is_cut_short(result) and any(map(_is_cut_short, shown)):
         return detail(lines, "unfinished supporting check", 1)
     return lines
 
