@@ -99,7 +99,9 @@ doomed = accounts.relation("doomed", Secret, says="the removal of its account is
 
 # ---- history
 
-had_account = accounts.relation("had_account", Secret, Account, ghost=True, says="the account existed when it was created")
+had_account = accounts.relation(
+    "had_account", Secret, Account, ghost=True, says="the Secret names the account, which existed when the Secret was created"
+)
 collected = accounts.relation("collected", Secret, ghost=True, says="the token controller has deleted it")
 
 # ---- initially
@@ -310,7 +312,7 @@ def secrets_stay_with_account(s: Secret, a: Account) -> Formula:
 
 accounts.needs_not("create_account.new_uid", "creating an account again changes nothing")
 accounts.needs_not("create_account.name_is_free", "a Secret would get the token of either account")
-accounts.needs_not("create_default.name_is_free", "only liveness needs it: the controller stops creating accounts")
+accounts.needs_not("create_default.name_is_free", "only liveness needs it, so that the controller stops creating accounts")
 accounts.needs_not("observe_removal.only_once", "only liveness needs it")
 accounts.needs_not("fill.exists", "the token of a deleted Secret reaches no client")
 

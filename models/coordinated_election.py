@@ -427,14 +427,14 @@ spec.never(
 # ---- guards that are redundant for safety
 
 for guard, because in {
-    "acknowledge.runs": "only liveness needs it: a process that has exited must not be elected forever",
+    "acknowledge.runs": "only liveness needs it, so that a process that has exited is not elected forever",
     "renew.runs": "a process that has exited sends nothing",
-    "renew.not_expired": "the compare-and-swap protects a late renewal; this guard only causes the deadlock as released",
-    "renew.no_preferred_holder": "it makes a holder step down for a better candidate",
+    "renew.not_expired": "the compare-and-swap protects a late renewal; this guard only causes Kubernetes' deadlock",
+    "renew.no_preferred_holder": "it only makes a holder step down for a better candidate",
     "renew_unanswered.is_holder": "its sender does not become leader",
     "grant.is_best": "any holder is safe; liveness needs one that runs",
-    "grant.other_holder": "the fix removes it",
-    "prefer.is_best": "only liveness needs it: the best holder must not be deposed",
-    "prefer.other_holder": "only liveness needs it: a holder also yields to itself",
+    "grant.other_holder": "it is just as safe to grant the Lease to its holder again",
+    "prefer.is_best": "only liveness needs it, so that the best holder is not deposed",
+    "prefer.other_holder": "only liveness needs it, because a holder would also yield to itself",
 }.items():
     spec.needs_not(guard, because)

@@ -214,8 +214,8 @@ def pods_count_once(p: Pod, x: Place, y: Place) -> Formula:
     assumes=(STATUS, PROMPT_DELETIONS, ONE_WRITER, FIXED_BUDGET, FIXED_SELECTION, READY_RUN, CONTROLLER_STATUS),
 )
 def budget_is_kept(x: Place) -> Formula:
-    """Once a disruption was allowed, a healthy pod stands for each of the desiredHealthy required pods and for each allowed
-    disruption, except where that pod has failed by itself or was deleted without an eviction."""
+    """Once a disruption was allowed, there is a healthy pod for each pod that the budget requires (desiredHealthy) and for
+    each disruption that it allows, unless the pod counted for it has failed by itself or was deleted without an eviction."""
     return counts(x) >> exists(Pod, lambda p: healthy(p) & keeps(p, x))
 
 

@@ -1048,13 +1048,13 @@ election.never(
 # ---- guards that are redundant for safety
 
 for guard, because in {
-    "lease_update.names_sender": "distinguishes updates from releases; a release that was applied as a renewal would be harmless",
+    "lease_update.names_sender": "a release that was applied as a renewal would be harmless",
     "elector_renewed.awaited": "a leader may wait after any timely response, as its time limit counts from the last write",
     "elector_stop.leads": "a candidate that is not leader has no context to end",
     "elector_release.new_request": "each request is sent once; a repeated one could not be applied",
-    "elector_release.context_has_ended": "implied by work_has_returned; client-go releases before it ends the context",
-    "elector_release.names_nobody": "distinguishes releases from updates; the holder may also renew",
+    "elector_release.context_has_ended": "work_has_returned implies it; client-go releases before it ends the context",
+    "elector_release.names_nobody": "it only tells releases from renewals, and the holder may also renew",
     "resource_write.sent": "only sent writes can be accepted; one without a sender would be harmless",
-    "elector_release.read_version": "implied by own_record; without own_record it still restricts what a release overwrites",
+    "elector_release.read_version": "own_record implies it; without own_record it still restricts what a release overwrites",
 }.items():
     election.needs_not(guard, because)

@@ -654,8 +654,9 @@ def read_returns_acknowledged_write(g: Read, r: Revision, q: Request) -> Formula
 )
 def outdated_write_changes_nothing(m: Member, n: Member, r: Revision, q: Request, x: Revision, p: Request) -> Formula:
     """No etcd member applies a write if the object was written since the resourceVersion that the write names. The exceptions are
-    `last_finalizer_removes_successor` and `update_creates_deleted_object`; neither applies to a DELETE. The resourceVersion "0"
-    counts as none."""
+    an update that drops the last finalizer and so removes an object that was written after the API server's check
+    (`last_finalizer_removes_successor`), and an update or apply that creates a deleted object again
+    (`update_creates_deleted_object`). Neither applies to a DELETE. The resourceVersion "0" counts as none."""
     is_outdated = stored(n, x, p) & (key(p) == key(q)) & (revision_0 < version(q)) & (version(q) < x) & (x < r)
     return (stored(m, r, q) & is_outdated) >> is_exception(q)
 
@@ -664,10 +665,11 @@ def outdated_write_changes_nothing(m: Member, n: Member, r: Revision, q: Request
     using=("store_is_prefix", "one_write_per_revision", "removal_was_checked"), source=f"{CONCEPTS}, resource deletion"
 )
 def finalizer_keeps_its_object(m: Member, r: Revision, q: Request) -> Formula:
-    """An object is removed only if it has no finalizer, or if it has a deletionTimestamp and the request drops its finalizers. In
-    the exceptions `last_finalizer_removes_successor` and `deletion_ignores_new_finalizer`, that was only true of an earlier
-    version. In `background_deletion_drops_finalizer`, a DELETE drops `orphan` and `foregroundDeletion`, if it has the
-    propagationPolicy Background or orphanDependents false, or deletes an Event."""
+    """An object is removed only if it has no finalizer, or if it has a deletionTimestamp and the request drops its finalizers. If
+    another write comes between the API server's check and the removal, that need only be true of the checked version (the
+    exceptions `last_finalizer_removes_successor` and `deletion_ignores_new_finalizer`). A DELETE drops the finalizers `orphan`
+    and `foregroundDeletion` if it has the propagationPolicy Background or orphanDependents false, or deletes an Event (the
+    exception `background_deletion_drops_finalizer`)."""
     checked = ite(overtaken(q), decided_on(q), base(q))
     return (stored(m, r, q) & deletes(q)) >> may_remove(q, content_at(checked))
 

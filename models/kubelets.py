@@ -111,7 +111,7 @@ def bind(do: Action, p: Pod, k: Kubelet) -> None:
 
 @kubelets.action
 def delete(do: Action, p: Pod) -> None:
-    """A deletion sets the deletionTimestamp of a pod that is bound."""
+    """A deletion sets the deletionTimestamp of a pod."""
     do.require(present(p), "exists")
     do.add(deleting, p)
 

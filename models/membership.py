@@ -1241,7 +1241,7 @@ def voters_were_asked(n: Node, t: Term, z: Entry, q: Quorum) -> Formula:
 
 @membership.lemma(become_leader, using=("current_is_beyond", "left_is_downward", "vote_is_stored", "voted_in_reached_term"))
 def voters_have_left_earlier_terms(t: Term, q: Quorum) -> Formula:
-    """They will acknowledge no more entries of earlier terms, even after a restart."""
+    """The voters will acknowledge no more entries of earlier terms, even after a restart."""
     return forall(Node, Term, lambda k, u: (member(k, q) & (u < t)) >> stored_left(k, u))
 
 
@@ -1253,7 +1253,7 @@ def voters_brought_choices(t: Term, z: Entry, q: Quorum) -> Formula:
 
 @membership.lemma(become_leader, using=("chosen_quorum_intersects", "chosen_has_quorum", "one_change_beyond_applied"))
 def configuration_is_not_outrun(t: Term, d: Entry) -> Formula:
-    """Otherwise the witness would be in the log, which would then have two unapplied changes."""
+    """No entry two or more membership changes after the candidate's last applied one was chosen in an earlier term."""
     return ~outrun(t, d)
 
 

@@ -836,7 +836,9 @@ def snapshot_is_history(m: Snapshot, i: Index) -> Formula:
     return (snapshot_sent(m) & (i <= snapshot_index(m))) >> same
 
 
-@raft.invariant(layer=1, using=("log_within_its_reach",), source="the guard `state` of send_snapshot prevents no snapshot")
+@raft.invariant(
+    layer=1, using=("log_within_its_reach",), source="the need to show that the guard send_snapshot.state prevents no snapshot"
+)
 def logs_have_no_gaps(n: Node, i: Index, j: Index, u: Term) -> Formula:
     """A log has an entry at every index up to its last."""
     return (log_reaches(n, i) | (log(n, j, u) & (i <= j))) >> exists(Term, lambda t: log(n, i, t))

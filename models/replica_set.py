@@ -507,8 +507,8 @@ live.settles(
     assumes=(ONE_WRITER, LISTS, LASTING, KNOWN_OUTCOMES, EXPIRY_QUEUES, WORKLOAD_STAYS),
 )
 
-replica_set.needs_not("create.queued", "a controller acts only on a queued key, so that a lost wake-up shows")
-replica_set.needs_not("delete_surplus.queued", "a controller acts only on a queued key, so that a lost wake-up shows")
+replica_set.needs_not("create.queued", "it only decides whether the controller makes progress")
+replica_set.needs_not("delete_surplus.queued", "it only decides whether the controller makes progress")
 replica_set.needs_not("expire.expected", "an expiry without an expectation is no progress")
 replica_set.needs_not("observe.is_new", "a repeated event is no progress")
 replica_set.needs_not("observe_spec.differs", "without it the action is observe_outdated_spec, which happens finitely often")

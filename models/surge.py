@@ -473,7 +473,7 @@ live.settles(
 surge.needs_not("grow.is_latest_and_too_small", "without it a rollout need not end")
 surge.needs_not("shrink.is_old_or_too_large", "without it a rollout need not end")
 for guard in ("grow.syncs", "shrink.syncs"):
-    surge.needs_not(guard, "a controller acts only on a key from its queue, so that a lost wake-up stops it")
+    surge.needs_not(guard, "it only decides whether the controller makes progress")
 for name in surge.properties:
     surge.leaves_epr(name, "the sizes are counted, and a slot counts for the total if some ReplicaSet has it")
 

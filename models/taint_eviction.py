@@ -393,9 +393,9 @@ spec.never(
 # ---- guards that are redundant for safety
 
 for guard, because in {
-    "time_passes.forwards": "only liveness needs it: timers must run out",
-    "pause.no_node_is_ready": "only liveness needs it: a controller that pauses evicts nothing",
-    "resume.is_paused": "only liveness needs it: the grace period must not start again and again",
-    "evict.toleration_has_ended": "no property bounds the time; the refinement check rejects an early eviction",
+    "time_passes.forwards": "only liveness needs it, so that timers run out",
+    "pause.no_node_is_ready": "only liveness needs it, because a controller that pauses evicts nothing",
+    "resume.is_paused": "only liveness needs it, so that the grace period does not start again and again",
+    "evict.toleration_has_ended": "none of them says how early a pod may be evicted",
 }.items():
     spec.needs_not(guard, because)

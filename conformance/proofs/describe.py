@@ -185,7 +185,11 @@ def describe_change(spec: Specification, mutant: Mutant) -> str:
     """Return how a mutant differs from its specification."""
     changes = [f"without the guard {guard}" for guard in mutant.without]
     changes += [f"with {'a changed' if each.name in spec.actions else 'a further'} action {each.name}" for each in mutant.actions]
-    changes += [f"with the axiom {axiom.name}: {format_formula(axiom.formula)}" for axiom in mutant.axioms]
+    for axiom in mutant.axioms:
+        if axiom.formula is TRUE:
+            changes.append(f"without the axiom {axiom.name}")
+        else:
+            changes.append(f"with the axiom {axiom.name}: {format_formula(axiom.formula)}")
     return "; ".join(changes)
 
 
@@ -243,7 +247,7 @@ def _format_other_fields(spec: Specification) -> Iterator[str]:
     fields: dict[str, list[str]] = {"In the model:": []}
     for entry in list_entries(spec.name) if is_shipped(spec) else ():
         if not isinstance(entry.row, Hypothesis):
-            lead = f"Each of these is left out. {entry.row.reason}" if isinstance(entry.row, Irrelevant) else "In the model:"
+            lead = f"Each field below is left out. {entry.row.reason}" if isinstance(entry.row, Irrelevant) else "In the model:"
             fields.setdefault(lead, []).append(f"  {_format_fields(entry)}")
     yield from (line for lead, entries in fields.items() if entries for line in (lead, *entries))
 
@@ -326,7 +330,8 @@ def _list_unnamed_assumptions(spec: Specification, theorem: Theorem) -> list[str
 
 def _describe_theorem(theorem: Theorem, assumptions: Iterable[str]) -> Iterator[str]:
     yield f"{theorem.name}{': ' if theorem.sentence else ''}{theorem.sentence}"
-    yield f"  {state_theorem(theorem)}"
+    if not theorem.part:  # The lemma for a part only has a rank, and the goal `true`.
+        yield f"  {state_theorem(theorem)}"
     if theorem.source:
         yield f"  {cite_source(theorem.source)}"
     if hypotheses := [each.name for each in theorem.assumes if isinstance(each, Hypothesis)]:

@@ -24,10 +24,10 @@ KINDS = {
 def explain_notation(spec: Specification) -> Iterator[str]:
     """Yield the sentences of the legend."""
     yield "The system starts in an initial state and takes one step at a time. A step is any action whose guards are all true."
-    yield "`name(a, b)` is true or false for each pair of the types a and b. `name(a): b` has a value of the type b for each a."
+    yield "`name(a, b)` is true or false for each two values of the types a and b. `name(a): b` maps each a to a b."
     yield "`if name: formula` is a guard: a named condition that the action needs."
     if spec.assumed:
-        yield "No component checks a guard that is marked (assumed). It comes from another specification, or is an assumption."
+        yield "This model relies on a guard that is marked (assumed): another specification ensures it, or it is an assumption."
     yield "`x becomes y` is an effect of the action, where y is computed before the step. All other state stays the same."
     yield "In an effect or a property, a variable that is not declared stands for every value."
     kinds = {each.kind for each in spec.properties.values()}
@@ -35,6 +35,7 @@ def explain_notation(spec: Specification) -> Iterator[str]:
     if spec.theorems or spec.redundant:
         yield "Safety means that something bad never happens, and liveness that something good happens eventually."
     if spec.theorems:
+        yield "`in the end` and `eventually always` mean from some time on, and `again and again` means infinitely often."
         yield "Weak fairness to an action means that it is eventually taken if it stays possible."
         yield "A liveness proof has ranks, which measure the remaining work, and helpful actions, which reduce it."
 

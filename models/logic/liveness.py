@@ -172,7 +172,7 @@ class Liveness:
         """
         variable = Variable(name, sort)
         self._chosen.append(variable)
-        sentence = f"Eventually one and the same {name_of(sort)} stays the `{name}` of the other liveness properties."
+        sentence = f"Eventually one and the same {name_of(sort)} keeps the role that other liveness properties call `{name}`."
         self._lemmas.append(self._declare(name, Shape.CHOOSES, sentence, TRUE, condition(variable), (), {}, "", ()))
         return variable
 
@@ -204,7 +204,9 @@ class Liveness:
         self._lemmas.append(lemma)
         faults = ", ".join(fault for fault in part.theorem.assumptions.faults if fault not in part.driven)
         because = f"proven by {spec.name}.{theorem}, under its assumptions"
-        self.assume(name, conclusion, f"{because}; its faults are {faults}" if faults else because)
+        self.assume(
+            name, conclusion, f"{because}; these include finitely many steps of its actions {faults}" if faults else because
+        )
 
     def _declare(
         self,

@@ -258,6 +258,14 @@ def test_described(name: str) -> None:
         assert page.count(f"  {hypothesis.name}: {hypothesis.sentence}\n") == 1
 
 
+@pytest.mark.parametrize(
+    ("name", "sentence"),
+    [("raft", "(in a model without the axiom quorums_intersect)"), ("surge", "eventually stop changing.\n    rank: ")],
+)
+def test_words_stand_for_the_formula_true(name: str, sentence: str) -> None:
+    assert sentence in "\n".join(describe_specification(catalogue.load(name)))
+
+
 class Desk(Element):
     """A desk."""
 
