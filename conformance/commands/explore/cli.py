@@ -137,7 +137,8 @@ def run_exploration(options: ExploreOptions, execution: Execution, report: Repor
     from kubeproof.conformance.commands.explore.overview import format_overview
 
     results = [job.run(report.make_limits()) for job in count_inputs(planned)]
-    return report.end(report.print_together(results, partial(format_overview, make_table(options))))
+    format_all = partial(format_overview, make_table(options), unmatched=report.required.report_unmatched(results))
+    return report.end(report.print_together(results, format_all))
 
 
 def take_settings(options: ExploreOptions, faults: Sequence[str] = ()) -> ExploreOptions:

@@ -23,15 +23,15 @@ from kubeproof.conformance.report.lines import abridge, indent
 from kubeproof.conformance.report.results import format_verdict, make_printable
 from kubeproof.conformance.report.tables import tabulate
 from kubeproof.conformance.run.details.exploration import ExplorationDetails
-from kubeproof.conformance.run.properties import list_checked
+from kubeproof.conformance.run.properties import list_checked, list_property_ids
 from kubeproof.conformance.run.verdict import SEVERITY, Result, Verdict
 from kubeproof.conformance.scenarios.failover_table import Cell, Table
 from kubeproof.conformance.systems.kubernetes.model.failover.faults import NONE
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count, join_with_and
 
 
-def format_overview(table: Table, results: Sequence[Result]) -> list[str]:
-    """Return the table of the hazards, from a result for each cell."""
+def format_overview(table: Table, results: Sequence[Result], *, unmatched: Sequence[Result]) -> list[str]:
+    """Return the table of the hazards, from a result for each cell and for each required property that no cell has."""
     cells = dict(zip(table.cells.values(), results, strict=True))
     singles = {(cell.workload, cell.fault): result for cell, result in cells.items() if not cell.pair}
     hazards = describe_hazards(results)
@@ -40,8 +40,13 @@ def format_overview(table: Table, results: Sequence[Result]) -> list[str]:
     # A search with several kinds does not tell which of them a hazard needs.
     is_mix = any("," in fault for _, fault in singles)
     faults = "when these faults are allowed together" if is_mix else "after any of these faults"
+    heading = _choose_heading([*results, *unmatched])
+    summary = _summarize(results)
+    if unmatched:
+        known = dict.fromkeys(name for result in results for name in list_property_ids(result))
+        summary += f"; --require has an unknown name: use one of {make_printable(', '.join(known))}"
     return [
-        f"{format_verdict(_choose_heading(results))}  {make_printable(table.name)}  ({figures})  {_summarize(results)}",
+        f"{format_verdict(heading)}  {make_printable(table.name)}  ({figures})  {summary}",
         *(tabulate([("hazard", "workloads", faults), *rows], heads=1) if rows else ()),
         *_format_pairs(cells),
         *(("", *tabulate_hazards(hazards), "") if hazards else ()),

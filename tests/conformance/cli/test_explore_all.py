@@ -119,3 +119,11 @@ def test_pairs_add_the_hazards_that_neither_fault_causes_alone(tmp_path):
     pairs = printed_rows(done.stdout, 1)
     assert pairs == [[hazard, "replicaset", "machine twice"] for hazard in ("outage", "lost_write")]
     assert "as in `kubeproof failover --search -v --set deletions=0 nodes=1 workload=replicaset fault=" in done.stdout
+
+
+@pytest.mark.long
+def test_a_table_does_not_hold_if_no_search_has_a_required_property(tmp_path):
+    done = explore_all(tmp_path, *SMALL, "fault=none", "--require", "bound_twice")
+    assert (done.returncode, done.stdout.split()[0]) == (2, "UNKNOWN")
+    assert "--require has an unknown name: use one of bound_once, " in done.stdout
+    assert "HOLDS" not in done.stdout
