@@ -17,6 +17,8 @@ _STATISTICS = frozenset(
     {"assumptions", "generated", "depth", "outside", "ends", "local_steps", "delivered", "revision", "held_calls", "runs"}
 )
 """These describe the engine's work, and not the system."""
+_ONLY_IF_ANY = frozenset({"assumptions", "outside", "ends"})
+"""A zero would say nothing, or seem to deny that other bounds have left out steps."""
 _LABELS = {
     "distinct": "states",
     "generated": "transitions",
@@ -36,7 +38,6 @@ _LABELS = {
 _SINGULAR = {
     "entries committed": "entry committed",
     "transitions cut off by bounds": "transition cut off by bounds",
-    "distinct steps of components": "distinct step of a component",
     "messages delivered": "message delivered",
 } | {
     label: label[:-1]
@@ -66,8 +67,10 @@ _SINGULAR = {
 def list_amounts(result: Result, *, has_statistics: bool) -> Iterator[str]:
     """Yield the counts among the details, such as "10 events"."""
     for field, count in structs.asdict(result.details).items():
-        if type(count) is not int or field in _NO_FIGURES or (field == "assumptions" and not count):
+        if type(count) is not int or field in _NO_FIGURES or (field in _ONLY_IF_ANY and not count):
             continue
+        if field == "local_steps":
+            continue  # It only tells how much was not in the cache.
         if field == "events" and not count and result.verdict is Verdict.VIOLATED:
             continue  # It counts the events before the violation, and would read as an empty input.
         if field == "depth" and has_statistics:

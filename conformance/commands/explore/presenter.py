@@ -59,7 +59,7 @@ if TYPE_CHECKING:
 
 
 CLAIMS_SHOWN = 3
-REFINES = "Each step of the model is one that the formal specification of this name allows."
+REFINES = "Each step of the model is allowed by the formal specification `{}`."
 AS_USUAL = frozenset({"resumed", "local_step_seconds", "expected", "expected_property", "as_expected"})
 """These details matter only to programs, if the verdict is the expected one."""
 
@@ -260,7 +260,7 @@ def _format_claims(result: Result, details: ExplorationDetails) -> list[str]:
     """Return what the properties that hold say. Where hazards are the news, only -v prints them."""
     if result.verdict is not Verdict.HOLDS or not details.scenario:
         return []
-    claims = details.scenario.claims | dict.fromkeys(details.refines or (), REFINES)
+    claims = details.scenario.claims | {spec: REFINES.format(spec) for spec in details.refines or ()}
     checked = details.properties or {}
     lines = [f"checked: {id_}: {sentence}" for id_, sentence in claims.items() if id_ in checked]
     lines += [f"checked: {id_}: This goal of the specification is reached." for id_ in checked if id_ not in claims]

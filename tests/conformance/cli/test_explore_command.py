@@ -28,7 +28,8 @@ def test_people_read_what_happened_and_what_never_did(tmp_path: Path) -> None:
     assert len(claims) == 10
     assert first.startswith("HOLDS     election-failover  (479 states, ")
     assert judged.startswith("compared with the specification election: 450 distinct steps, 0 rejected; its actions ")
-    assert "10 properties checked, 0 not checked" in first
+    assert " steps deep, 10 properties checked, 0 not checked" in first
+    assert "checked: election: Each step of the model is allowed by the formal specification `election`." in claims
     assert dropped.startswith("steps left out by the search: ")
     assert never == "cases that no run within these bounds has reached: conflict, fell back from the fast path"
     assert missed == "probability that a state was missed: at most 6.2e-15"
