@@ -4,9 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from kubeproof.conformance.commands.explore.failover_bounds import may_stop_by_lost_nodes
+from kubeproof.conformance.commands.explore.failover_bounds import is_failover, may_stop_by_lost_nodes
+from kubeproof.conformance.commands.explore.failover_claims import HAZARD_NOUNS
 from kubeproof.conformance.run.details.exploration import ExplorationDetails, ExploredHazard
-from kubeproof.conformance.run.properties import list_violated
+from kubeproof.conformance.run.properties import list_checked, list_violated
 from kubeproof.conformance.run.verdict import Result, Verdict
 
 OUTAGE = "outage"
@@ -41,10 +42,12 @@ def summarize_hazards(result: Result) -> str:
     names = [hazard.id for hazard in list_reachable_hazards(result)]
     if result.verdict is Verdict.VIOLATED and not names:  # Beside a violation, that would read as good news.
         return ""
+    details = result.get_details(ExplorationDetails)
+    if result.verdict is Verdict.HOLDS and is_failover(details):  # A forbidden hazard is checked as a property.
+        total += sum(name in HAZARD_NOUNS for name in list_checked(result))
     count = f"{len(names)} of {total} hazard{'' if total == 1 else 's'}"
     # Only a complete search shows that the others are not reachable.
     summary = f"{count} reachable" if result.verdict is Verdict.HOLDS else f"{count} found"
-    details = result.get_details(ExplorationDetails)
     if result.verdict is not Verdict.HOLDS and not details.complete:
         summary += " before the search stopped"
     if stops_cluster(result):

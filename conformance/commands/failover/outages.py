@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import partial
 from math import ceil, inf
 
-from kubeproof.conformance.commands.failover.procedures import format_procedures
+from kubeproof.conformance.commands.failover.procedures import format_procedures, omit_repeated_risks
 from kubeproof.conformance.failover.periods import format_seconds
 from kubeproof.conformance.report.lines import abridge, detail, indent, keep_first, keep_whole, label_advice
 from kubeproof.conformance.report.presenter import Presenter
@@ -257,7 +257,7 @@ def format_times(times: OutageTimes) -> str:
         return "0 s"
     bound = "max unknown" if times.doubt else f"max {ceil(times.worst)} s"
     if times.typical is None:
-        return bound
+        return "unknown" if times.doubt else bound
     # A bare 0 s would contradict the lost pods beside it.
     return f"{times.typical:.0f} s ({bound})" if round(times.typical) else f"usually 0 s ({bound})"
 
@@ -268,6 +268,7 @@ def explain_outages(rows: Sequence[FailoverDetails], *, verbose: bool = True, ho
     Without `verbose`, the times that end within their limits are not explained. If the cluster `holds`, a balancer that is
     assumed never to fail is named even in the brief output.
     """
+    rows = [*omit_repeated_risks(rows)]
     causes = _merge_explanations(rows, partial(explain_row, verbose=verbose))
     yield from abridge(causes, _merge_explanations(rows, partial(_explain_excesses, has_consequences=False)))
     yield from format_remarks(rows, verbose=verbose, holds=holds)

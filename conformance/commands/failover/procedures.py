@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
+from msgspec import structs
+
 from kubeproof.conformance.report.lines import abridge
 from kubeproof.conformance.report.tables import tabulate
 from kubeproof.conformance.run.details.failover import STEPS_ACCEPTED, FailoverDetails, ProcedureLayout, StepLayout
@@ -35,6 +37,23 @@ def format_procedures(rows: Sequence[FailoverDetails], *, with_steps: bool) -> I
         yield from abridge([f"{heading}:", *table, *lines] if table else brief, brief)
     if any(STEPS_ACCEPTED in (row.properties or {}) for row in rows):
         yield "not checked: the tool that performs the maintenance, whose own health checks, timeouts or bugs can stop it"
+
+
+def omit_repeated_risks(rows: Sequence[FailoverDetails]) -> Iterator[FailoverDetails]:
+    """Yield the rows, but a pair of failures without its risk if the risk of its procedure alone includes it."""
+    singles = [row.procedure for row in rows if row.procedure and row.procedure.risk and not row.procedure.beside]
+    for row in rows:
+        pair = row.procedure
+        if pair and pair.beside and any(_includes_risks(single, pair) for single in singles):
+            yield structs.replace(row, procedure=structs.replace(pair, risk=""))
+        else:
+            yield row
+
+
+def _includes_risks(single: ProcedureLayout, pair: ProcedureLayout) -> bool:
+    if [step.step for step in single.steps] != [step.step for step in pair.steps]:
+        return False
+    return all({*own.permanent} >= {*other.permanent} for own, other in zip(single.steps, pair.steps, strict=True))
 
 
 def name_procedure(procedure: ProcedureLayout) -> str:

@@ -79,7 +79,7 @@ class TimingPresenter(Presenter[TimingDetails]):
             lines.append("even the shortest outage of the API server can cost the leader its Lease")
         if any(times.may_be_permanent for times in self.details.failures.values()):
             lines.append(
-                "to end a permanent outage, restart the process that the Lease names; with shorter timers, such as "
-                "--renew 4s --retry 1s, a successor retries one lost update in time"
+                "to end a permanent outage, restart the process that the Lease names; with a shorter renew deadline and retry "
+                "period, such as --renew 4s --retry 1s, a successor retries one lost update in time, whatever the lease duration"
             )
         return lines

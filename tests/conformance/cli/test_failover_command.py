@@ -119,6 +119,8 @@ def read_text(*words):
         ("--lease 3s --renew 2.5s", "even the shortest outage of the API server can cost the leader its Lease"),
         ("--coordinated", "the time without a leader may never end if the successor's first Lease update is lost"),
         ("--coordinated", "to end a permanent outage, restart the process that the Lease names"),
+        ("--coordinated", "with a shorter renew deadline and retry period, such as --renew 4s --retry 1s"),
+        ("--coordinated --lease 60s --renew 4s --retry 1s", "HOLDS"),
     ],
 )
 def test_the_timers_are_explained_in_sentences(words, sentence):
@@ -176,6 +178,7 @@ def test_a_slow_disk_gets_one_latency_that_keeps_all_limits(tmp_path):
     keys = {"zones": make_zones(3), "endpoint": {"kind": "balancer"}, "require": {"api-writes": "30s", "leader": "45s"}}
     text = read_text(write(tmp_path, failures=["slow-disk 2s"], **keys), "--seeds", "0")
     assert text.count("undecided:") == text.count("fix:") == text.count("bring the latency down to 200 ms") == 2  # two rows
+    assert "  unknown  " in text
     assert read_text(write(tmp_path, failures=["slow-disk 200ms"], **keys), "--seeds", "0").startswith("HOLDS")
 
 
@@ -184,6 +187,7 @@ def test_a_search_that_holds_says_what_holds():
     text = read_text("--search", "--set", "fault=none", "deletions=0", "--forbid", "more_pods", "--always", "any=true")
     assert "bounds below, no pod is bound twice, no write overwrites a newer one, the workload can always recover, " in text
     assert "the property any holds and the hazard more_pods cannot happen" in text
+    assert "0 of 3 hazards reachable" in text
 
 
 def test_a_file_for_another_command_is_named_as_that():
@@ -253,3 +257,10 @@ def test_only_the_limit_that_was_reached_is_to_be_raised(words, reached, other):
     assert text.count("next:") == 1
     assert f"run it again with a higher {reached.split()[0]}" in text
     assert other.split()[0] not in text
+
+
+@pytest.mark.long
+def test_pairs_name_the_risk_of_a_procedure_once(tmp_path):
+    text = read_text(write(tmp_path, failures=["member-replacement", "machine"]), "--pairs", "--seeds", "0")
+    assert "replace the member cp-1 + lose cp-2:" in text
+    assert text.count("from step 1 (remove the member cp-1) until step 5") == 1
