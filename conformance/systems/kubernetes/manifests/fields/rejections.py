@@ -20,6 +20,7 @@ from kubeproof.conformance.systems.kubernetes.inputs.hooks import is_applied, is
 from kubeproof.conformance.systems.kubernetes.inputs.updates import has_annotation
 from kubeproof.conformance.systems.kubernetes.manifests.app_version import AppVersion, read_template
 from kubeproof.conformance.systems.kubernetes.manifests.changing import find_strategy_conflicts
+from kubeproof.conformance.systems.kubernetes.manifests.fields.secrets import explain_rejected_secret
 from kubeproof.conformance.systems.kubernetes.manifests.risks import OBJECTS_ACCEPTED, START, Effect, Risk, locate, make_fact
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref
 from kubeproof.impl.apiserver.alone import Alone
@@ -67,8 +68,7 @@ def _report_defects(server: Alone, decoder: Decoder, ref: Ref, manifest: Manifes
         file, line, problem = defect.error.args
         fix = "remove that field, or correct its name or indentation" if defect.is_unknown else ""
         if ref.kind == "Secret":
-            problem = "a value is no string or not in base64 under `data`, a key is invalid, or its type requires another key"
-            fix = "correct that; `kubectl apply --dry-run=server` says which it is, but may print a value"
+            problem, fix = explain_rejected_secret(manifest.value, defect)
         text = f"it cannot be applied: {problem.removeprefix(f'{manifest}: ')}"
         location = Location(file, line or 1)
         if any(defect.cause == other.cause for other in certain):
