@@ -96,7 +96,7 @@ def format_manifests_result(
         lines += abridge(incidents, _format_event_causes(result, find_causes([result]) if causes is None else causes))
     if details.hazards:
         lines += [f"{HAZARDS_TITLE}:", *indent(_describe_hazards(details), "  ")]
-    exceptions = _list_exceptions(details, has_closing_notes=causes is not None)
+    exceptions = _list_exceptions(result, has_closing_notes=causes is not None)
     lines += detail(exceptions)
     if result.verdict is Verdict.VIOLATED:
         undecided = [name for name in list_unchecked(result) if name in (details.properties or ())]
@@ -121,14 +121,16 @@ def _state_held(result: Result, held: Sequence[str]) -> Iterator[str]:
         yield f"apart from that, {claims}" if messages else say_once(claims)
 
 
-def _list_exceptions(event: ManifestsDetails, *, has_closing_notes: bool) -> list[str]:
+def _list_exceptions(result: Result, *, has_closing_notes: bool) -> list[str]:
     """Return what the verdict of an event does not cover. If the closing notes give the reasons, only name the properties."""
+    event = result.get_details(ManifestsDetails)
     if not has_closing_notes:
         unchecked = [f"not checked: {text}" for text in _explain_unchecked([event])]
         return [*unchecked, *[f"accepted: {text}" for text in _list_accepted(event)]]
+    accepted = () if result.verdict is Verdict.HOLDS else event.accepted_violations  # `_state_held` has told them.
     names = {
         "not checked": [*_select_unchecked(event)],
-        "accepted violations": [*dict.fromkeys(each.property for each in event.accepted_violations)],
+        "accepted violations": [*dict.fromkeys(each.property for each in accepted)],
     }
     return [f"{label}: {join_with_and(own)} (see below)" for label, own in names.items() if own]
 
@@ -155,7 +157,8 @@ def explain_missing_hazards(event: ManifestsDetails) -> list[str]:
         return [f"the search for the hazards of a failover has stopped: {event.hazards_incomplete}; raise the limit to find all"]
     if event.hazards_states_max:
         most = f"{event.hazards_states_max:,} states"
-        return [f"the search for hazards stops after {most}, and can miss some; `kubeproof failover --search` goes further"]
+        advice = "`kubeproof failover --search` goes further"
+        return [f"hazards have a search of their own, which stops after {most} and can miss some; {advice}"]
     return []
 
 
@@ -298,6 +301,8 @@ def format_closing_notes(results: Sequence[Result], *, has_warnings: bool = True
         for cause in find_causes(results)
         for violation in cause.violations
     )
+    # What has passed may rest on any assumption about the input.
+    has_passed = any(result and isinstance(result.details, ManifestsDetails) for result in results)
     told = _join_told(results)
     omissions = collect(lambda event: [text for text in event.not_modelled if text not in told])
     return [
@@ -306,7 +311,9 @@ def format_closing_notes(results: Sequence[Result], *, has_warnings: bool = True
         *_format_remarks("Accepted violations", collect(_list_accepted), "more accepted violation"),
         *_format_remarks("Not checked", _collect_unchecked(results), "more unchecked property"),
         *_format_notes(results),
-        *_format_selection("assumption", [*specific, *general, *releases], specific),
+        *_format_selection(
+            "assumption", [*specific, *general, *releases], specific, REMARKS_MAX if has_passed else BRIEF_REMARKS_MAX
+        ),
         *_format_remarks("Not modelled", omissions, "more unmodelled part"),
         *([f"next: to get a tested fix, run it again without {no_suggestions}"] if has_unsought_fixes else ()),
     ]
@@ -330,11 +337,11 @@ def _list_input_notes(event: ManifestsDetails) -> list[str]:
     return [text for text in _list_plain_notes(event) if text not in event.notes_of_search]
 
 
-def _format_selection(noun: str, remarks: Sequence[str], important: Sequence[str]) -> list[str]:
+def _format_selection(noun: str, remarks: Sequence[str], important: Sequence[str], most: int = BRIEF_REMARKS_MAX) -> list[str]:
     """Return a list of remarks, of which the default output has the first important ones. An only one follows its title."""
     title = noun.capitalize()
-    shown = important[:BRIEF_REMARKS_MAX]
-    brief = [f"{title}: {make_printable(shown[0])}"] if len(shown) == 1 else _format_remarks(f"{title}s", shown)
+    shown = important[:most]
+    brief = [f"{title}: {make_printable(shown[0])}"] if len(shown) == 1 else _format_remarks(f"{title}s", shown, most=most)
     return abridge(_format_remarks(f"{title}s", remarks), brief, f"more {noun}" if shown else noun, len(remarks) - len(shown))
 
 
@@ -427,11 +434,11 @@ def _name_applications(subjects: Sequence[str]) -> str:
     return join_with_and([first, *others] if len(others) < 2 else [first, format_count(len(others), "other")])
 
 
-def _format_remarks(title: str, remarks: Sequence[str], noun: str = "") -> list[str]:
+def _format_remarks(title: str, remarks: Sequence[str], noun: str = "", most: int = BRIEF_REMARKS_MAX) -> list[str]:
     if not remarks:
         return []
     items = [f"  - {make_printable(text)}" for text in remarks]
-    return [*detail([""]), f"{title}:", *keep_first(items, BRIEF_REMARKS_MAX, noun)]
+    return [*detail([""]), f"{title}:", *keep_first(items, most, noun)]
 
 
 def _truncate(texts: list[str]) -> list[str]:
@@ -480,7 +487,7 @@ def _format_event_causes(result: Result, causes: Sequence[Cause]) -> Iterator[st
 def _format_cause(cause: Cause, *, is_told: bool, has_events: bool = False, steps_max: int | None = STEPS_MAX) -> Iterator[str]:
     first = cause.first.violation
     yield from (f"{violation.property}: {violation.message}" for violation in cause.violations)
-    body = [f"changed: {_format_place(first.change)}"] if first.change else []
+    body = [f"changed: {_format_place(first.change)}, which may be the cause"] if first.change else []
     if has_events:
         body += format_events(cause)
     if is_told:

@@ -158,8 +158,8 @@ def test_an_accepted_violation_precedes_what_holds_and_has_its_reason_once(insta
     assert [line.strip() for line in format_manifests_result(result, causes=[])[1:]] == [
         "this can happen, but is accepted: Service api has no ready pod",
         "apart from that, during the installation: no pod stays Pending; no controller is stuck in a loop",
-        "accepted violations: available (see below)",
     ]
+    assert "  - available: Service api has no ready pod (known)" in format_closing_notes([result])
     assert format_manifests_result(result)[-1].strip() == "accepted: available: Service api has no ready pod (known)"
 
 
@@ -200,6 +200,35 @@ def test_only_assumptions_about_the_input_are_printed_by_default(installed):
     [assumption] = select_brief(lines, omitted)
     assert assumption.startswith("Assumption: the cluster has 6 nodes in 3 zones (each zone has a spare one)")
     assert omitted["more assumption"] == sum(line.startswith("  - ") for line in lines) - 1
+
+
+def test_what_holds_has_more_than_two_assumptions_about_the_input(installed):
+    own = [f"the cluster has Secret s{number}" for number in range(5)]
+    result = replace(installed, details=structs.replace(installed.details, assumptions_made=own, assumptions_of_search=[]))
+    assert [*select_brief(format_closing_notes([result]), Counter())] == ["Assumptions:", *[f"  - {text}" for text in own]]
+
+
+@pytest.mark.parametrize(
+    ("fields", "problem"),
+    [
+        ({"stringData": {"a": 918273}}, "a value under `stringData` is not a string"),
+        ({"data": {"a": "918273!"}}, "a value under `data` is not a string in base64"),
+        ({"data": {"a": 918273}}, "a value under `data` is not a string in base64"),
+        ({"stringData": {"a=918273": ""}}, "one of its keys is invalid"),
+        ({"data": {"a=918273": "YQ=="}}, "one of its keys is invalid"),
+        ({"type": "kubernetes.io/tls", "stringData": {"tls.crt": "918273"}}, "it lacks tls.key, which the type"),
+        ({"type": "kubernetes.io/dockercfg", "stringData": {".dockercfg": "918273"}}, "the API server rejects its `data`"),
+        ({"stringData": "918273"}, "the API server rejects its `stringData`"),
+        ({"a918273": "a"}, "it has an unknown field"),
+    ],
+)
+def test_a_rejected_secret_has_its_own_problem_and_no_value(tmp_path, fields, problem):
+    secret = {"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "db"}} | fields
+    file = shops.saved(tmp_path, [shops.workload(), secret])
+    [result] = check_applications(Settings(files=[str(file)], events=["install"]), Limits(), (), ())
+    text = "\n".join(format_manifests_result(result))
+    assert f"Secret db: it cannot be applied: {problem}" in text
+    assert "918273" not in text
 
 
 def test_what_decides_a_verdict_is_printed_by_default():
