@@ -1,5 +1,5 @@
-# The consequence with a third candidate, without any pause: the leader whose record was cleared is active at the same time as the
-# one that found the lease free.
+# A release clears another candidate's record. Without any pause, that leader is then active at the same time as a third
+# candidate, which has found the lease free.
 system: election
 size: {lease_duration: 4, renew_deadline: 2, retry_period: 1, candidates: 3, cancels: 1}
 options: {release_on_cancel: true, cancel_before_release: true, any_release: true}

@@ -1,4 +1,4 @@
-# All nodes become unreachable together, and the pods of one of them are evicted.
+# No node renews its Lease, so all become unreachable together. One gets the taint that evicts its pods.
 system: control-plane
 options: {cluster: total-outage}
 bugs: [outage_leaves_taint]

@@ -1,4 +1,4 @@
-# Also a compaction and a stream that breaks: every action of the specification.
+# A backup is restored, the store is compacted, and a watch stream breaks, in every order.
 system: backup
 size: {writes: 3, compactions: 1, disconnects: 1, bump: 4}
 expected: holds

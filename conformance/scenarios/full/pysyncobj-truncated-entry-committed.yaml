@@ -1,4 +1,4 @@
-# The consequence: the member that lost the entry becomes leader, and the old leader commits it by an acknowledgement in flight.
+# A member that has truncated an acknowledged entry becomes leader, and the old leader still commits that entry.
 system: cluster
 node: pysyncobj-0.3.17
 size: {members: 3, terms: 2, candidates: 2, proposals: 3, heartbeats: 2, capacity: 5, command_bytes: 33000}

@@ -1,4 +1,4 @@
-# What comes of erased entries, without restarts or losses: the next leader does not have what was committed.
+# A follower erases entries, without restarts or losses, and the next leader does not have what was committed.
 system: cluster
 node: raftos-0.2.6
 size: {members: 3, terms: 2, candidates: 2, proposals: 1, messages: 4}

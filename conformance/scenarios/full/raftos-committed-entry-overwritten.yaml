@@ -1,4 +1,4 @@
-# What comes of erased entries, without restarts or losses: another entry is committed at the same index.
+# A follower erases entries, without restarts or losses, and another entry is committed at the same index.
 system: cluster
 node: raftos-0.2.6
 size: {members: 3, terms: 2, candidates: 2, proposals: 2, messages: 4}

@@ -1,4 +1,4 @@
-# The store is also compacted, before the backup and after it: watchers are notified of that, too.
+# A store is compacted before its backup and after it, and is restored: watchers are notified of both.
 system: backup
 size: {writes: 3, compactions: 1, bump: 4}
 expected: holds

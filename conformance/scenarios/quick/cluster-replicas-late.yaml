@@ -1,4 +1,4 @@
-# The same, and one write is delayed while everything else continues.
+# A controller manager crashes, and one write is delayed while everything else continues: there are never too many pods.
 system: control-plane
 options: {cluster: replica-set-crash}
 size: {late: 1}

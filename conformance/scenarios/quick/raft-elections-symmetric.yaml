@@ -1,4 +1,4 @@
-# The same, with only one of each six states that differ only in the members' ids.
+# Three members campaign in two terms. States that differ only in the members' ids are searched once.
 system: raft
 size: {members: 3, terms: 2, messages: 4}
 options: {symmetry: true}

@@ -1,4 +1,4 @@
-# No resource manager commits while another aborts.
+# A transaction manager leads resource managers through a two-phase commit.
 system: two-phase-commit
 size: {managers: 3}
 expected: holds
