@@ -5,13 +5,14 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from kubeproof.conformance.catalogue import load_known_bugs
+from kubeproof.conformance.commands.bugs.references import spell_out
 from kubeproof.conformance.systems.etcd.simulation import bugs as etcd
 from kubeproof.conformance.systems.kubernetes.simulation import bugs as cluster
 from kubeproof.conformance.systems.raft.simulation import registry as raft
 from kubeproof.impl.bugs import Bug
 from tools.manual.markdown import code, table
 from tools.manual.raft import as_typed
-from tools.manual.scenarios import all_scenarios, spell_out
+from tools.manual.scenarios import all_scenarios
 
 
 def all_bugs() -> str:

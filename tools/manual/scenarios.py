@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from functools import cache
 from pathlib import Path
 
+from kubeproof.conformance.commands.bugs.references import spell_out
 from kubeproof.conformance.explore.system import Model
 from kubeproof.conformance.scenarios.scenario import Scenario, list_shipped, load, read_comment
 from kubeproof.conformance.scenarios.track_record import get_bug_reference
@@ -21,11 +22,6 @@ def all_scenarios() -> list[tuple[Path, Scenario]]:
     """Return the file and the content of each scenario, in the order of the groups."""
     files = [path for group in ("quick", "full", "bugs") for path in sorted(list_shipped(group), key=lambda path: path.stem)]
     return [(path, load(path.stem)) for path in files]
-
-
-def spell_out(reference: str) -> str:
-    """Return where a bug is described, without the abbreviations of its declaration."""
-    return reference.replace("thesis section", "Ongaro's thesis on Raft, section").replace("k/k#", "kubernetes#")
 
 
 def sections() -> str:

@@ -6,6 +6,7 @@ tests the checker itself.
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
 import click
@@ -17,6 +18,7 @@ from kubeproof.conformance.cli.options import add_common_options, cluster_option
 from kubeproof.conformance.cli.output import Report
 from kubeproof.conformance.commands.bugs.job import make_jobs
 from kubeproof.conformance.commands.bugs.options import BugOptions
+from kubeproof.conformance.commands.bugs.references import spell_out
 
 if TYPE_CHECKING:
     from kubeproof.conformance.workers.cluster import Cluster
@@ -41,13 +43,22 @@ def bugs(ids: tuple[str, ...], list_: bool, jobs: int | None, cluster: Cluster |
     """
     if not list_:
         return report.run_all(*make_jobs(BugOptions([*ids]), report.make_execution(jobs, cluster)))
+    print_listing(_list_bugs(as_json=report.as_json), as_json=report.as_json)
+    return 0
+
+
+def _list_bugs(*, as_json: bool) -> Iterator[dict[str, str]]:
+    """Yield a row for each bug. The table for people has a heading, and tells what happens."""
+    from kubeproof.conformance.scenarios.scenario import BUGS, list_shipped, read_comment
     from kubeproof.conformance.scenarios.track_record import describe_cause, get_bug_reference, load_bugs
 
-    listing = [
-        {"bug": id_, "reference": get_bug_reference(bug), "cause": describe_cause(bug), "property": str(bug.property)}
-        for id_, bug in load_bugs().items()
-    ]
-    if not report.as_json:
-        listing.insert(0, {"bug": "bug", "reference": "source", "cause": "injected bug or setting", "property": "violates"})
-    print_listing(listing, as_json=report.as_json)
-    return 0
+    comments = {path.stem: read_comment(path) for path in list_shipped(BUGS)}
+    if not as_json:
+        yield {"bug": "bug", "cause": "injected bug or setting", "property": "violates", "what": "what happens (source)"}
+    for id_, bug in load_bugs().items():
+        reference = get_bug_reference(bug)
+        names = {"cause": describe_cause(bug), "property": str(bug.property)}
+        if as_json:
+            yield {"bug": id_, "reference": reference, **names}
+        else:
+            yield {"bug": id_, **names, "what": f"{comments[id_]} ({spell_out(reference)})"}

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
+from kubeproof.conformance.commands.bugs.references import spell_out
 from kubeproof.conformance.report.annotations import Annotation
 from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.lines import detail, indent, keep_whole, make_printable
@@ -52,7 +53,7 @@ class BugPresenter(Presenter[BugDetails]):
     def format_text(self) -> list[str]:
         result = self.result
         details = self.details
-        figures = f"{details.reference}, {details.states:,} states, {result.seconds:.1f} s"
+        figures = f"{spell_out(details.reference)}, {details.states:,} states, {result.seconds:.1f} s"
         row = make_printable(f"{result.subject}  ({figures})  {self.state_outcome()}")
         lines = [*self._explain()]
         if self.replay:
@@ -74,7 +75,7 @@ class BugPresenter(Presenter[BugDetails]):
         return [Annotation(self, story=self.details.story)]
 
     def list_explanations(self) -> list[str]:
-        return [*self._explain(), f"source: {self.details.reference}"]
+        return [*self._explain(), f"source: {spell_out(self.details.reference)}"]
 
     def list_steps(self) -> Sequence[Evidence]:
         from kubeproof.conformance.report.pictures import cite_steps

@@ -186,10 +186,11 @@ def test_bugs_result() -> None:
 @pytest.mark.long
 def test_bugs_are_listed_and_each_gets_a_line() -> None:
     listed = run("bugs", "--list").stdout.splitlines()
-    assert any(
-        line.split() == ["raft-vote-granted-twice", "Raft", "paper,", "section", "5.2", "vote_granted_twice", "election_safety"]
-        for line in listed
-    )
+    rows = {id_: rest for id_, *rest in (line.split(maxsplit=3) for line in listed)}
+    cause, violated, what = rows["raft-vote-granted-twice"]
+    assert (cause, violated) == ("vote_granted_twice", "election_safety")
+    assert what.endswith(". (Raft paper, section 5.2)")
+    assert rows["controller-stale-leader"][2].endswith("a stale cache, and creates a pod again. (kubernetes#59848)")
     row, *rest = run("bugs", "raft-vote-granted-twice").stdout.splitlines()
     assert row.endswith("with the bug, a second leader is elected in the same term after 6 steps")
     assert row.startswith("FOUND     raft-vote-granted-twice  ")
