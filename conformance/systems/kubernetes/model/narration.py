@@ -17,6 +17,7 @@ from kubeproof.conformance.systems.kubernetes.model.api import MAINTENANCE, Api,
 from kubeproof.conformance.systems.kubernetes.model.informers import BREAK, SEE, START
 from kubeproof.conformance.systems.kubernetes.model.lazy_delivery import After
 from kubeproof.conformance.systems.kubernetes.model.programs import API, DELAYED_SUFFIX, Answered, Asked, Programs, Suspended
+from kubeproof.conformance.systems.kubernetes.model.users import Clock
 from kubeproof.conformance.systems.kubernetes.objects import sentences
 from kubeproof.conformance.systems.kubernetes.objects.sentences import Clause
 from kubeproof.impl.apiserver.messages import Response
@@ -28,7 +29,6 @@ _EVENTS = {
     "crash": "crashes",
     BREAK: "loses a watch, and lists again",
     "tick": "handles what is due after a wait",
-    "time passes": "advances",
     "schedule": "chooses a node for its next pod",
     "sync": "syncs, and writes nothing",
     "renew": "tries to renew its Lease, and changes no object",
@@ -58,6 +58,8 @@ def _describe_step(system: Programs, before: tuple[Local, ...], action: Action, 
     assert isinstance(event, Event)
     if event.name == "pause" and event.argument:
         return f"{_name_actor(str(event.argument))} is paused, and its Lease expires"
+    if isinstance(clock := system.programs[component], Clock):
+        return f"the clock advances by {clock.step_s} s"
     actor = "a user" if isinstance(event.argument, Sent) else _name_actor(name)
     observed = _describe_deliveries(before[component], event)
     writes = [*_describe_writes(system, before, action)]
