@@ -64,7 +64,7 @@ class Release:
 
     def explain_missing(self) -> str | None:
         """Explain how to install the release. Return None if it is installed."""
-        return None if self.is_installed() else f"{self.name} is not installed: `kubeproof adapters` does that"
+        return None if self.is_installed() else f"{self.name} is not installed: install it with `kubeproof adapters`"
 
     def install(self) -> None:
         """Install the release, unless it is installed. Raises CannotBeInstalled."""

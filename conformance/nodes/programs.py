@@ -73,7 +73,7 @@ class Program:
         toolchain = self.toolchain
         if shutil.which(toolchain.command) is None:
             return f"{self.name} is not built: install {toolchain.name} ({toolchain.page}), then run {adapters}"
-        return f"{self.name} is not built: {adapters} does that"
+        return f"{self.name} is not built: build it with {adapters}"
 
     def build(self) -> None:
         """Build the program, unless it is built. Raises CannotBeInstalled."""

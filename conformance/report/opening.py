@@ -11,11 +11,9 @@ from kubeproof.impl.release import MIXED, MIXED_RANGE
 
 AFTER_RANDOM_WALKS = "next: random steps can only find violations; for `holds`, search a small size exhaustively"
 
-_NO_FIGURES = frozenset({"accepted", "event", "line", "nodes", "seed", "step", "cache_lag_s"})
-"""Integers in the details of a result that are not amounts."""
-_STATISTICS = frozenset(
-    {"assumptions", "generated", "depth", "outside", "ends", "local_steps", "delivered", "revision", "held_calls", "runs"}
-)
+_NO_FIGURES = frozenset({"accepted", "event", "line", "nodes", "seed", "step", "cache_lag_s", "local_steps"})
+"""Integers in the details of a result that are not amounts, or only measure the engine's cache."""
+_STATISTICS = frozenset({"assumptions", "generated", "depth", "outside", "ends", "delivered", "revision", "held_calls", "runs"})
 """These describe the engine's work, and not the system."""
 _ONLY_IF_ANY = frozenset({"assumptions", "outside", "ends"})
 """A zero would say nothing, or seem to deny that other bounds have left out steps."""
@@ -24,7 +22,6 @@ _LABELS = {
     "generated": "transitions",
     "outside": "transitions cut off by bounds",
     "ends": "final states",
-    "local_steps": "distinct steps of components",
     "directives": "commands",
     "delivered": "messages delivered",
     "revision": "etcd revisions",

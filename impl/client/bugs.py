@@ -14,7 +14,7 @@ class Bugs:
     any_state_at_the_start: bool = bug(
         "k/k#59848",
         "safety",
-        "A client starts with any state that its API server has: after a restart it may observe an older one than before.",
+        "A client that starts accepts a list from an API server that lags: after a restart its cache may be older than before.",
     )
     any_state_after_a_break: bool = bug(
         "k/k#67998",

@@ -67,6 +67,10 @@ def test_an_unknown_bug_gets_no_list():
     assert tell("simulate", "raft", "--bug", "nonsense")[1] == advice
 
 
+def test_a_wrong_size_of_a_simulation_names_its_flag():
+    assert tell("simulate", "raft", "--nodes", "0")[1] == "--nodes: expected 1 to 99, got 0"
+
+
 def test_a_message_of_a_node_is_told_without_its_envelope():
     body = json.dumps({"from": 1, "to": 2, "type": "MsgApp", "term": 1, "entries": [{"index": 2, "term": 1, "data": "x"}]})
     assert name_message(Sent(2, "MsgApp", body)) == "MsgApp (term 1, entries at index 2)"

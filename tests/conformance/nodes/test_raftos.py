@@ -116,7 +116,7 @@ def test_messages_in_order_do_no_harm() -> None:
 
 def test_it_is_left_out_where_it_is_not_there(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path))
-    assert explain_not_installed(RAFTOS) == "raftos 0.2.6 is not installed: `kubeproof adapters` does that"
+    assert explain_not_installed(RAFTOS) == "raftos 0.2.6 is not installed: install it with `kubeproof adapters`"
     with pytest.raises(InvalidInput, match="is not installed"):
         create_node(RAFTOS, 3, {})
 

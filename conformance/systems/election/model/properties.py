@@ -125,7 +125,7 @@ TRANSITIONS = Property(
     "transitions_counted", "A write counts one transition if it makes another the holder, and else none.", is_counted_correctly
 )
 WRITES_IN_ORDER = Property(
-    "no_write_of_a_former_leader", "No write of a former leader is taken after one of a later leader.", is_written_in_order
+    "no_write_of_a_former_leader", "No write of a former leader is accepted after one of a later leader.", is_written_in_order
 )
 
 ALWAYS = (RELEASE_IS_TRIED, TRANSITIONS, WRITES_IN_ORDER)

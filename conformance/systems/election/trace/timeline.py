@@ -104,7 +104,7 @@ def _describe_exchange(event: Event, request: Event) -> str:
     fault = request.args.fault
     subject = f"{event.actor}'s {request.args.verb}"
     if event.action == "request":
-        return f"{subject}: {FATES[fault]}" if fault else ""
+        return f"{event.actor} sends its {request.args.verb} request: {FATES[fault]}" if fault else ""
     if event.action == "abandon":
         return f"{event.actor} abandons its {request.args.verb}"
     if fault in ("late-request", "late-response") and event.args.code:

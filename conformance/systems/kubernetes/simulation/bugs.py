@@ -106,4 +106,7 @@ NOT_GUARANTEED = {
     if row.bug in RELEASED_NAMES
 } | {"one_active_leader": "real Kubernetes can violate it, since it does not fence a former leader as this simulation does"}
 """The properties that the simulated cluster keeps only because it is better than the release. They never count as holding."""
-NOT_GUARANTEED |= {id_: f"real Kubernetes can violate it by the race {bug}" for bug, id_ in FINALIZER_RACES.items()}
+NOT_GUARANTEED |= {
+    id_: f"real Kubernetes can violate it by a race; `kubeproof help {bug}` describes that"
+    for bug, id_ in FINALIZER_RACES.items()
+}

@@ -74,6 +74,8 @@ def build_plan(
     # Lease-based reads need a stricter bound on clocks than this world satisfies (__init__.py). They are checked only on
     # request.
     reads = not settings.lease_based_reads or "lease_outlives_election" in ordered_bugs
+    _require_range("--nodes", nodes, 1, NODES_MAX)
+    _require_range("--events", events, 1, EVENTS_MAX)
     return _validate(Plan(nodes, seed, events, ordered_faults, ordered_bugs, settings, reads, liveness))
 
 
