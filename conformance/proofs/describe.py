@@ -231,7 +231,7 @@ def state_specification(spec: Specification) -> str:
         share = "its claim needs" if count == 1 else "each of its claims needs"
     else:
         share = f"{count} of its {len(promised)} claims {'needs' if count == 1 else 'need'}"
-    return f"{spec.sentence} This is no guarantee for real clusters: {share} an assumption that they do not ensure."
+    return f"{spec.sentence} This is no guarantee for real clusters: {share} an assumption that they can break."
 
 
 def _format_restricted_fields(spec: Specification) -> Iterator[str]:

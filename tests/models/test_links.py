@@ -442,7 +442,7 @@ def test_a_result_lists_its_hypotheses_and_the_report_draws_them(tmp_path: Path)
     assert "without a proof:\n  atomic_writes: " in done.stdout
     assert "Assumed of the system and its users:\n" in done.stdout
     assert done.stdout.count("no_stale_proposals: ") == 1
-    assert "the assumption no_stale_proposals, which real clusters do not ensure (see above)" in done.stdout
+    assert "the assumption no_stale_proposals, which real clusters can break (see above)" in done.stdout
     assert "<p>Unproven links: atomic_writes</p>" in (tmp_path / "proof.html").read_text()
     assert "+-- unproven link atomic_writes: " in (tmp_path / "proof.html").read_text()
 

@@ -136,7 +136,7 @@ def _explain_listing(names: Iterable[str]) -> Iterator[str]:
     from kubeproof.conformance.proofs.work import load_specification
 
     if sentences := dict.fromkeys(line for name in names for line in explain_unmet(load_specification(name))):
-        yield from ("Assumed, although real clusters do not ensure it:", *(f"  {line}" for line in sentences))
+        yield from ("Assumed, although real clusters can break it:", *(f"  {line}" for line in sentences))
     yield "These are the claims; nothing was checked. `kubeproof spec SPEC` lists all their assumptions."
 
 

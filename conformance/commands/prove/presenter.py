@@ -166,7 +166,7 @@ def _count_proven(proofs: Sequence[ProofPresenter]) -> str:
     text = f"{proven} of {len(proofs)} {'property' if len(proofs) == 1 else 'properties'} {'is' if proven == 1 else 'are'} proven"
     if conditional := sum(proof.heading is Heading.CONDITIONAL for proof in proofs):
         which = "but" if conditional == proven else f"but {conditional} of them"
-        return f"{text}, {which} only under assumptions that real clusters do not ensure."
+        return f"{text}, {which} only under assumptions that real clusters can break."
     return f"{text}."
 
 

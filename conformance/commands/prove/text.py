@@ -54,7 +54,7 @@ def count_conditional(results: Sequence[Result]) -> str:
     if count == 0:
         return ""
     subject = "1 property is" if count == 1 else f"{count} properties are"
-    return f"{subject} proven only under assumptions that real clusters do not ensure."
+    return f"{subject} proven only under assumptions that real clusters can break."
 
 
 def state_theorem(results: Sequence[Result]) -> str:
@@ -161,7 +161,7 @@ def _warn(result: Result, told: Collection[str]) -> Iterator[str]:
     new = [each for each in result.get_details(ProofDetails).hypotheses or () if each.unmet and each.name not in told]
     if len(new) == len(names):
         which = "this assumption" if len(new) == 1 else "these assumptions"
-        yield f"proven only under {which}, which real clusters do not ensure:"
+        yield f"proven only under {which}, which real clusters can break:"
     else:
         yield f"{warn_of_unmet(names)} {'(see above, and here):' if new else '(see above)'}"
     yield from (f"  {each.name}: {each.sentence}" for each in new)

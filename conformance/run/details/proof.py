@@ -37,7 +37,7 @@ def warn_of_unmet(names: Sequence[str]) -> str:
     if not names:
         return ""
     noun = "assumption" if len(names) == 1 else "assumptions"
-    return f"proven only under the {noun} {', '.join(names)}, which real clusters do not ensure"
+    return f"proven only under the {noun} {', '.join(names)}, which real clusters can break"
 
 
 def group_hypotheses(hypotheses: Iterable[NamedHypothesis]) -> dict[str, list[NamedHypothesis]]:
@@ -45,7 +45,7 @@ def group_hypotheses(hypotheses: Iterable[NamedHypothesis]) -> dict[str, list[Na
     distinct = {hypothesis.name: hypothesis for hypothesis in hypotheses}.values()
     met = [each for each in distinct if not each.unmet]
     groups = {
-        "Assumed, although real clusters do not ensure it": [each for each in distinct if each.unmet],
+        "Assumed, although real clusters can break it": [each for each in distinct if each.unmet],
         "Assumed of the underlying systems, without a proof": [each for each in met if each.unproven_link],
         "Assumed of the system and its users": [each for each in met if not each.unproven_link],
     }

@@ -15,8 +15,8 @@ from kubeproof.models import catalogue
 from tests.commands import run
 
 WARNING = "proven only under the assumption"
-PROPOSAL = f"{WARNING} versioned_bindings, which real clusters do not ensure"
-EXPLAINED = r"proven only under this assumption, which real clusters do not ensure:\n +versioned_bindings: \w+ \w+ \w+"
+PROPOSAL = f"{WARNING} versioned_bindings, which real clusters can break"
+EXPLAINED = r"proven only under this assumption, which real clusters can break:\n +versioned_bindings: \w+ \w+ \w+"
 SUMMARY = "is no guarantee for real clusters"
 
 
@@ -63,7 +63,7 @@ def test_verify_warns(tmp_path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)
     done = run(["verify", "--jobs", "1"])
     assert done.returncode == 0, done.stderr
-    assert "1 property is proven only under assumptions that real clusters do not ensure." in done.stdout
+    assert "1 property is proven only under assumptions that real clusters can break." in done.stdout
     assert done.stdout.startswith("CONDITIONAL  proofs")
     assert "passed: conditional_binding capacity_is_kept: only if you assume " in done.stdout
     assert "passed: conditional_binding one_of_two: Two schedulers request the same resources" in done.stdout
@@ -101,7 +101,7 @@ def test_a_specification_opens_with_its_claims_and_their_warnings() -> None:
     spec = catalogue.load("conditional_binding")
     claim = f"  capacity_is_kept: {spec.properties['capacity_is_kept'].sentence}"
     lines = [*describe_specification(spec)]
-    assert lines[0].endswith("its claim needs an assumption that they do not ensure.")
+    assert lines[0].endswith("its claim needs an assumption that they can break.")
     assert lines[4:9] == ["What it claims", claim, f"    {PROPOSAL}", "", "How the model compares with the real Kubernetes"]
 
 
