@@ -103,7 +103,7 @@ def add_common_options(command: Callable[..., int]) -> Callable[..., int]:
     @_file_option("--junit", help="Also write the results to FILE, as JUnit XML.")
     @_file_option("--sarif", help="Also write what does not hold to FILE, as SARIF.")
     @_file_option("--report", "page", help="Also write the results to FILE, as an HTML page.")
-    @_common_option("--verbose", "-v", is_flag=True, help="Print everything: all findings, figures and unchecked properties.")
+    @_common_option("--verbose", "-v", is_flag=True, help="Print all findings and figures, and why properties were not checked.")
     @wraps(command)
     def reporting(
         as_json: bool,
