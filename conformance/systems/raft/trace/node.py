@@ -146,8 +146,8 @@ class Node(Replica):
 
 
 def format_voters(voters: Voters, outgoing: Voters = ()) -> str:
-    """Format a configuration like `(1 2 3)`, or `(1 2 4) and the outgoing (1 2 3)` if it is joint."""
-    return f"({' '.join(voters)})" + (f" and the outgoing ({' '.join(outgoing)})" if outgoing else "")
+    """Format a configuration like `(1, 2, 3)`, or `(1, 2, 4) and the outgoing (1, 2, 3)` if it is joint."""
+    return f"({', '.join(voters)})" + (f" and the outgoing ({', '.join(outgoing)})" if outgoing else "")
 
 
 def format_quorum(voters: Voters, outgoing: Voters = ()) -> str:

@@ -20,7 +20,7 @@ class Voters(NamedTuple):
     outgoing: frozenset[str]
 
     def __str__(self) -> str:
-        return " and ".join(f"({' '.join(sorted(half))})" for half in self if half) or "none"
+        return " and ".join(f"({', '.join(sorted(half))})" for half in self if half) or "none"
 
 
 class TraceLine(NamedTuple):

@@ -16,8 +16,11 @@ SHIPPED = Path(__file__).parents[5] / "traces"
         ("snapshot-labelled-with-last-index", "the index of the snapshot: expected at most 5, got 6"),
         ("vote-for-shorter-log", "the candidate's last entry: expected at least entry 5 of term 2, got entry 4 of term 2"),
         ("auto-leave-repeated", "node 1 panics: can't leave a non-joint config"),
-        ("election-without-joint-quorum", "expected votes of a majority of both (1 4 5) and the outgoing (1 2 3), got (4 5)"),
-        ("learner-counted-as-voter", "held by nodes 1, 3, and not by a majority of the voters (1 2); node 3 is not a voter"),
+        (
+            "election-without-joint-quorum",
+            "expected votes of a majority of both (1, 4, 5) and the outgoing (1, 2, 3), got (4, 5)",
+        ),
+        ("learner-counted-as-voter", "held by nodes 1, 3, and not by a majority of the voters (1, 2); node 3 is not a voter"),
         ("learner-counted-as-voter", "its commit index: expected 4, got 5"),
         ("empty-disk-at-restart", "its last log index: expected at least 16, got 0"),
     ],

@@ -95,7 +95,7 @@ def test_a_leader_with_voters_of_its_own_does_not_hold(since, others, tmp_path):
     leader = lines[-1]["event"]["nid"]
     own = [line["event"] for line in lines if line["event"]["nid"] == leader]
     result = check(write_trace(tmp_path / "trace", lines))
-    assert (result.verdict, "the voters are taken to be (1 2 3)" in result.message) == (Verdict.HOLDS, True)
+    assert (result.verdict, "the voters are taken to be (1, 2, 3)" in result.message) == (Verdict.HOLDS, True)
     for event in own[[event["name"] for event in own].index(since) :]:
         event["conf"] = [[leader, *others], []]
     assert check(write_trace(tmp_path / "trace", lines)).verdict in (Verdict.UNKNOWN, Verdict.VIOLATED)
