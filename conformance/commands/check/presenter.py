@@ -147,7 +147,8 @@ class CheckPresenter(Presenter[CheckDetails]):
         match self.details:
             case CheckDetails(spec=str(), format="specification"):
                 return (
-                    "correct the program or the specification; if the log omits an action, list that under `hidden` in its header"
+                    "correct the program or the specification; if the program takes an action without logging it, "
+                    'add "hidden": ["ACTION"] to the first line of the log'
                 )
             case CheckDetails(format="kubernetes"):  # Its built-in properties have advice.
                 return "find out what has made the cited change"

@@ -175,7 +175,7 @@ def explain_guards(start: Start, action: Action, known: Values) -> Obstacle | No
         better = _find_values(start, conjunction(*guards[: count + 1]), action.parameters, known)
         if better is None:
             formula = text(guards[count])
-            quoted = f" ({formula})" if len(formula) <= FORMULA_LENGTH_MAX else ""
+            quoted = f" (the specification requires `{formula}`)" if len(formula) <= FORMULA_LENGTH_MAX else ""
             open_ = [parameter for parameter in action.parameters if parameter not in known]
             culprits = find_culprits(start, guards[count], values)
             reason = f"guard {name} is false{_name_majorities(start, open_, guards[count])}{quoted}"

@@ -142,3 +142,9 @@ def test_no_read_of_a_custom_model_is_called_an_update(monkeypatch):
     monkeypatch.setattr("kubeproof.conformance.histories.explain.LARGEST_CORE", 0)
     text = explain_in_sequence(Custom(), (("write", 1), None), (("read",), 1), (("read",), None))
     assert text.endswith("gives this result")
+
+
+def test_a_formula_is_introduced_as_what_the_specification_requires():
+    text = kubeproof.check(ROOT / "docs/tutorial/stale-write.ndjson", spec=str(ROOT / "docs/tutorial/fencing.py")).text
+    assert "guard not_stale is false (the specification requires `highest <= t`): highest is 2" in text
+    assert 'without logging it, add "hidden": ["ACTION"] to the first line of the log' in text
