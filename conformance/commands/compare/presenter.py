@@ -60,12 +60,25 @@ def format_differences(cause: DifferenceGroup) -> Iterator[str]:
     amount = format_step_count(cause.count)
     if first.state is None:
         amount = "1 member starts" if cause.count == 1 else f"{cause.count} members start"
-    yield f"{amount} with a difference in {', '.join(cause.fields)}{':' if cause.count == 1 else '; for example:'}"
+    fields = "this field" if len(cause.fields) == 1 else f"these {len(cause.fields)} fields"
+    yield f"{amount} with a difference in {fields}{':' if cause.count == 1 else '; for example:'}"
     for step, event in enumerate(first.history or (), 1):
         yield f"  {step}. member {first.member} {describe_event(event)}"
     yield f"  {'then' if first.history else 'when'} member {first.member} {describe_event(first.event)}:"
     for field, ours, theirs in ComparisonPresenter.list_values(cause):
-        yield f"    {field}: the reference has {ours}, the library {theirs}"
+        yield f"    {name_field(field)}: the reference has {ours}, the library {theirs}"
+
+
+def name_field(path: str) -> str:
+    """Return what a dotted path in the outcome of a step stands for."""
+    match path.split(".", 1):
+        case ["sends"]:
+            return "the messages that it sends"
+        case ["sends", field]:
+            return f"`{field.removeprefix('body.')}` in the messages that it sends"
+        case ["state", field]:
+            return f"`{field}` in its internal state"
+    return path
 
 
 def describe_event(event: dict[str, Any]) -> str:

@@ -7,6 +7,7 @@ import pytest
 
 import kubeproof
 from kubeproof.conformance.commands.check.claims import CLAUSES, state_checked
+from kubeproof.conformance.commands.compare.presenter import name_field
 from kubeproof.conformance.histories.history import Operation
 from kubeproof.conformance.histories.judge import judge
 from kubeproof.conformance.histories.model import KeyValue, Model, Register
@@ -148,3 +149,12 @@ def test_a_formula_is_introduced_as_what_the_specification_requires():
     text = kubeproof.check(ROOT / "docs/tutorial/stale-write.ndjson", spec=str(ROOT / "docs/tutorial/fencing.py")).text
     assert "guard not_stale is false (the specification requires `highest <= t`): highest is 2" in text
     assert 'without logging it, add "hidden": ["ACTION"] to the first line of the log' in text
+
+
+def test_a_compared_field_says_what_it_is_part_of():
+    assert [*map(name_field, ["sends", "sends.body.reject", "state.node.raft.vote", "term"])] == [
+        "the messages that it sends",
+        "`reject` in the messages that it sends",
+        "`node.raft.vote` in its internal state",
+        "term",
+    ]
