@@ -23,7 +23,7 @@ from kubeproof.conformance.run.details.campaign import (
     PlanViolation,
 )
 from kubeproof.conformance.run.details.manifests import Place
-from kubeproof.conformance.run.verdict import Result, Verdict
+from kubeproof.conformance.run.verdict import LONGEST_TEXT, Result, Verdict
 
 WRITES_MAX = 14
 DIFF_MAX = 12
@@ -136,7 +136,8 @@ def _format_group(group: FailureGroup) -> Iterator[str]:
         "advice": [group.advice] if group.advice else [],
         "file": [group.file] if group.file else [],
     }
-    whole = parts | {"history": _mark_events(events), "diff": group.diff + legend, "also": group.also, "log": group.log}
+    log = _limit_width(group.log, LONGEST_TEXT)
+    whole = parts | {"history": _mark_events(events), "diff": group.diff + legend, "also": group.also, "log": log}
     lines = abridge(_label_parts(whole), _label_parts(parts))
     lines += map(keep_whole, label_lines("replay", [group.replay]))
     lines += label_lines("related", [line for other in group.related or () for line in _format_related(other)])
@@ -218,5 +219,5 @@ def _truncate_lines(texts: Sequence[str], most: int) -> Sequence[str]:
     return texts if len(texts) <= most else [*texts[: most - 1], f"... and {len(texts) - most + 1} more"]
 
 
-def _limit_width(texts: Sequence[str]) -> list[str]:
-    return [text if len(text) <= WIDTH else f"{text[:WIDTH]}..." for text in texts]
+def _limit_width(texts: Sequence[str], width: int = WIDTH) -> list[str]:
+    return [text if len(text) <= width else f"{text[:width]}... (only the first {width} characters are shown)" for text in texts]

@@ -8,6 +8,7 @@ import pytest
 import kubeproof
 from kubeproof.conformance.commands.check.claims import CLAUSES, state_checked
 from kubeproof.conformance.commands.compare.presenter import name_field
+from kubeproof.conformance.commands.operator.presenter import _limit_width
 from kubeproof.conformance.histories.history import Operation
 from kubeproof.conformance.histories.judge import judge
 from kubeproof.conformance.histories.model import KeyValue, Model, Register
@@ -158,3 +159,7 @@ def test_a_compared_field_says_what_it_is_part_of():
         "`node.raft.vote` in its internal state",
         "term",
     ]
+
+
+def test_a_line_of_an_operator_that_is_cut_off_says_so():
+    assert _limit_width(["abc", "abcd"], 3) == ["abc", "abc... (only the first 3 characters are shown)"]
