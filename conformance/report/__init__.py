@@ -4,6 +4,7 @@ Nothing here decides a verdict, or knows a command: what is special to one is in
 
 - lines.py marks what only `-v` prints, and wraps text. tables.py lays out tables.
 - presenter.py is what all writers ask about a result. It builds on opening.py, results.py, fields.py and annotations.py.
+- claims.py says what the best-known properties mean if they hold.
 - history.py reads a Run, kubeproof's trace file, for display. text.py prints it, and exports.py converts it.
 - pictures.py chooses the diagram of a Run. sequence.py prepares that of a failover, and raft.py that of Raft.
 - page.py fills the Jinja templates of `--report`, with the sentences of sentences.py.

@@ -7,8 +7,8 @@ from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
 from kubeproof.conformance.commands.check import operations, writes
-from kubeproof.conformance.commands.check.claims import state_checked
 from kubeproof.conformance.commands.check.hazards import are_hazards
+from kubeproof.conformance.report.claims import state_checked
 from kubeproof.conformance.report.fields import get_evidence, get_line
 from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.lines import detail, indent

@@ -8,6 +8,7 @@ from dataclasses import dataclass, replace
 
 from msgspec import UNSET, structs
 
+from kubeproof.conformance.report.claims import CLAUSES
 from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.lines import detail, keep_first, keep_whole, say_once
 from kubeproof.conformance.report.opening import list_amounts, point_to_help
@@ -17,14 +18,14 @@ from kubeproof.conformance.run.properties import list_checked
 from kubeproof.conformance.run.verdict import Verdict
 
 CLAIMS_SHOWN = 3
-MAIN_CLAIMS = {
-    "election_safety": "No two nodes are leader in the same term.",
-    "leader_completeness": "A leader has all entries that were committed in earlier terms.",
-    "members_agree": "Members of etcd that have applied the same entries have the same data.",
-    "state_machine_safety": "All nodes agree on what is committed.",
-    "cas_no_lost_update": "No write with an outdated resourceVersion is accepted.",
-    "bind_once": "No pod is bound to a second node.",
-}
+MAIN_PROPERTIES = (
+    "election_safety",
+    "leader_completeness",
+    "members_agree",
+    "state_machine_safety",
+    "cas_no_lost_update",
+    "bind_once",
+)
 """The best known properties of the systems that ship. They stand for the dozens that a run checks."""
 
 
@@ -85,7 +86,9 @@ class SimulationPresenter(Presenter[SimulationDetails]):
     def _format_claims(self) -> list[str]:
         """Return what the properties say that a run has kept."""
         checked = list_checked(self.result)
-        sentences = MAIN_CLAIMS if self.details.claims is UNSET else self.details.claims
+        sentences = self.details.claims
+        if sentences is UNSET:
+            sentences = {id_: f"{CLAUSES[id_][0].upper()}{CLAUSES[id_][1:]}." for id_ in MAIN_PROPERTIES}
         told = {id_: sentence for id_, sentence in sentences.items() if id_ in checked and sentence}
         lines = [f"checked: {id_}: {sentence}" for id_, sentence in told.items()]
         if not self.is_only_seed:

@@ -17,7 +17,7 @@ def tell(*arguments, folder=None):
 
 
 def test_a_simulation_says_what_holds():
-    assert "checked: election_safety: No two nodes are leader in the same term." in tell("simulate", "raft", "--events", 300)
+    assert "checked: election_safety: At most one leader is elected in a term." in tell("simulate", "raft", "--events", 300)
     assert sum(line.startswith("checked: ") for line in tell("simulate", "--spec", FENCING, "--events", 20)) == 2
 
 

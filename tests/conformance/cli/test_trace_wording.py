@@ -6,13 +6,13 @@ from pathlib import Path
 import pytest
 
 import kubeproof
-from kubeproof.conformance.commands.check.claims import CLAUSES, state_checked
 from kubeproof.conformance.commands.compare.presenter import name_field
 from kubeproof.conformance.commands.operator.presenter import _limit_width
 from kubeproof.conformance.histories.history import Operation
 from kubeproof.conformance.histories.judge import judge
 from kubeproof.conformance.histories.model import KeyValue, Model, Register
 from kubeproof.conformance.record.etcd.command import _summarize
+from kubeproof.conformance.report.claims import CLAUSES, state_checked
 from kubeproof.conformance.report.requests import describe_api_event
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.run import Event

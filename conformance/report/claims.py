@@ -1,4 +1,4 @@
-"""Says what `holds` means for a trace, by the best-known of the properties that were checked."""
+"""Says what `holds` means for a trace or a simulation, by the best-known of the properties that were checked."""
 
 from __future__ import annotations
 
@@ -21,6 +21,8 @@ CLAUSES = {
     "watch_unique": "no watch delivers an event twice",
     "revision_monotone": "no response has a lower revision than one that had returned before its request",
     "replay": "the model can take these steps, and they violate none of its invariants",
+    "leader_completeness": "a leader has all entries that were committed in earlier terms",
+    "members_agree": "members of etcd that have applied the same entries have the same data",
 }
 """What is true of a trace if a property holds. The first ones are preferred as examples."""
 
