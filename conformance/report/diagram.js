@@ -38,7 +38,7 @@ function diagram(place) {
 
   function draw() {
     const visible = lanes.clientWidth, first = Math.max(0, Math.floor((lanes.scrollLeft - names) / spacing)), last = Math.min(events.length, first + Math.ceil((visible + names) / spacing) + 1);
-    const parts = [];
+    const parts = [], pauses = [];
     picture.setAttribute("width", visible);
     for (const [actor, kind, begin, end, text] of phases) {
       if (end < first || begin > last) continue;
@@ -46,11 +46,13 @@ function diagram(place) {
       if (right <= left) continue;
       const isPause = kind === "paused";  // an actor may be paused while it leads
       const box = svg("rect", { class: kind, x: left, width: right - left, y: across ? 18 : isPause ? y(actor) - 7 : y(actor) - 24, height: across ? height - 20 : isPause ? 14 : LANE - 6, rx: 3 });
-      box.append(svg("title", {}, `${kind} ${text}`)); parts.push(box);
+      const layer = isPause ? pauses : parts;
+      box.append(svg("title", {}, `${kind} ${text}`)); layer.push(box);
       const label = [`${kind} ${text}`, kind].find((each) => right - left > each.length * 7.5);
-      if (label) parts.push(svg("text", { x: left + (isPause ? spacing / 2 + 10 : 4), y: across ? 12 : y(actor) + (isPause ? 4 : -11) }, label));
+      if (label) layer.push(svg("text", { x: left + (isPause ? spacing / 2 + 10 : 4), y: across ? 12 : y(actor) + (isPause ? 4 : -11) }, label));
     }
     actors.forEach((_, actor) => parts.push(svg("line", { class: "lane", x1: names, x2: visible, y1: y(actor), y2: y(actor) })));
+    parts.push(...pauses);  // above the lines, which would strike their labels through
     for (const [begin, end, to, lost] of arrows) {
       if (end < first || begin > last || !(matches(begin) || matches(end))) continue;
       const marked = begin === now || end === now ? " now" : "";

@@ -375,6 +375,7 @@ def test_the_bars_of_outages_agree_with_the_table(browser: object, tmp_path: Pat
     assert page.locator("td.unknown, td.violated").all_inner_texts() == ["16 s (max 32 s), undecided"]
     typical, bound = (page.locator(f".outages .{name}").first.bounding_box() for name in ("simulated", "possible"))
     assert (typical["x"], 2 * typical["width"]) == pytest.approx((bound["x"], bound["width"]), abs=2)
+    assert "16 s (max\xa032\xa0s)" in page.inner_text(".outages >> nth=0")
     assert "2 pauses, 26 s in all" in page.inner_text(".outages >> nth=1")
     assert errors == []
 
