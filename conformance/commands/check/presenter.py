@@ -148,7 +148,7 @@ class CheckPresenter(Presenter[CheckDetails]):
             case CheckDetails(spec=str(), format="specification"):
                 return (
                     "correct the program or the specification; if the program takes an action without logging it, "
-                    'add "hidden": ["ACTION"] to the first line of the log'
+                    'declare that in a header line: {"hidden": ["ACTION"]}'
                 )
             case CheckDetails(format="kubernetes"):  # Its built-in properties have advice.
                 return "find out what has made the cited change"
