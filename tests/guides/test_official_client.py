@@ -38,4 +38,4 @@ def test_the_example_of_an_elector_and_its_configuration(terminal):
 
 def mask_figures(text):
     """Hide the times, and whether the fault has met a read or a write."""
-    return " ".join(re.sub(r"[\d.]+ s\b|'s \w+:", "_", text).split())
+    return " ".join(re.sub(r"[\d.]+ s\b|\w+ request:", "_", text).split())
