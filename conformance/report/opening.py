@@ -66,8 +66,6 @@ def list_amounts(result: Result, *, has_statistics: bool) -> Iterator[str]:
     for field, count in structs.asdict(result.details).items():
         if type(count) is not int or field in _NO_FIGURES or (field in _ONLY_IF_ANY and not count):
             continue
-        if field == "local_steps":
-            continue  # It only tells how much was not in the cache.
         if field == "events" and not count and result.verdict is Verdict.VIOLATED:
             continue  # It counts the events before the violation, and would read as an empty input.
         if field == "depth" and has_statistics:
