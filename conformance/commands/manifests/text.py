@@ -251,6 +251,14 @@ def _has_searched(result: Result) -> bool:
     return not PROPERTIES.keys().isdisjoint(list_checked(result))
 
 
+def has_passed_without_pods(result: Result) -> bool:
+    """Return whether an event holds only since its manifests are rendered and valid."""
+    from kubeproof.conformance.systems.kubernetes.manifests.risks import OBJECTS_ACCEPTED, RENDERED
+
+    is_passed_event = bool(result) and isinstance(result.details, ManifestsDetails)
+    return is_passed_event and {*list_checked(result)} <= {RENDERED, OBJECTS_ACCEPTED}
+
+
 def _state_pass(kind: _Pass, results: Sequence[Result]) -> str:
     """Return the line for some results that hold. It claims no property that one of them has not checked."""
     unchecked = {name for result in results for name in list_unchecked(result)}

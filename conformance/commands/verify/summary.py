@@ -22,6 +22,7 @@ from kubeproof.conformance.commands.manifests.text import (
     format_failures,
     format_hazards,
     format_patches,
+    has_passed_without_pods,
     list_passed_events,
     list_warnings,
 )
@@ -189,6 +190,8 @@ def list_caveats(results: Sequence[Result]) -> Iterator[str]:
     others = [result for result in results if result.kind != "manifests"]
     if unchecked := {name for result in others for name in list_outside(result)} - violated:
         yield f"not checked: {len(unchecked)} {'property' if len(unchecked) == 1 else 'properties'} (-v says why)"
+    if manifests and sum(map(has_passed_without_pods, results)) == len(manifests):
+        yield "not checked: what happens to pods"
     found = {
         "hazards reachable": [*hazards, *[name for details in manifests for name in details.hazards or ()]],
         "accepted violations": accepted,
@@ -219,4 +222,6 @@ def format_total(results: Sequence[Result]) -> str:
     failures = _count_failures(map(present, results))
     passed = len(results) - failures.total()
     others = "".join(f", {count} {word}" for word, count in failures.items())
-    return f"{passed} of {len(results)} {'check' if len(results) == 1 else 'checks'} passed{others}"
+    partial = sum(map(has_passed_without_pods, results))
+    caveat = f" ({partial} only for the manifests themselves, not for what happens to pods)" if partial else ""
+    return f"{passed} of {len(results)} {'check' if len(results) == 1 else 'checks'} passed{caveat}{others}"

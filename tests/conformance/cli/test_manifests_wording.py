@@ -130,6 +130,8 @@ def test_an_event_has_not_passed_if_only_its_rendering_has(tmp_path, monkeypatch
     text = run(["verify", "--base", "HEAD", "--jobs", "1"]).stdout
     assert "passed for this folder: only that the manifests can be rendered\n" in text
     assert text.count("Cache a is not modelled") == 1
+    assert "not checked: what happens to pods" in text.splitlines()[0]
+    assert "\n2 of 2 checks passed (2 only for the manifests themselves, not for what happens to pods)\n" in text
     assert "\nCOMPARED  with the base  (1 of 1 " in run(["verify", "--base", "HEAD", "--jobs", "1", "-v"]).stdout
 
 
