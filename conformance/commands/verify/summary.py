@@ -69,7 +69,8 @@ def format_group(name: str, results: Sequence[Result], seconds: float, remarks: 
     # Beside a number of applications, a bare count would seem to be of applications, too.
     failures = _count_failures(presenters)
     others = "".join(f", {format_count(count, 'check') if coverage else count} {word}" for word, count in failures.items())
-    coverage = coverage or f"{counts[Verdict.HOLDS]} of {len(results)} hold"
+    has_reproduced = any(presenter.heading is Heading.REPRODUCED for presenter in presenters)
+    coverage = coverage or f"{counts[Verdict.HOLDS]} of {len(results)} {'as expected' if has_reproduced else 'hold'}"
     label = "SKIPPED " if is_skipped(results) else format_verdict(_choose_heading(presenters, worst) if shows_hazards else worst)
     return f"{label}  {name}  ({coverage}{others}, {seconds:.1f} s)  {make_printable('; '.join(remarks))}".rstrip()
 
@@ -107,10 +108,16 @@ def format_passed(presenters: Sequence[AnyPresenter]) -> list[str]:
     passed.sort(key=lambda presenter: presenter.heading is Heading.HOLDS)
     for presenter in passed:
         news = _state_news(presenter)
-        lines.append(": ".join(filter(None, ("passed", presenter.label or presenter.title, news))))
+        lines.append(": ".join(filter(None, (_name_pass(presenter), presenter.label or presenter.title, news))))
     if len(lines) > NAMED_MAX + 1:
         lines[NAMED_MAX:] = ["(more passed checks with --verbose)"]
     return [*_format_comparisons(results), *indent(lines)]
+
+
+def _name_pass(presenter: AnyPresenter) -> str:
+    if presenter.heading is Heading.REPRODUCED:
+        return "reproduced"
+    return "passed with hazards" if presenter.hazards else "passed"
 
 
 def _state_news(presenter: AnyPresenter) -> str:

@@ -85,7 +85,7 @@ def test_failures_follow_a_line_for_each_group(tmp_path: Path) -> None:
     assert traces.startswith("VIOLATED  traces  (1 of 2 hold, 1 violated, ")
     assert re.search(r"  not checked: \d+ properties \(-v says why\)", traces)
     assert re.search(r"\n          passed: good-plain.ndjson: .*\d+ (checked )?properties", done.stdout)
-    assert "\n          passed: pause.yaml: these hazards can happen, but fail no check: more_pods: " in done.stdout
+    assert "\n          passed with hazards: pause.yaml: these hazards can happen, but fail no check: more_pods: " in done.stdout
     assert explorations.startswith("HAZARD    explorations  (1 of 1 hold, ")
     assert "  hazards reachable: more_pods, two_leaders; release: Kubernetes " in explorations
     assert failure.startswith("VIOLATED  bad-vote-not-stored.ndjson")

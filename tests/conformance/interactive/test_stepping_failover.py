@@ -321,7 +321,8 @@ def test_the_commands_take_a_saved_path(start, tmp_path):
         assert "etcd elects a new leader" in run(["show", "harmless.ndjson"]).stdout
         verified = run(["verify"])
         assert (verified.returncode, verified.stdout.partition("  (")[0]) == (0, "REPRODUCED  replays")
-        assert "passed: hazard.ndjson: the saved run was repeated, and its hazard occurs again: more_pods" in verified.stdout
+        assert "(2 of 2 as expected, " in verified.stdout
+        assert "reproduced: hazard.ndjson: the saved run was repeated, and its hazard occurs again: more_pods" in verified.stdout
         assert run(["report", "harmless.ndjson"]).returncode == 0
         assert "etcd elects a new leader" in (tmp_path / "report.html").read_text()
         assert run(["report", "hazard.ndjson"]).returncode == 1
