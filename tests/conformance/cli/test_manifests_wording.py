@@ -291,3 +291,9 @@ def test_an_uncounted_outage_names_the_webhook_that_fails_closed(tmp_path, polic
     text = shops.kubeproof("manifests", file, "--event", "node_loss", "--jobs", 1)[1]
     assert "the outage of a single pod is not counted" in text
     assert ("rejects the requests that need the webhook check.example.com" in text) == (policy == "Fail")
+
+
+def test_an_invariant_of_the_command_line_is_quoted(tmp_path):
+    words = ["manifests", API, "--nodes", "3", "--event", "install", "--no-suggestions", "--jobs", "1"]
+    text = run([*words, "--always", 'none=objects("pods").size() == 0'], tmp_path).stdout
+    assert 'invariant none: objects("pods").size() == 0 (given with --always)\n' in text

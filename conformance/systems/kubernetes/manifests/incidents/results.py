@@ -58,6 +58,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.problem import Problem
 from kubeproof.conformance.systems.kubernetes.manifests.reading import Inputs
 from kubeproof.conformance.systems.kubernetes.manifests.risks import FACTS, OBJECTS_ACCEPTED, RENDERED, Effect
 from kubeproof.conformance.systems.kubernetes.manifests.starts import derive_problem, is_installed_at_minimum
+from kubeproof.conformance.systems.kubernetes.objects.confidential import conceal
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count, join_with_and
 
@@ -280,7 +281,7 @@ class _Reporter:
         origins = [(ref, self.inputs.origins[ref]) for ref in list_concerned(counterexample) if ref in self.inputs.origins]
         places = [Place(format_ref(ref), origin.file, origin.line, origin.foreign_source) for ref, origin in origins]
         own = self._find_invariants(counterexample)
-        return places + [Place(f"invariant {invariant.name}", invariant.file, invariant.line) for invariant in own]
+        return places + [Place(_name_invariant(invariant), invariant.file, invariant.line) for invariant in own]
 
     def _find_invariants(self, counterexample: Counterexample) -> list[Invariant]:
         invariants = [*self.problem.invariants, *self.inputs.assessment.evaluated]
@@ -339,3 +340,10 @@ def _format_notes(notes: Iterable[Note]) -> list[str]:
         others = [format_ref(note.subject) for note in rest if note.subject]
         texts.append(first.text + (f"; the same goes for {abbreviate_names(others, ALIKE_MAX)}" if others else ""))
     return texts
+
+
+def _name_invariant(invariant: Invariant) -> str:
+    """Name an invariant, with its expression if no line of a file shows that."""
+    if invariant.line:
+        return f"invariant {invariant.name}"
+    return f"invariant {invariant.name}: {conceal(' '.join(invariant.expression.split()))}"
