@@ -17,7 +17,7 @@ from kubeproof.conformance.run.verdict import Result
 
 NO_MUTANT = (
     "there is no mutant (a deliberately broken variant of the specification) to check, because none is declared and no action has"
-    " a guard that could be removed: add a guard with `do.require`, or leave out --mutants"
+    " a guard that could be removed: add a guard with `do.require`, or prove it without mutants"
 )
 
 

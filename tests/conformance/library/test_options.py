@@ -274,4 +274,5 @@ def test_a_specification_without_mutants_is_unknown():
         done = run([*words, "--report", "page.html", "--junit", "junit.xml"])
         assert done.returncode == 2
         assert "there is no mutant" in done.stdout
+        assert "or prove it without mutants" in done.stdout
     assert [outcome.verdict for outcome in kubeproof.prove("up.py", mutants=True)] == ["unknown"]
