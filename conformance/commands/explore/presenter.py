@@ -257,14 +257,14 @@ def _name_expectation(details: ExplorationDetails) -> str:
 
 
 def _format_claims(result: Result, details: ExplorationDetails) -> list[str]:
-    """Return what the properties that hold say. Where hazards are the news, only -v prints them."""
+    """Return what the properties that hold say. Where hazards or a missed violation are the news, only -v prints them."""
     if result.verdict is not Verdict.HOLDS or not details.scenario:
         return []
     claims = details.scenario.claims | {spec: REFINES.format(spec) for spec in details.refines or ()}
     checked = details.properties or {}
     lines = [f"checked: {id_}: {sentence}" for id_, sentence in claims.items() if id_ in checked]
     lines += [f"checked: {id_}: This goal of the specification is reached." for id_ in checked if id_ not in claims]
-    if list_reachable_hazards(result):
+    if list_reachable_hazards(result) or details.as_expected is False:
         return detail(lines, "checked property")
     return keep_first(lines, CLAIMS_SHOWN, "more checked property")
 

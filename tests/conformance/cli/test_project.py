@@ -101,7 +101,8 @@ def test_a_missed_violation_is_a_failure(tmp_path: Path) -> None:
     (tmp_path / "kubeproof.toml").write_text('explore = ["own.yaml"]\n')
     done = kubeproof(tmp_path, "verify")
     assert (done.returncode, done.stdout.startswith("MISSED    explorations  (0 of 1 hold")) == (1, True)
-    assert done.stdout.endswith("0 of 1 check passed, 1 without the expected violation\n")
+    assert done.stdout.endswith("0 of 1 check passed, 1 without the expected violation\n-v also prints: 3 checked properties\n")
+    assert "At least one run reaches" not in done.stdout
     assert "expected a violation of a property, found none" in done.stdout
 
 
