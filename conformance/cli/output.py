@@ -67,7 +67,7 @@ def _format_foreign_file(result: Result) -> list[str]:
     lines = explain_foreign_file(result.subject)
     if not lines:
         return []
-    error = detail([f"reading it failed with: {result.message}"], "reading error")
+    error = detail([f"reading it failed with: {result.message}"], "why reading failed")
     return [f"{format_verdict(result.verdict)}  {make_printable(result.subject)}", *indent([*lines, *error])]
 
 

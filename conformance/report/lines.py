@@ -137,10 +137,12 @@ def select_brief(lines: Iterable[str], omitted: Counter[str]) -> Iterator[str]:
 
 
 def format_omitted(omitted: Mapping[str, int]) -> list[str]:
-    """Return the line that counts the rest, if there is any."""
+    """Return the line that counts the rest, if there is any. An explanation, which starts with "why", has no count."""
     amounts = []
     for noun, count in omitted.items():
-        if count == 1:
+        if count and noun.startswith("why "):
+            amounts.append(noun)
+        elif count == 1:
             amounts.append(f"1 {noun}")
         elif count:
             amounts.append(f"{count:,} {re.sub('y$', 'ie', noun)}s")

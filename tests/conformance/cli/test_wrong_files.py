@@ -66,7 +66,7 @@ def test_a_file_for_another_command_is_explained_once_and_without_the_parser():
     assert [line.strip() for line in run(f"explore {chart}").splitlines()[1:]] == [
         "this looks like Kubernetes manifests, which `kubeproof explore` does not read",
         f"next: try `kubeproof manifests {chart}`",
-        "-v also prints: 1 reading error",
+        "-v also prints: why reading failed",
     ]
     assert "expected one YAML document" in run(f"explore {chart} -v")
     assert "expected one YAML document" in run(f"explore {chart} --json")
