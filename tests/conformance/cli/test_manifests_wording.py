@@ -1,6 +1,7 @@
 """What `manifests`, `verify` and `schedule` print is clear without the manual."""
 
 import re
+import sys
 from collections import Counter
 from dataclasses import replace
 from pathlib import Path
@@ -17,7 +18,8 @@ from kubeproof.conformance.report.lines import drop_repetitions, select_brief
 from kubeproof.conformance.run.decision import Account, decide
 from kubeproof.conformance.run.details.manifests import AcceptedViolation, BaseDetails
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import Result, Verdict
+from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
+from kubeproof.conformance.systems.kubernetes.inputs.rendering import run_program
 from kubeproof.conformance.systems.kubernetes.manifests.checking import check_applications
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.narratives import narrate_step
 from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Placement, Step, Write
@@ -297,3 +299,10 @@ def test_an_invariant_of_the_command_line_is_quoted(tmp_path):
     words = ["manifests", API, "--nodes", "3", "--event", "install", "--no-suggestions", "--jobs", "1"]
     text = run([*words, "--always", 'none=objects("pods").size() == 0'], tmp_path).stdout
     assert 'invariant none: objects("pods").size() == 0 (given with --always)\n' in text
+
+
+def test_a_concealed_complaint_says_why_it_is_cut():
+    complaint = 'bad patch: {"kind": "Secret", "stringData": {"key": "CANARY"}}: no target'
+    with pytest.raises(InvalidInput, match="confidential is hidden: run the command yourself") as caught:
+        run_program([sys.executable, "-c", f"raise SystemExit({complaint!r})"], Limits(), {})
+    assert "CANARY" not in str(caught.value)

@@ -338,7 +338,9 @@ def run_program(arguments: Sequence[str], limits: Limits, variables: Mapping[str
     if process.returncode:
         message = " ".join(errors.decode(errors="replace").split())
         message = message[max(0, message.find("Error: ")) :]  # Warnings come first.
-        raise InvalidInput(arguments[0], None, f"the command exits with {process.returncode}: {conceal(message)}")
+        if (concealed := conceal(message)) != message:
+            message = f"{concealed} (what may be confidential is hidden: run the command yourself to read all of it)"
+        raise InvalidInput(arguments[0], None, f"the command exits with {process.returncode}: {message}")
     return output
 
 
