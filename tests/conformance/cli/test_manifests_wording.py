@@ -306,3 +306,8 @@ def test_a_concealed_complaint_says_why_it_is_cut():
     with pytest.raises(InvalidInput, match="confidential is hidden: run the command yourself") as caught:
         run_program([sys.executable, "-c", f"raise SystemExit({complaint!r})"], Limits(), {})
     assert "CANARY" not in str(caught.value)
+
+
+def test_manifests_without_a_workload_get_advice(tmp_path):
+    (tmp_path / "a.yaml").write_text("{apiVersion: v1, kind: ConfigMap, metadata: {name: a}}")
+    assert "; give the manifests that contain your workloads\n" in run(["manifests", "a.yaml"], tmp_path).stdout

@@ -77,7 +77,8 @@ def examine(scope: Scope, units: int, limits: Limits, reductions: Reductions, se
     for workload in scope.group.workloads:
         if workload.is_too_large(scope.stages):
             checked = frozenset(list_applicable(scope))
-            return Examination(checked, unfinished=checked, limit=f"{workload.ref} has more than {REPLICAS_MAX:,} pods")
+            limit = f"{workload.ref} has more than {REPLICAS_MAX:,} pods, which is the limit: check it with fewer"
+            return Examination(checked, unfinished=checked, limit=limit)
     return _Examiner(scope, units, limits, reductions, services).examine()
 
 

@@ -225,7 +225,8 @@ def test_two_billion_replicas_are_unknown_at_once(kind: str) -> None:
     quota = b.namespaced("ResourceQuota", "pods", hard={"pods": "10"})
     found = outcome([*b.nodes(3), quota, b.workload("web", 2_000_000_000, kind, **spec), b.service("web")], "rollout")
     assert {*found.properties.values()} == {"unknown"}
-    assert found.reasons == (f"the search of {kind} web did not finish ({kind} web has more than 10,000 pods)",)
+    why = f"{kind} web has more than 10,000 pods, which is the limit: check it with fewer"
+    assert found.reasons == (f"the search of {kind} web did not finish ({why})",)
 
 
 @pytest.mark.long
