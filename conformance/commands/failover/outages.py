@@ -161,7 +161,8 @@ def _summarize_violations(rows: Sequence[FailoverDetails]) -> Iterator[str]:
             if own is Verdict.VIOLATED and name not in timed:
                 others.setdefault(name, []).append(row.failure)
     if endless:
-        yield f"does not recover from: {_name_some([*dict.fromkeys(endless)], NAMED_MAX)}"
+        quoted = [f'"{failure}"' for failure in dict.fromkeys(endless)]
+        yield f"does not recover from {_name_some(quoted, NAMED_MAX)}"
     if exceeded:
         yield f"too long {join_with_and(map(_name_amount, dict.fromkeys(exceeded)))}"
     for name, failures in others.items():

@@ -159,7 +159,7 @@ def test_an_invalid_copy_of_a_workload_is_not_blamed_on_the_user(tmp_path, monke
 @pytest.mark.parametrize(
     ("keys", "outcome"),
     [
-        ({"zones": make_zones(2, 1)}, "does not recover from: lose zone a"),
+        ({"zones": make_zones(2, 1)}, 'does not recover from "lose zone a"'),
         ({}, "recovers from each failure; any duration passes, as you have set no limit (the key `require`)"),
         ({"require": {"leader": "2m"}}, "recovers from each failure within your limits (120 s without a leader)"),
     ],
