@@ -310,4 +310,4 @@ def test_a_concealed_complaint_says_why_it_is_cut():
 
 def test_manifests_without_a_workload_get_advice(tmp_path):
     (tmp_path / "a.yaml").write_text("{apiVersion: v1, kind: ConfigMap, metadata: {name: a}}")
-    assert "; give the manifests that contain your workloads\n" in run(["manifests", "a.yaml"], tmp_path).stdout
+    assert "; to check pods, add the manifests of your workloads\n" in run(["manifests", "a.yaml"], tmp_path).stdout

@@ -296,7 +296,7 @@ def _explain_no_workload(
     problem = f"expected a Deployment, StatefulSet or DaemonSet, got {_describe_contents(objects, decoder)}"
     if any(found.kind.name in POLICY_KINDS for found in objects):
         return OnlyPolicies(where, None, problem)
-    return NoWorkload(where, None, f"{problem}; give the manifests that contain your workloads")
+    return NoWorkload(where, None, f"{problem}; to check pods, add the manifests of your workloads")
 
 
 def _find_lost(before: Expansion, old_decoder: Decoder, left_out: Sequence[LeftOut], present: Collection[Ref]) -> set[Ref]:
