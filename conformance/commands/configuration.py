@@ -97,11 +97,22 @@ def _get_tool_table(value: dict[str, Any] | None) -> Any:
 def expand_patterns(patterns: Iterable[str], folder: Path) -> Iterator[str]:
     """Yield the files of each pattern. One that matches nothing is kept, so that its check reports it."""
     for pattern in patterns:
-        has_wildcard = any(character in pattern for character in "*?[")
-        if has_wildcard and (matches := _glob(pattern, folder)):
+        if _has_wildcard(pattern) and (matches := _glob(pattern, folder)):
             yield from matches
         else:
             yield pattern
+
+
+def matches_nothing(name: str, folder: Path) -> bool:
+    """Return whether a name is a pattern that no file matches."""
+    try:
+        return _has_wildcard(name) and not _glob(name, folder)
+    except InvalidInput:
+        return False
+
+
+def _has_wildcard(name: str) -> bool:
+    return any(character in name for character in "*?[")
 
 
 def _glob(pattern: str, folder: Path) -> list[str]:

@@ -10,9 +10,11 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
-from kubeproof.conformance.commands.configuration import HERE, locate_error, read_table
+from kubeproof.conformance.commands.configuration import HERE, locate_error, matches_nothing, read_table
 from kubeproof.conformance.run.configuration import Keys, reject_key
 from kubeproof.conformance.run.verdict import InputError, InvalidInput, Result
+
+UNMATCHED = "no file matches this pattern; add such files, or correct or remove the pattern"
 
 
 def point_at_key(error: InputError, folder: Path, entry: Keys) -> InvalidInput | None:
@@ -28,7 +30,8 @@ def point_at_key(error: InputError, folder: Path, entry: Keys) -> InvalidInput |
             return locate_error(folder, reject_key(keys, error.problem))
     for keys, value in values.items():
         if value == culprit and not (folder / culprit).exists():
-            return locate_error(folder, reject_key(keys, f"{culprit}: {error.problem}"))
+            is_unmatched = "command" not in keys and matches_nothing(culprit, folder)
+            return locate_error(folder, reject_key(keys, f"{culprit}: {UNMATCHED if is_unmatched else error.problem}"))
     return None
 
 

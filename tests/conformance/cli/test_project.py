@@ -55,7 +55,7 @@ def test_an_existing_pyproject_is_kept(tmp_path: Path) -> None:
     assert (tmp_path / "pyproject.toml").read_text().startswith('[project]\nname = "mine"\n\n[tool.kubeproof]\n')
     done = kubeproof(tmp_path, "verify")
     assert (done.returncode, [*(tmp_path / "traces").iterdir()]) == (3, [])
-    assert "traces/*.ndjson: cannot be read: No such file" in done.stdout
+    assert "traces/*.ndjson: no file matches this pattern; add such files" in done.stdout
 
 
 @pytest.mark.long
