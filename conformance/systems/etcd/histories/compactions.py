@@ -135,9 +135,10 @@ def find_wrong_compaction(
     found = search(Compactions(), history, limits)
     if found.stuck is None:
         return None
-    stuck, core, _, prefix = explain(Compactions(), history, found, limits)
+    explanation = explain(Compactions(), history, found, limits)
     originals = dict(zip(history, checked, strict=True))
-    return WrongCompaction(originals[stuck], [originals[op] for op in core], [originals[op] for op in prefix])
+    core = [originals[op] for op in explanation.core]
+    return WrongCompaction(originals[explanation.stuck], core, [originals[op] for op in explanation.prefix])
 
 
 def _make_use(operation: Operation) -> RevisionUse:
