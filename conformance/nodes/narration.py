@@ -101,7 +101,7 @@ def _describe_progress(before: Observed, after: Observed) -> Iterator[str]:
         old = earlier.get(peer.node)
         if old and peer.match_index < old.match_index:
             yield f"lowers the match index of member {peer.node} from {old.match_index} to {peer.match_index}"
-        elif old and peer != old and peer.next_index <= peer.match_index:
+        elif old and peer != old and peer.next_index is not None and peer.next_index <= peer.match_index:
             yield f"has next index {peer.next_index} for member {peer.node}, although its match index is {peer.match_index}"
         elif old and peer.match_index > old.match_index:
             yield f"notes that member {peer.node} has the log up to entry {peer.match_index}"

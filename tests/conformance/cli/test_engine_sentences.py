@@ -5,7 +5,7 @@ import re
 from pathlib import Path
 
 from kubeproof.conformance.nodes.narration import describe_changes, name_message
-from kubeproof.conformance.nodes.node import Entry, Observed, Role, Sent
+from kubeproof.conformance.nodes.node import Entry, Observed, Progress, Role, Sent
 from tests import commands
 
 ROOT = Path(__file__).parents[3]
@@ -86,3 +86,9 @@ def test_a_step_of_a_node_is_told_by_its_changes():
         "commits up to entry 2",
     ]
     assert [*describe_changes(3, before, before._replace(log=log[:2], voted_for=0))] == ["forgets its vote", "loses entry 2"]
+
+
+def test_a_leader_need_not_have_a_next_index():
+    before = Observed(Role.LEADER, 2, (), 0, progress=(Progress(2, 0),))
+    after = before._replace(progress=(Progress(2, 1),))
+    assert [*describe_changes(1, before, after)] == ["notes that member 2 has the log up to entry 1"]
