@@ -53,7 +53,7 @@ def test_each_bug_is_found_where_it_is_and_only_there(id_: str, tmp_path: Path, 
 def test_a_row_whose_version_is_not_there_is_left_out(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path))
     id_, scenario = next(iter(ROWS.items()))
-    assert "is not installed: `kubeproof adapters`" in str(bugs.find_skip_reason(scenario))
+    assert "is not installed: install it with `kubeproof adapters`" in str(bugs.find_skip_reason(scenario))
     with pytest.raises(InvalidInput, match="is not installed"):
         bugs.check_bug(id_, Limits())
 
