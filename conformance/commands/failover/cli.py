@@ -34,6 +34,7 @@ from kubeproof.conformance.commands.failover.options import DEFAULTS, FailoverOp
 from kubeproof.conformance.commands.failover.outages import format_cluster, list_rows, tabulate_outages
 from kubeproof.conformance.commands.job import split_job
 from kubeproof.conformance.commands.options import list_assignments
+from kubeproof.conformance.report.presenter import AnyPresenter
 from kubeproof.conformance.run.decision import report_gap
 from kubeproof.conformance.run.details.failover import FailoverDetails
 from kubeproof.conformance.run.limits import LimitReached
@@ -158,7 +159,7 @@ def _print_outages(options: FailoverOptions, report: Report) -> int:
     def show_bounds(rows: list[FailoverDetails]) -> None:
         previews.enter_context(show_preview("The longest possible outages; typical times follow.", tabulate_outages(rows)))
 
-    presenters = []
+    presenters: list[AnyPresenter] = []
     for subject, check in list_clusters(options, show_bounds if options.seeds and is_progress_shown() else None):
         limits = report.make_limits()
         with previews:

@@ -51,7 +51,7 @@ def translate_plane(cluster: ClusterFiles) -> PlaneModel:
         modelled.gaps.append(f"a control plane that elects no {plane.coordinated[0]}, as no API server has the gate {GATE}")
     if any(name == GATES_FLAG for name, _ in cluster.gaps):
         _read_gates(cluster, modelled)
-    minors = sorted({plane.version.minor, *list_minors(plane)})
+    minors = sorted(minor for minor in {plane.version.minor, *list_minors(plane)} if minor is not None)
     if len(minors) > 1:
         modelled.summary += f", a mix of Kubernetes {join_with_and(f'1.{minor}' for minor in minors)}"
         modelled.reductions.append(f"in the search, every controller behaves as in Kubernetes {plane.version.label}")
