@@ -44,12 +44,6 @@ def explain_unknown_value(value: str, known: Iterable[str]) -> str:
     return f"{_describe_expected(value, known)}, got {value!r}{suggest_similar(value, known)}"
 
 
-def explain_unknown_bug(name: str, known: Iterable[str]) -> str:
-    """Return the message for a bug that a simulation cannot inject. There are too many to list them."""
-    hint = suggest_similar(name, known) or "; `kubeproof help reference/bugs.md` lists the bugs"
-    return f"this simulation has no bug {name!r}{hint}"
-
-
 def suggest_similar(name: str, known: Iterable[str]) -> str:
     """Return ", did you mean ...?" with the closest known names, or "" if none is close."""
     known = list(known)

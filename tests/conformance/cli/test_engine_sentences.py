@@ -62,9 +62,10 @@ def test_an_invalid_input_is_no_reason_for_an_unchecked_property(tmp_path):
     assert len(tell("replay", "a.txt", "-v", folder=tmp_path)) == 2
 
 
-def test_an_unknown_bug_gets_no_list():
-    advice = "--bug: this simulation has no bug 'nonsense'; `kubeproof help reference/bugs.md` lists the bugs"
-    assert tell("simulate", "raft", "--bug", "nonsense")[1] == advice
+def test_an_unknown_bug_gets_the_list_of_the_known_ones():
+    problem = tell("simulate", "raft", "--bug", "unknown")[1]
+    assert problem.startswith("--bug: expected one of ")
+    assert " vote_not_stored, " in problem
 
 
 def test_a_wrong_size_of_a_simulation_names_its_flag():

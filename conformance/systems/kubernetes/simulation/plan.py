@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping
 from typing import Any, NamedTuple
 
-from kubeproof.conformance.run.names import explain_unknown_bug, explain_unknown_value
+from kubeproof.conformance.run.names import explain_unknown_value
 from kubeproof.conformance.run.releases import GivenRelease, read_release
 from kubeproof.conformance.run.simulation import read_plan, require_between
 from kubeproof.conformance.run.verdict import InvalidInput
@@ -69,8 +69,7 @@ def make_cluster_plan(
         names = ({*FAULTS} - {*LEFT_OUT}) | ({*faults} - {ALL})
     for where, given, known in (("--faults", names, FAULTS), ("--bug", bugs, NAMES), ("--workload", workload, WORKLOADS)):
         if unknown := sorted({*given} - {*known}):
-            explain = explain_unknown_bug if known is NAMES else explain_unknown_value
-            raise InvalidInput(where, None, explain(unknown[0], known))
+            raise InvalidInput(where, None, explain_unknown_value(unknown[0], known))
     chosen = tuple(name for name in FAULTS if name in names)
     # Bugs are injected into the fenced mix, since many of them cause only what a former leader can cause anyway.
     if release is None and bugs:

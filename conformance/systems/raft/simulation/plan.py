@@ -12,7 +12,7 @@ from typing import Any
 
 import msgspec
 
-from kubeproof.conformance.run.names import explain_unknown_bug, explain_unknown_value
+from kubeproof.conformance.run.names import explain_unknown_value
 from kubeproof.conformance.run.ndjson import explain_validation_error
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.raft.simulation.options import DEFAULTS, draw_settings, find_changed_options
@@ -135,6 +135,5 @@ def _order_known(option: str, names: Collection[str], known: Iterable[str]) -> t
     ordered = tuple(name for name in known if name in names)
     unknown = sorted(set(names) - set(ordered))
     if unknown:
-        explain = explain_unknown_bug if known is BUGS else explain_unknown_value
-        raise InvalidInput(option, None, explain(unknown[0], known))
+        raise InvalidInput(option, None, explain_unknown_value(unknown[0], known))
     return ordered
