@@ -13,10 +13,10 @@ from kubeproof.conformance.proofs.describe import (
     state_specification,
     warn_of_claim,
 )
+from kubeproof.conformance.proofs.notation import format_formula
 from kubeproof.models.guards import get_guard_sentence
 from kubeproof.models.logic.actions import Action
 from kubeproof.models.logic.specification import Property, Specification
-from kubeproof.models.logic.text import text
 from tools.manual import links
 from tools.manual.markdown import code, table
 
@@ -38,16 +38,17 @@ def tabulate_specification(spec: Specification) -> Iterator[str]:
     yield "## Auxiliary invariants\n"
     helpers = [each for each in spec.properties.values() if not each.source]
     yield table(
-        ("property", "what it says"), [(code(each.name), each.sentence or text(build_statement(spec, each))) for each in helpers]
+        ("property", "what it says"),
+        [(code(each.name), each.sentence or format_formula(build_statement(spec, each))) for each in helpers],
     )
     yield "## Axioms\n"
-    axioms = [(code(axiom.name), axiom.because, text(axiom.formula)) for axiom in spec.axioms.values()]
+    axioms = [(code(axiom.name), axiom.because, format_formula(axiom.formula)) for axiom in spec.axioms.values()]
     yield table(("axiom", "because", "formula"), axioms)
     for action in spec.actions.values():
         yield f"## {action.name}\n"
         yield table(("guard", "what it says", "action", "remark", "formula"), _list_guard_rows(spec, action))
     yield "## Lemmas\n"
-    lemmas = [(code(lemma.name), lemma.sentence or text(lemma.formula), lemma.action) for lemma in spec.lemmas.values()]
+    lemmas = [(code(lemma.name), lemma.sentence or format_formula(lemma.formula), lemma.action) for lemma in spec.lemmas.values()]
     lemmas += [(code(lemma.name), lemma.sentence, "") for theorem in spec.theorems.values() for lemma in theorem.lemmas]
     yield table(("lemma", "what it says", "action"), lemmas)
     yield "## Mutants\n"
@@ -67,4 +68,4 @@ def _list_guard_rows(spec: Specification, action: Action) -> Iterator[tuple[str,
     step = f"{action.name}. {action.says}" if action.says else action.name
     for guard, formula in action.guards.items():
         remarks = "; ".join(list_guard_remarks(spec, f"{action.name}.{guard}"))
-        yield code(guard), get_guard_sentence(spec.name, action.name, guard), step, remarks, text(formula)
+        yield code(guard), get_guard_sentence(spec.name, action.name, guard), step, remarks, format_formula(formula)

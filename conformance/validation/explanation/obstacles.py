@@ -7,6 +7,7 @@ from fractions import Fraction
 from itertools import islice
 from typing import Any, NamedTuple
 
+from kubeproof.conformance.proofs.notation import format_formula
 from kubeproof.conformance.run.verdict import shortened
 from kubeproof.conformance.validation.evaluation.initial import Start
 from kubeproof.conformance.validation.evaluation.majorities import AllMajorities
@@ -34,7 +35,6 @@ from kubeproof.models.logic.formulas import (
 )
 from kubeproof.models.logic.rewriting import free_variables, symbols_of, walk
 from kubeproof.models.logic.specification import Kind, Property
-from kubeproof.models.logic.text import text
 
 VALUES_MAX = 8
 FORMULA_LENGTH_MAX = 160
@@ -174,7 +174,7 @@ def explain_guards(start: Start, action: Action, known: Values) -> Obstacle | No
         assert values is not None
         better = _find_values(start, conjunction(*guards[: count + 1]), action.parameters, known)
         if better is None:
-            formula = text(guards[count])
+            formula = format_formula(guards[count])
             quoted = f" (the specification requires `{formula}`)" if len(formula) <= FORMULA_LENGTH_MAX else ""
             open_ = [parameter for parameter in action.parameters if parameter not in known]
             culprits = find_culprits(start, guards[count], values)
@@ -314,7 +314,7 @@ def _list_culprits(start: Start, formula: Formula, values: Values) -> Iterator[t
                     yield f"{format_cell(name, place)} is {value}", cell
         if isinstance(formula, Quantified):
             names = " and ".join(f"{name_of(variable.sort)} {variable.name}" for variable in formula.variables)
-            yield f"no {names} has {shortened(text(formula.body))}", None
+            yield f"no {names} has {shortened(format_formula(formula.body))}", None
 
 
 def _evaluate(start: Start, expression: Expression, values: Values) -> Any:
