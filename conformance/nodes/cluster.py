@@ -272,7 +272,9 @@ def _format_observation(observed: Observed) -> str:
         parts.append(f"voted for {observed.voted_for}")
     parts.append(f"commit index {observed.commit_index}")
     parts.append(_format_log(observed))
-    parts += [f"member {peer.node} has match index {peer.match_index} and next {peer.next_index}" for peer in observed.progress]
+    for peer in observed.progress:
+        next_index = "" if peer.next_index is None else f" and next {peer.next_index}"
+        parts.append(f"member {peer.node} has match index {peer.match_index}{next_index}")
     return ", ".join(parts)
 
 
