@@ -91,7 +91,7 @@ def test_a_violation_names_writer_object_line_and_guard(surplus):
     assert result.message.startswith(f"line {line}: replicaset-controller creates pod ")
     assert "/surplus, which the specification replica_set forbids: the guard create.too_few_pods does not hold" in result.message
     assert (result.details.guard.action, result.details.guard.guard) == ("create", "too_few_pods")
-    assert "replicasets" in result.details.evidence[1].what
+    assert "the state of ReplicaSet rollout/web-" in result.details.evidence[1].what
 
 
 def test_all_has_a_property_for_each_specification(surplus):
