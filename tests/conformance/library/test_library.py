@@ -65,7 +65,7 @@ def test_several_results_are_true_only_if_all_hold() -> None:
 def test_a_property_is_required_of_the_results_that_have_it() -> None:
     results = kubeproof.manifests(ROOT / "docs/tutorial/api.yaml", events=["install", "rollout"], nodes=4)
     assert results.require("rollout_ends")
-    with pytest.raises(AssertionError, match="rollout_end is required"):
+    with pytest.raises(AssertionError, match="the required property 'rollout_end' does not exist"):
         results.require("rollout_end")
 
 
