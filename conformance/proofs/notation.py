@@ -42,13 +42,14 @@ def explain_notation(spec: Specification) -> Iterator[str]:
 
 def format_formula(expression: Expression) -> str:
     """Return an expression as text, in which no quantifier seems to bind a variable from outside it."""
-    return text(_avoid_capture(expression))
+    return text(avoid_capture(expression))
 
 
-def _avoid_capture(expression: Expression) -> Expression:
+def avoid_capture(expression: Expression) -> Expression:
+    """Return an expression in which no quantified variable has the name of one from outside its quantifier."""
     if isinstance(expression, Quantified):
         expression = Quantified(expression.universal, *_rename(expression.variables, expression.body, free_variables(expression)))
-    rewritten: Expression = with_children(expression, tuple(map(_avoid_capture, children(expression))))
+    rewritten: Expression = with_children(expression, tuple(map(avoid_capture, children(expression))))
     return rewritten
 
 

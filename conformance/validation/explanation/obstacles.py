@@ -7,7 +7,7 @@ from fractions import Fraction
 from itertools import islice
 from typing import Any, NamedTuple
 
-from kubeproof.conformance.proofs.notation import format_formula
+from kubeproof.conformance.proofs.notation import avoid_capture, format_formula
 from kubeproof.conformance.run.verdict import shortened
 from kubeproof.conformance.validation.evaluation.initial import Start
 from kubeproof.conformance.validation.evaluation.majorities import AllMajorities
@@ -312,9 +312,9 @@ def _list_culprits(start: Start, formula: Formula, values: Values) -> Iterator[t
                 is_evident = not isinstance(atom, Count) and atom.symbol in start.trace.spec.list_defined_symbols()
                 if not is_evident and (place or value != name):  # A constant may be the element of its own name.
                     yield f"{format_cell(name, place)} is {value}", cell
-        if isinstance(formula, Quantified):
-            names = " and ".join(f"{name_of(variable.sort)} {variable.name}" for variable in formula.variables)
-            yield f"no {names} has {shortened(format_formula(formula.body))}", None
+        if isinstance(renamed := avoid_capture(formula), Quantified):
+            names = " and ".join(f"{name_of(variable.sort)} {variable.name}" for variable in renamed.variables)
+            yield f"no {names} has {shortened(format_formula(renamed.body))}", None
 
 
 def _evaluate(start: Start, expression: Expression, values: Values) -> Any:
