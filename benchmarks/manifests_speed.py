@@ -15,14 +15,14 @@ from collections.abc import Iterator, Sequence
 from itertools import product
 from random import Random
 
+from kubeproof.conformance.manifests.events import DEFAULT_EVENTS
+from kubeproof.conformance.manifests.exploration import explore
+from kubeproof.conformance.manifests.problem import Problem
+from kubeproof.conformance.manifests.reading import read_inputs
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.kubernetes.inputs.nodes import Nodes
-from kubeproof.conformance.systems.kubernetes.manifests.events import DEFAULT_EVENTS
-from kubeproof.conformance.systems.kubernetes.manifests.exploration import explore
-from kubeproof.conformance.systems.kubernetes.manifests.problem import Problem
-from kubeproof.conformance.systems.kubernetes.manifests.reading import read_inputs
 from kubeproof.conformance.systems.kubernetes.objects.references import Json
-from tests.conformance.systems.kubernetes.manifests import builders as b
+from tests.conformance.manifests import builders as b
 
 NODES, WORKLOADS = 100, 300
 REPLICAS = 100

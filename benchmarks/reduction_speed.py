@@ -19,9 +19,9 @@ from unittest.mock import patch
 from click.testing import CliRunner
 
 from kubeproof.conformance.cli.main import cli
-from kubeproof.conformance.systems.kubernetes.manifests.exploration import explore
-from kubeproof.conformance.systems.kubernetes.manifests.explorer import Explorer
-from kubeproof.conformance.systems.kubernetes.manifests.search import examination
+from kubeproof.conformance.manifests.exploration import explore
+from kubeproof.conformance.manifests.explorer import Explorer
+from kubeproof.conformance.manifests.search import examination
 
 WORKLOAD = """\
 apiVersion: apps/v1

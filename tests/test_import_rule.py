@@ -20,7 +20,7 @@ CODE = re.compile(r"conformance(\.\w+)+(:\w+)?")
 MODELS_MAY_IMPORT = {"z3"}
 
 ENGINES = {"run", "explore", "refinement", "proofs", "histories", "workers", "validation"}
-ABOVE_SUBJECTS = {"catalogue", "check", "scenarios", "failover", "interactive", "commands", "cli"}
+ABOVE_SUBJECTS = {"catalogue", "check", "scenarios", "failover", "manifests", "interactive", "commands", "cli"}
 SHARED_BY_KUBERNETES = {f"systems/kubernetes/{folder}" for folder in ("objects", "rules", "host", "inputs")}
 
 
@@ -217,7 +217,7 @@ def test_shared_writers_know_no_details_of_a_single_command():
 
 WITHOUT_CIRCLES = (
     "conformance/explore",
-    "conformance/systems/kubernetes/manifests/incidents",
+    "conformance/manifests/incidents",
     "conformance/systems/kubernetes/model/failover",
     "impl/apiserver",
 )

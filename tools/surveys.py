@@ -12,11 +12,11 @@ from collections.abc import Iterator
 from typing import Any
 
 from kubeproof.conformance.failover.hazards import FAULTS as OF_FAILURES
+from kubeproof.conformance.manifests.cluster.api import Api
+from kubeproof.conformance.manifests.failover_hazards import FAULTS as OF_MANIFESTS
+from kubeproof.conformance.manifests.reading import read_inputs
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.kubernetes.inputs.documents import Printed
-from kubeproof.conformance.systems.kubernetes.manifests.cluster.api import Api
-from kubeproof.conformance.systems.kubernetes.manifests.failover_hazards import FAULTS as OF_MANIFESTS
-from kubeproof.conformance.systems.kubernetes.manifests.reading import read_inputs
 from kubeproof.conformance.systems.kubernetes.objects import fields
 from kubeproof.conformance.systems.kubernetes.objects.references import Json
 from kubeproof.conformance.systems.kubernetes.shrinking.discovery import discover_owners

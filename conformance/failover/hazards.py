@@ -9,9 +9,9 @@ from kubeproof.conformance.failover.plane import Plane
 from kubeproof.conformance.failover.records import ELECTED, ETCD, KUBELET
 from kubeproof.conformance.failover.slowness import translate_slowness
 from kubeproof.conformance.failover.spec import ClusterSpec
+from kubeproof.conformance.manifests.cluster.api import Api
 from kubeproof.conformance.run.details.failover import FailoverHazard
 from kubeproof.conformance.run.limits import LimitReached, Limits
-from kubeproof.conformance.systems.kubernetes.manifests.cluster.api import Api
 from kubeproof.conformance.systems.kubernetes.model.failover import faults
 from kubeproof.conformance.systems.kubernetes.model.failover.properties import HAZARDS
 from kubeproof.conformance.systems.kubernetes.shrinking.discovery import discover_owners

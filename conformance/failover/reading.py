@@ -33,6 +33,11 @@ from kubeproof.conformance.failover.readers.texts import Field, Text, reject
 from kubeproof.conformance.failover.records import ELECTED, ENDPOINT, KUBELET, Health, Host, Source
 from kubeproof.conformance.failover.spec import API_WRITES, LIMITS, ClusterSpec, read_accepted, read_limits
 from kubeproof.conformance.failover.workloads import Workloads
+from kubeproof.conformance.manifests.left_out import describe, find_unaccepted
+from kubeproof.conformance.manifests.problem import Problem
+from kubeproof.conformance.manifests.properties import PROPERTIES
+from kubeproof.conformance.manifests.reading import Inputs, NoWorkload, OnlyLeftOut, read_inputs
+from kubeproof.conformance.manifests.world.topology import iter_strings
 from kubeproof.conformance.run.configuration import InvalidKey, convert, reject_key
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
@@ -41,11 +46,6 @@ from kubeproof.conformance.systems.kubernetes.inputs.documents import Location, 
 from kubeproof.conformance.systems.kubernetes.inputs.files import Loaded, Manifest, read_manifests
 from kubeproof.conformance.systems.kubernetes.inputs.nodes import Nodes
 from kubeproof.conformance.systems.kubernetes.invariants import ALWAYS, EVENTUALLY, READABLE, Invariant, read_invariants
-from kubeproof.conformance.systems.kubernetes.manifests.left_out import describe, find_unaccepted
-from kubeproof.conformance.systems.kubernetes.manifests.problem import Problem
-from kubeproof.conformance.systems.kubernetes.manifests.properties import PROPERTIES
-from kubeproof.conformance.systems.kubernetes.manifests.reading import Inputs, NoWorkload, OnlyLeftOut, read_inputs
-from kubeproof.conformance.systems.kubernetes.manifests.world.topology import iter_strings
 from kubeproof.conformance.systems.kubernetes.objects import fields
 from kubeproof.conformance.systems.kubernetes.objects.fields import CONTROL_PLANE_ROLES
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref

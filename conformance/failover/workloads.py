@@ -14,21 +14,21 @@ from math import inf
 from typing import NamedTuple
 
 from kubeproof.conformance.failover.spare_nodes import count_blocked_nodes, has_plain_anti_affinity
+from kubeproof.conformance.manifests.caveats import POD_FIELDS
+from kubeproof.conformance.manifests.cluster.groups import list_claims
+from kubeproof.conformance.manifests.cluster.stoppages import is_down
+from kubeproof.conformance.manifests.cluster.workloads import Workload, get_pod_template
+from kubeproof.conformance.manifests.events import PARTS_MAX, parse_event
+from kubeproof.conformance.manifests.outcomes import Counterexample, Outcome
+from kubeproof.conformance.manifests.problem import Problem
+from kubeproof.conformance.manifests.world.topology import iter_strings
+from kubeproof.conformance.manifests.world.traits import MENTIONS_NODES
+from kubeproof.conformance.manifests.world.world import Cluster
 from kubeproof.conformance.run.gaps import Gap, GapKind, Limit
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput, Verdict
 from kubeproof.conformance.systems.kubernetes.inputs.decoding import find_pod_template
 from kubeproof.conformance.systems.kubernetes.inputs.dumps import find_controller_ref
-from kubeproof.conformance.systems.kubernetes.manifests.caveats import POD_FIELDS
-from kubeproof.conformance.systems.kubernetes.manifests.cluster.groups import list_claims
-from kubeproof.conformance.systems.kubernetes.manifests.cluster.stoppages import is_down
-from kubeproof.conformance.systems.kubernetes.manifests.cluster.workloads import Workload, get_pod_template
-from kubeproof.conformance.systems.kubernetes.manifests.events import PARTS_MAX, parse_event
-from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Counterexample, Outcome
-from kubeproof.conformance.systems.kubernetes.manifests.problem import Problem
-from kubeproof.conformance.systems.kubernetes.manifests.world.topology import iter_strings
-from kubeproof.conformance.systems.kubernetes.manifests.world.traits import MENTIONS_NODES
-from kubeproof.conformance.systems.kubernetes.manifests.world.world import Cluster
 from kubeproof.conformance.systems.kubernetes.objects import fields
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref
 from kubeproof.conformance.systems.kubernetes.objects.sentences import shorten_scheduler_message
@@ -180,7 +180,7 @@ class Workloads:
         return Workloads(replace(self.problem, objects=objects), self._limits)
 
     def _explore(self, problem: Problem, loss: Loss, only: Collection[Ref] = ()) -> Outcome:
-        from kubeproof.conformance.systems.kubernetes.manifests.explorer import Explorer  # Most losses need no search.
+        from kubeproof.conformance.manifests.explorer import Explorer  # Most losses need no search.
 
         if loss.event.count("+") >= PARTS_MAX:
             return Outcome(loss.event, gaps=(Gap(GapKind.LIMIT, "too many nodes fail one by one", limit=Limit.SIZE),))

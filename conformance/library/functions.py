@@ -119,9 +119,9 @@ def manifests(
     command="helm template .", are written as in kubeproof.toml, which is not read. Raises InvalidInput.
     """
     from kubeproof.conformance.commands.manifests.job import check_manifests
+    from kubeproof.conformance.manifests.accepted import parse_configured
+    from kubeproof.conformance.manifests.settings import Accept
     from kubeproof.conformance.systems.kubernetes.invariants import read_invariants
-    from kubeproof.conformance.systems.kubernetes.manifests.accepted import parse_configured
-    from kubeproof.conformance.systems.kubernetes.manifests.settings import Accept
 
     settings |= {"files": [os.fspath(each) for each in paths], "from": [] if deployed is None else [os.fspath(deployed)]}
     options = read_arguments(ManifestsOptions, "manifests", **settings, events=list_names(events))

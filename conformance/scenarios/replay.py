@@ -24,6 +24,8 @@ import msgspec
 from kubeproof.conformance.catalogue import OF_KUBERNETES, SIMULATIONS, load_simulation
 from kubeproof.conformance.check import check_file
 from kubeproof.conformance.explore.system import Model
+from kubeproof.conformance.manifests import incidents
+from kubeproof.conformance.manifests.incidents import formats as manifests
 from kubeproof.conformance.run.decision import Account, decide
 from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.details.evidence import Evidence, PropertyViolation
@@ -40,8 +42,6 @@ from kubeproof.conformance.scenarios import recorded, reproduced
 from kubeproof.conformance.scenarios.own_model import OwnModel, import_model
 from kubeproof.conformance.scenarios.scenario import Scenario
 from kubeproof.conformance.systems.kubernetes.concealing import conceal_events
-from kubeproof.conformance.systems.kubernetes.manifests import incidents
-from kubeproof.conformance.systems.kubernetes.manifests.incidents import formats as manifests
 from kubeproof.impl.release import MIXED, Release
 
 REPLAY = "replay"

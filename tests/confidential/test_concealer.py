@@ -4,6 +4,7 @@ import json
 
 import pytest
 
+from kubeproof.conformance.manifests.incidents import patches
 from kubeproof.conformance.operators.harness.concealing import note_confidential
 from kubeproof.conformance.operators.harness.inputs import Operator, OperatorTest
 from kubeproof.conformance.operators.harness.record import Ending, Entry, Record
@@ -12,7 +13,6 @@ from kubeproof.conformance.run.run import Event
 from kubeproof.conformance.systems.etcd.histories.operations import Value
 from kubeproof.conformance.systems.kubernetes.concealing import conceal_events
 from kubeproof.conformance.systems.kubernetes.logs.facts.content import find_field_differences
-from kubeproof.conformance.systems.kubernetes.manifests.incidents import patches
 from kubeproof.conformance.systems.kubernetes.objects.confidential import conceal
 from kubeproof.conformance.systems.kubernetes.objects.sentences import describe_object_change
 from tests.confidential.markers import FIELDS, PREFIX, Markers, encode, find_markers, put

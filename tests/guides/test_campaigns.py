@@ -6,7 +6,7 @@ import shutil
 import pytest
 
 from tests.blocks import ROOT, read_block
-from tests.conformance.systems.kubernetes.manifests import builders as b
+from tests.conformance.manifests import builders as b
 from tests.guides.terminal import add_options, fill_in, needs
 
 pytestmark = [pytest.mark.long, pytest.mark.slow, pytest.mark.xdist_group("processes")]

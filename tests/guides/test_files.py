@@ -9,7 +9,7 @@ import yaml
 
 from kubeproof.conformance.commands.configuration import read_project
 from tests.blocks import ROOT, read_block
-from tests.conformance.systems.kubernetes.manifests import builders as b
+from tests.conformance.manifests import builders as b
 from tests.conformance.systems.raft.trace.test_merge import by_node, trace
 from tests.guides.terminal import needs
 from tests.packaging.repositories import BLOCKS_DRAINS, DRAINABLE, commit

@@ -47,7 +47,7 @@ from kubeproof.impl.scheduler.configuration import DEFAULT
 from kubeproof.impl.scheduler.framework import Change, PodInfo, Snapshot, schedule
 from kubeproof.impl.scheduler.plugins.pod_topology_spread import PodTopologySpread
 from kubeproof.impl.sim.world import World
-from tests.conformance.systems.kubernetes.manifests.test_stoppages import has_surplus_pod
+from tests.conformance.manifests.test_stoppages import has_surplus_pod
 from tests.impl.cloud.test_as_released import remove_a_service_without_its_finalizer, report_as_network_plugin
 from tests.impl.election.world import World as Electors
 

@@ -15,6 +15,7 @@ from kubeproof.conformance.conform.excuses.hazards.scripts import HAZARDS_BY_SCR
 from kubeproof.conformance.conform.excuses.hazards.shipped import HAZARDS_BY_PLAN
 from kubeproof.conformance.conform.store import needs, progress
 from kubeproof.conformance.explore.system import DEADLOCK
+from kubeproof.conformance.manifests import traffic
 from kubeproof.conformance.proofs.describe import state_claim
 from kubeproof.conformance.proofs.work import CONTROLS
 from kubeproof.conformance.run.findings import Excuse
@@ -23,7 +24,6 @@ from kubeproof.conformance.systems.kubernetes.answers.apiserver.same_answers imp
 from kubeproof.conformance.systems.kubernetes.answers.controllers.checker import SAME_AT_REST
 from kubeproof.conformance.systems.kubernetes.answers.scheduler.checker import SAME_DECISIONS
 from kubeproof.conformance.systems.kubernetes.logs.rules import hazards as of_logs
-from kubeproof.conformance.systems.kubernetes.manifests import traffic
 from kubeproof.conformance.systems.kubernetes.model.failover.properties import HAZARDS as OF_FAILOVERS
 from kubeproof.conformance.systems.kubernetes.simulation.fencing import UNFENCED
 from kubeproof.models import catalogue

@@ -21,7 +21,7 @@ def are_hazards(path: str, properties: Collection[str]) -> bool:
         # The other entries are goals of specifications, as SPEC.THEOREM.
         hazards = [name for name in forbidden if "." not in str(name)] if isinstance(forbidden, list) else ()
     elif header.system == "manifests":
-        from kubeproof.conformance.systems.kubernetes.manifests import traffic
+        from kubeproof.conformance.manifests import traffic
 
         hazards = traffic.HAZARDS
     else:

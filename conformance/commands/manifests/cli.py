@@ -2,7 +2,7 @@
 
 This module combines the options with the repository's configuration, and prints a result for each event, followed by the notes
 and patches that the events share. The search starts in
-systems/kubernetes/manifests/checking.py.
+conformance/manifests/checking.py.
 """
 
 from __future__ import annotations

@@ -21,9 +21,9 @@ from kubeproof.conformance.run.progress import is_progress_shown, show_progress
 from kubeproof.conformance.run.verdict import InvalidInput, Result
 
 if TYPE_CHECKING:
+    from kubeproof.conformance.manifests.accepted import Acceptance
+    from kubeproof.conformance.manifests.base import Base
     from kubeproof.conformance.systems.kubernetes.invariants import Invariant
-    from kubeproof.conformance.systems.kubernetes.manifests.accepted import Acceptance
-    from kubeproof.conformance.systems.kubernetes.manifests.base import Base
 
 PROGRESS_PERIOD_S = 15
 
@@ -40,7 +40,7 @@ def check_manifests(
     is_configured: bool = False,
 ) -> list[Result]:
     """Return a result for each event. The invariants of the options are added to `invariants`. Raises InvalidInput."""
-    from kubeproof.conformance.systems.kubernetes.manifests.checking import check_applications
+    from kubeproof.conformance.manifests.checking import check_applications
 
     return check_applications(
         options,

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from kubeproof.conformance.commands.options import Invariants
-from kubeproof.conformance.systems.kubernetes.manifests.settings import Settings
+from kubeproof.conformance.manifests.settings import Settings
 
 
 class ManifestsOptions(Settings, kw_only=True):

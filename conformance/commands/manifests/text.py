@@ -16,13 +16,13 @@ from typing import NamedTuple
 
 from kubeproof.conformance.commands.manifests.causes import Cause, Obstacle, Symptom, find_causes, find_obstacles, find_warnings
 from kubeproof.conformance.commands.manifests.wording import OCCASIONS, join_claims, name_claims, name_event, state_claims
+from kubeproof.conformance.manifests.settings import spell_option
 from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.lines import INDENT, abridge, detail, indent, keep_first, keep_whole, say_once, set_layout, wrap
 from kubeproof.conformance.report.results import format_time, format_verdict, make_printable
 from kubeproof.conformance.run.details.manifests import BaseDetails, ManifestsDetails, ManifestViolation, Place, Suggestion
 from kubeproof.conformance.run.properties import list_checked, list_unchecked, list_violated
 from kubeproof.conformance.run.verdict import Result, Verdict
-from kubeproof.conformance.systems.kubernetes.manifests.settings import spell_option
 from kubeproof.conformance.systems.kubernetes.objects.sentences import (
     format_count,
     join_with_and,
@@ -53,7 +53,7 @@ def choose_heading(result: Result, violated: Sequence[str] | None = None) -> Hea
 
 def _is_hazard(violated: Sequence[str]) -> bool:
     """Return whether there are violated properties, and each is a hazard that the user has forbidden."""
-    from kubeproof.conformance.systems.kubernetes.manifests.traffic import HAZARDS
+    from kubeproof.conformance.manifests.traffic import HAZARDS
 
     return bool(violated) and HAZARDS.keys() >= {*violated}
 
@@ -246,14 +246,14 @@ def list_passed_events(results: Sequence[Result]) -> list[str]:
 
 def _has_searched(result: Result) -> bool:
     """Return whether the search of an event has a verdict, and not only the review of its manifests."""
-    from kubeproof.conformance.systems.kubernetes.manifests.properties import PROPERTIES
+    from kubeproof.conformance.manifests.properties import PROPERTIES
 
     return not PROPERTIES.keys().isdisjoint(list_checked(result))
 
 
 def has_passed_without_pods(result: Result) -> bool:
     """Return whether an event holds only since its manifests are rendered and valid."""
-    from kubeproof.conformance.systems.kubernetes.manifests.risks import OBJECTS_ACCEPTED, RENDERED
+    from kubeproof.conformance.manifests.risks import OBJECTS_ACCEPTED, RENDERED
 
     is_passed_event = bool(result) and isinstance(result.details, ManifestsDetails)
     return is_passed_event and {*list_checked(result)} <= {RENDERED, OBJECTS_ACCEPTED}

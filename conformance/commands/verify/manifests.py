@@ -23,8 +23,8 @@ from kubeproof.conformance.run.verdict import InvalidInput, Result
 from kubeproof.impl.release import Release
 
 if TYPE_CHECKING:
+    from kubeproof.conformance.manifests.base import Base
     from kubeproof.conformance.systems.kubernetes.invariants import Invariant
-    from kubeproof.conformance.systems.kubernetes.manifests.base import Base
 
 BASE_SUBJECT = "--base"
 """The subject of the result that says which applications differ from the base."""
@@ -59,8 +59,8 @@ def check_entries(project: Project, given: VerifyOptions, execution: Execution) 
 
 def _open_base(ref: str, project: Project, release: Release | None, resources: ExitStack) -> tuple[Base, list[ManifestsOptions]]:
     """Return the base and its entries. Without a usable configuration it gets today's."""
+    from kubeproof.conformance.manifests.base import Base
     from kubeproof.conformance.systems.kubernetes.inputs.checkouts import copy_base
-    from kubeproof.conformance.systems.kubernetes.manifests.base import Base
 
     copy, gaps = resources.enter_context(copy_base(ref))
     former = [*list_manifests(project, copy, release)]
@@ -90,10 +90,10 @@ def _list_former_invariants(
 
 def list_skippable_properties(project: Project) -> tuple[str, ...]:
     """Return the properties that no result has if no manifest differs from the base."""
-    from kubeproof.conformance.systems.kubernetes.manifests.properties import PROPERTIES
-    from kubeproof.conformance.systems.kubernetes.manifests.risks import FACTS
-    from kubeproof.conformance.systems.kubernetes.manifests.traffic import HAZARDS
-    from kubeproof.conformance.systems.kubernetes.manifests.wiring import WIRING
+    from kubeproof.conformance.manifests.properties import PROPERTIES
+    from kubeproof.conformance.manifests.risks import FACTS
+    from kubeproof.conformance.manifests.traffic import HAZARDS
+    from kubeproof.conformance.manifests.wiring import WIRING
 
     names = [*PROPERTIES, *WIRING, *HAZARDS, *FACTS, *project.invariants]
     for options in list_manifests(project, HERE):

@@ -24,11 +24,11 @@ from kubeproof.conformance.commands.prove.options import ProveOptions
 from kubeproof.conformance.commands.replay.options import ReplayOptions
 from kubeproof.conformance.commands.schedule.options import ScheduleOptions
 from kubeproof.conformance.commands.simulate.options import SimulateOptions
+from kubeproof.conformance.manifests.settings import Accept
 from kubeproof.conformance.run.configuration import reject_key
 from kubeproof.conformance.run.releases import GivenRelease, read_release
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.descriptions import Description
-from kubeproof.conformance.systems.kubernetes.manifests.settings import Accept
 
 
 class Node(msgspec.Struct, forbid_unknown_fields=True):

@@ -9,9 +9,9 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any
 
+from kubeproof.conformance.manifests.events import includes_any, parse_event
 from kubeproof.conformance.systems.kubernetes.invariants import ALWAYS, EVENTUALLY, Invariant
 from kubeproof.conformance.systems.kubernetes.invariants.expressions import list_words
-from kubeproof.conformance.systems.kubernetes.manifests.events import includes_any, parse_event
 from kubeproof.conformance.systems.kubernetes.model.failover.conditions import find_untracked
 from kubeproof.conformance.systems.kubernetes.model.failover.given import (
     CREATION,

@@ -15,6 +15,8 @@ from kubeproof.conformance.failover.search import invariants as of_invariants
 from kubeproof.conformance.failover.search.control_plane import PlaneModel, translate_plane
 from kubeproof.conformance.failover.search.reading import ClusterFiles
 from kubeproof.conformance.failover.skew import account_for_skew
+from kubeproof.conformance.manifests.cluster.api import Api
+from kubeproof.conformance.manifests.left_out import report_left_out
 from kubeproof.conformance.run.decision import Account
 from kubeproof.conformance.run.gaps import Gap, GapKind, Limit
 from kubeproof.conformance.run.limits import Limits
@@ -23,8 +25,6 @@ from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.scenarios.scenario import Scenario, validate_scenario
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 from kubeproof.conformance.systems.kubernetes.invariants.static import assess
-from kubeproof.conformance.systems.kubernetes.manifests.cluster.api import Api
-from kubeproof.conformance.systems.kubernetes.manifests.left_out import report_left_out
 from kubeproof.conformance.systems.kubernetes.model.failover import faults
 from kubeproof.conformance.systems.kubernetes.model.failover.given import Activity
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref, make_ref

@@ -21,6 +21,11 @@ from kubeproof.conformance.failover.reading import (
     replace_nodes,
 )
 from kubeproof.conformance.failover.records import SERVING, Setting
+from kubeproof.conformance.manifests.accepted import Acceptance
+from kubeproof.conformance.manifests.incidents.accounts import list_open_risks
+from kubeproof.conformance.manifests.left_out import find_unaccepted
+from kubeproof.conformance.manifests.reading import Inputs, NoWorkload, OnlyLeftOut
+from kubeproof.conformance.manifests.risks import Effect
 from kubeproof.conformance.run.configuration import convert
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.releases import GivenRelease, read_named_release, read_release
@@ -28,11 +33,6 @@ from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.custom import LeftOut, StandIn
 from kubeproof.conformance.systems.kubernetes.inputs.nodes import Nodes
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
-from kubeproof.conformance.systems.kubernetes.manifests.accepted import Acceptance
-from kubeproof.conformance.systems.kubernetes.manifests.incidents.accounts import list_open_risks
-from kubeproof.conformance.systems.kubernetes.manifests.left_out import find_unaccepted
-from kubeproof.conformance.systems.kubernetes.manifests.reading import Inputs, NoWorkload, OnlyLeftOut
-from kubeproof.conformance.systems.kubernetes.manifests.risks import Effect
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, make_ref
 from kubeproof.conformance.systems.kubernetes.shrinking.owners import KINDS
 from kubeproof.impl.release import Release

@@ -19,6 +19,7 @@ from msgspec import UNSET
 from kubeproof.conformance.explore.explorer import Exploration
 from kubeproof.conformance.failover.search.planning import Search, SearchPlan, plan_searches
 from kubeproof.conformance.failover.search.reading import ClusterFiles, read_cluster
+from kubeproof.conformance.manifests.accepted import Acceptance
 from kubeproof.conformance.run.collector import collect_exempted, exempt_from_collector
 from kubeproof.conformance.run.decision import Account, decide, report_gap
 from kubeproof.conformance.run.details.exploration import ExplorationDetails, ExploredHazard, SearchBound, WorkloadSearch
@@ -36,7 +37,6 @@ from kubeproof.conformance.systems.coordinated.properties import PERMANENT
 from kubeproof.conformance.systems.kubernetes.inputs.applications import Application
 from kubeproof.conformance.systems.kubernetes.invariants import READABLE, Invariant, read_invariants
 from kubeproof.conformance.systems.kubernetes.invariants.static import select_for
-from kubeproof.conformance.systems.kubernetes.manifests.accepted import Acceptance
 from kubeproof.conformance.systems.kubernetes.model.failover.given import NAME
 from kubeproof.conformance.systems.kubernetes.model.failover.properties import GUARANTEES, HAZARDS
 from kubeproof.conformance.systems.kubernetes.model.failover.sharing import Sharing

@@ -13,6 +13,11 @@ from kubeproof.conformance.cli.main import cli
 from tests.conformance.cli.test_manifests_command import invoke
 from tests.conformance.cli.test_pull_requests import commit, configure, folder  # noqa: F401 (a fixture)
 from tests.conformance.cli.test_repositories import annotated_places, write
+from tests.conformance.manifests import builders as b
+from tests.conformance.manifests.applications import MOUNTS_CLAIM, SETTINGS, USES_SETTINGS, claim
+from tests.conformance.manifests.test_changing import plain, service, web
+from tests.conformance.manifests.test_fields import GATED, change, grant, ingress, mount, route
+from tests.conformance.manifests.test_gateways import attach
 from tests.conformance.run.test_details import validate
 from tests.conformance.systems.kubernetes.inputs.test_deployers import make_job
 from tests.conformance.systems.kubernetes.inputs.test_gitops import (
@@ -21,11 +26,6 @@ from tests.conformance.systems.kubernetes.inputs.test_gitops import (
     make_remote_release,
     needs_kustomize,
 )
-from tests.conformance.systems.kubernetes.manifests import builders as b
-from tests.conformance.systems.kubernetes.manifests.applications import MOUNTS_CLAIM, SETTINGS, USES_SETTINGS, claim
-from tests.conformance.systems.kubernetes.manifests.test_changing import plain, service, web
-from tests.conformance.systems.kubernetes.manifests.test_fields import GATED, change, grant, ingress, mount, route
-from tests.conformance.systems.kubernetes.manifests.test_gateways import attach
 
 pytestmark = pytest.mark.long
 REJECTED = SETTINGS | {"data": {"mode": 1}}

@@ -5,11 +5,11 @@ from unittest.mock import Mock
 import pytest
 import yaml
 
-from kubeproof.conformance.systems.kubernetes.manifests import explorer
+from kubeproof.conformance.manifests import explorer
 from tests.conformance.cli.test_manifests_command import invoke
 from tests.conformance.cli.test_pull_requests import commit, folder  # noqa: F401 (a fixture)
 from tests.conformance.cli.test_repositories import write
-from tests.conformance.systems.kubernetes.manifests import builders as b
+from tests.conformance.manifests import builders as b
 
 
 @pytest.mark.long

@@ -8,18 +8,18 @@ import pytest
 import yaml
 
 import kubeproof
+from kubeproof.conformance.manifests.exploration import explore
+from kubeproof.conformance.manifests.problem import Problem
+from kubeproof.conformance.manifests.world.traits import ALL
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.invariants import READABLE, read_invariants
 from kubeproof.conformance.systems.kubernetes.invariants.static import assess
-from kubeproof.conformance.systems.kubernetes.manifests.exploration import explore
-from kubeproof.conformance.systems.kubernetes.manifests.problem import Problem
-from kubeproof.conformance.systems.kubernetes.manifests.world.traits import ALL
 from tests.blocks import read_block
 from tests.conformance.cli.test_manifests_command import invoke
 from tests.conformance.cli.test_pull_requests import commit, configure, folder  # noqa: F401 (a fixture)
 from tests.conformance.cli.test_repositories import write
+from tests.conformance.manifests import builders as b
 from tests.conformance.systems.kubernetes.inputs.test_gitops import make_application
-from tests.conformance.systems.kubernetes.manifests import builders as b
 
 pytestmark = pytest.mark.long
 FIRST = tomllib.loads(read_block("docs/invariants.md", "[invariants.pinned]"))["invariants"]

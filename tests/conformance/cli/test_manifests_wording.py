@@ -14,23 +14,23 @@ from kubeproof.conformance.cli.init import EXAMPLES
 from kubeproof.conformance.commands.manifests.text import format_closing_notes, format_hazards, format_manifests_result
 from kubeproof.conformance.commands.manifests.wording import CLAIMS
 from kubeproof.conformance.commands.verify.summary import format_total
+from kubeproof.conformance.manifests.checking import check_applications
+from kubeproof.conformance.manifests.incidents.narratives import narrate_step
+from kubeproof.conformance.manifests.outcomes import Placement, Step, Write
+from kubeproof.conformance.manifests.properties import PROPERTIES
+from kubeproof.conformance.manifests.settings import Settings, spell_option
+from kubeproof.conformance.manifests.wiring import WIRING
 from kubeproof.conformance.report.lines import drop_repetitions, select_brief
 from kubeproof.conformance.run.decision import Account, decide
 from kubeproof.conformance.run.details.manifests import AcceptedViolation, BaseDetails
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
 from kubeproof.conformance.systems.kubernetes.inputs.rendering import run_program
-from kubeproof.conformance.systems.kubernetes.manifests.checking import check_applications
-from kubeproof.conformance.systems.kubernetes.manifests.incidents.narratives import narrate_step
-from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Placement, Step, Write
-from kubeproof.conformance.systems.kubernetes.manifests.properties import PROPERTIES
-from kubeproof.conformance.systems.kubernetes.manifests.settings import Settings, spell_option
-from kubeproof.conformance.systems.kubernetes.manifests.wiring import WIRING
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 from kubeproof.conformance.systems.kubernetes.objects.sentences import name_application
 from tests.commands import run
 from tests.conformance.cli.test_pull_requests import git
-from tests.conformance.systems.kubernetes.manifests.incidents import shops
+from tests.conformance.manifests.incidents import shops
 
 DOCS = Path(__file__).parents[3] / "docs"
 API = str(DOCS / "tutorial/api.yaml")

@@ -6,10 +6,10 @@ import yaml
 from tests.conformance.cli.test_blocking import BLOCKING, REJECTED, check, limit, list_cases, paste_entries, propose, rename
 from tests.conformance.cli.test_pull_requests import commit, folder  # noqa: F401 (a fixture)
 from tests.conformance.cli.test_repositories import needs_helm, write
+from tests.conformance.manifests import builders as b
+from tests.conformance.manifests.applications import SETTINGS, claim
+from tests.conformance.manifests.test_changing import plain, service, web
 from tests.conformance.systems.kubernetes.inputs.test_gitops import make_kustomization, needs_kustomize
-from tests.conformance.systems.kubernetes.manifests import builders as b
-from tests.conformance.systems.kubernetes.manifests.applications import SETTINGS, claim
-from tests.conformance.systems.kubernetes.manifests.test_changing import plain, service, web
 
 pytestmark = pytest.mark.long
 FOUND = 1, "drain_ends", 1

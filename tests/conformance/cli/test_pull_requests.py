@@ -12,21 +12,21 @@ from click.testing import CliRunner
 
 import kubeproof
 from kubeproof.conformance.cli.main import cli
+from kubeproof.conformance.manifests.affected import find_unaffected
+from kubeproof.conformance.manifests.exploration import explore
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.kubernetes.inputs.applications import find_deployed_values
 from kubeproof.conformance.systems.kubernetes.inputs.files import read_manifests
-from kubeproof.conformance.systems.kubernetes.manifests.affected import find_unaffected
-from kubeproof.conformance.systems.kubernetes.manifests.exploration import explore
 from tests.conformance.cli.test_manifests_command import invoke
 from tests.conformance.cli.test_repositories import CHART, SINGLE, annotated_places, needs_helm, write
+from tests.conformance.manifests import builders as b
+from tests.conformance.manifests.test_reading import APART, BOTH, BUDGET, WEB
 from tests.conformance.systems.kubernetes.inputs.test_gitops import (
     URL,
     make,
     make_application,
     make_kustomization,
 )
-from tests.conformance.systems.kubernetes.manifests import builders as b
-from tests.conformance.systems.kubernetes.manifests.test_reading import APART, BOTH, BUDGET, WEB
 
 pytestmark = pytest.mark.long
 ALONE = WEB.replace("replicas: 2", "replicas: 1")
@@ -209,7 +209,7 @@ def test_searches_that_use_all_their_time_leave_some_for_the_base_and_for_other_
         return exploration
 
     monkeypatch.setattr("kubeproof.conformance.commands.verify.job.Limits", partial(Limits, clock=lambda: now[0]))
-    monkeypatch.setattr("kubeproof.conformance.systems.kubernetes.manifests.explorer.explore", explore_until_limit)
+    monkeypatch.setattr("kubeproof.conformance.manifests.explorer.explore", explore_until_limit)
     commit({"a/web.yaml": SINGLE, "b/web.yaml": BOTH})
     write({"a/web.yaml": SINGLE.replace("image: ", "image: other-"), "b/web.yaml": BOTH.replace("image: ", "image: other-")})
     assert verify("--base HEAD --time-limit 10000") == {"a": "holds", "b": "holds"}

@@ -20,7 +20,7 @@ from kubeproof.conformance.systems.kubernetes.inputs.files import read_manifests
 from kubeproof.conformance.systems.kubernetes.inputs.rendering import Chart, render_chart, render_kustomization
 from tests import commands
 from tests.conformance.cli.test_manifests_command import invoke
-from tests.conformance.systems.kubernetes.manifests.test_reading import BOTH, BUDGET, WEB
+from tests.conformance.manifests.test_reading import BOTH, BUDGET, WEB
 
 needs_helm = pytest.mark.skipif(not shutil.which("helm"), reason="helm is not on the PATH")
 needs_kustomize = pytest.mark.skipif(not shutil.which("kustomize"), reason="kustomize is not on the PATH")

@@ -9,8 +9,8 @@ from click.testing import CliRunner
 from kubeproof.conformance.cli.main import cli
 from kubeproof.conformance.failover import hazards as of_table
 from kubeproof.conformance.failover.result import check_failover
+from kubeproof.conformance.manifests import failover_hazards
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.systems.kubernetes.manifests import failover_hazards
 from kubeproof.conformance.systems.kubernetes.shrinking.survey import (
     choose_states_max,
     read_saved,

@@ -30,7 +30,7 @@ from kubeproof.conformance.systems.election.trace.lanes import draw_lanes
 from kubeproof.models import catalogue
 from kubeproof.models.end_to_end import EXCEPTIONS
 from tests.conformance.conform.elector.simulated import TIMERS, run_planted
-from tests.conformance.systems.kubernetes.manifests.incidents import shops
+from tests.conformance.manifests.incidents import shops
 
 pytestmark = pytest.mark.long
 

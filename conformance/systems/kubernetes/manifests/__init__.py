@@ -1,18 +1,4 @@
-"""`kubeproof manifests`: a model checker for what rollouts, drains and failures can do to a user's workloads.
+"""What a release of Kubernetes makes of manifests: which objects it rejects, and which of its features are not modelled.
 
-It takes YAML files, charts or a dump of a cluster, and explores each *event*, such as a drain or the loss of a zone, in every
-order of steps, using the controllers and the scheduler of `impl/`. It reports, for example, a Service that loses all endpoints
-or a drain that never finishes.
-
-`checking` is the entry point. From there the work flows as follows:
-
-1. `reading` turns the `settings` and the files into a `problem`.
-2. `cluster/` finds the workloads and their relations, and splits them into independent groups.
-3. `exploration` runs each of the `events` on each group. `search/` enumerates the compact states of `state` with the moves of
-`steps/`, which call `impl/` through the memoized functions of `world/`, and checks the `properties`.
-4. `incidents/` turns the `outcomes` into explanations and suggested fixes.
-
-Before the search, `review` finds what pods will lack (`changing`, `resolving`, `ordering`), and accounts for all `fields/`.
-`failover_hazards` asks the model of failover. `wiring` and `traffic` check what needs no search.
-`risks`, `left_out` and `caveats` report what the search does not cover.
+This needs no search. The engine of `kubeproof manifests` is `conformance/manifests`.
 """

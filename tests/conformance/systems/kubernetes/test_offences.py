@@ -7,7 +7,7 @@ import pytest
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.invariants import READABLE, read_invariants
 from kubeproof.conformance.systems.kubernetes.invariants.static import assess
-from tests.conformance.systems.kubernetes.manifests import builders as b
+from tests.conformance.manifests import builders as b
 
 pytestmark = pytest.mark.fast
 ALL = 'objects("deployments")'

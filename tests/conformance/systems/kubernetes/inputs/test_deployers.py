@@ -10,14 +10,15 @@ from pathlib import Path
 import pytest
 import yaml
 
+from kubeproof.conformance.manifests.reading import read_inputs
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.charts import Unavailable
 from kubeproof.conformance.systems.kubernetes.inputs.files import read_manifests
 from kubeproof.conformance.systems.kubernetes.inputs.hooks import guess_deployer, is_awaited, read_annotations
 from kubeproof.conformance.systems.kubernetes.inputs.updates import NotReplaced
-from kubeproof.conformance.systems.kubernetes.manifests.reading import read_inputs
 from tests.conformance.cli.test_repositories import CHART, needs_helm, write
+from tests.conformance.manifests.test_reading import BUDGET, WEB
 from tests.conformance.systems.kubernetes.inputs.test_gitops import (
     SCALE,
     URL,
@@ -30,7 +31,6 @@ from tests.conformance.systems.kubernetes.inputs.test_gitops import (
     needs_kustomize,
     read_deployment,
 )
-from tests.conformance.systems.kubernetes.manifests.test_reading import BUDGET, WEB
 
 pytestmark = [pytest.mark.long, needs_kustomize]
 PLAIN = {"web/web.yaml": WEB}

@@ -9,16 +9,16 @@ from pathlib import Path
 
 import pytest
 
+from kubeproof.conformance.manifests.discovery import discover
+from kubeproof.conformance.manifests.settings import Settings
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.kubernetes.inputs.chart_versions import satisfies
 from kubeproof.conformance.systems.kubernetes.inputs.charts import ChartStore, Unavailable
 from kubeproof.conformance.systems.kubernetes.inputs.checkouts import Checkout
 from kubeproof.conformance.systems.kubernetes.inputs.files import InvalidField, read_manifests
 from kubeproof.conformance.systems.kubernetes.inputs.gitops.substitution import substitute
-from kubeproof.conformance.systems.kubernetes.manifests.discovery import discover
-from kubeproof.conformance.systems.kubernetes.manifests.settings import Settings
 from tests.conformance.cli.test_repositories import CHART, needs_helm, write
-from tests.conformance.systems.kubernetes.manifests.test_reading import BUDGET, WEB
+from tests.conformance.manifests.test_reading import BUDGET, WEB
 
 pytestmark = pytest.mark.long
 

@@ -1,0 +1,140 @@
+"""Suppressions for `kubeproof manifests`: violations that a user knows about and accepts, each with a reason.
+
+They come from the configuration's `accept` list, or from an annotation on the object, with a line for each violation:
+
+    kubeproof.io/accept: "PROPERTY on EVENT: REASON"
+
+This module parses both into an `Acceptance`, which can tell whether it covers a violation. Near misses of the annotation's name
+or of a kind are errors, so that a typo does not go unnoticed.
+"""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Iterable, Iterator, Sequence
+from difflib import get_close_matches
+from typing import Any, NamedTuple
+
+from kubeproof.conformance.manifests.events import generalize_event
+from kubeproof.conformance.manifests.settings import Accept
+from kubeproof.conformance.run.names import explain_unknown_value
+from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.systems.kubernetes.inputs.decoding import DECISIVE, Found, find_pod_template
+from kubeproof.conformance.systems.kubernetes.inputs.documents import Origin
+from kubeproof.conformance.systems.kubernetes.inputs.files import quote_value
+from kubeproof.conformance.systems.kubernetes.objects.references import Ref
+from kubeproof.impl.apiserver.registry.kinds import KINDS
+
+ANNOTATION = "kubeproof.io/accept"
+LEFT_OUT = "left_out"
+"""The pseudo property with which a user accepts that an owner of pods is not explored."""
+UNMODELLED = "unmodelled"
+"""The pseudo property with which a user accepts the fields of an object that are not modelled."""
+EXTERNAL = "external"
+"""The pseudo property with which a user declares that an object, or all that a workload names, comes from elsewhere."""
+WITHDRAWN = "withdrawn"
+"""The pseudo property with which a user accepts that a change takes something from a program or its clients."""
+PSEUDO_PROPERTIES = (LEFT_OUT, UNMODELLED, EXTERNAL, WITHDRAWN)
+FILE = "File"
+"""The kind by which a user accepts an error that belongs to no object."""
+KINDS_BY_ALIAS = {
+    alias: kind.name for kind in KINDS if kind.plural in DECISIVE for alias in (kind.singular, kind.plural, *kind.short_names)
+}
+LINE = re.compile(r"([\w-]+)(?: +on +([^\s:]+))? *: *(\S.*)")
+
+
+class Acceptance(NamedTuple):
+    """Accepts that a property is violated. Parts that are None match everything."""
+
+    property: str
+    reason: str
+    event: str | None = None
+    kind: str | None = None
+    namespace: str | None = None
+    name: str | None = None
+    file: str = ""
+    line: int | None = None
+    field: str = ANNOTATION
+
+    def covers(self, property_: str, event: str, refs: Iterable[Ref]) -> bool:
+        """Whether it accepts a violation that concerns these objects."""
+        wanted = self.kind, self.namespace, self.name
+        is_meant = any(map(self._matches, refs))
+        is_in_event = self.event in (None, event, generalize_event(event))
+        return self.property == property_ and is_in_event and (is_meant or not any(wanted))
+
+    def _matches(self, ref: Ref) -> bool:
+        is_of_kind = self.kind is None or self.kind.lower() == ref.kind.lower()
+        return is_of_kind and self.namespace in (None, ref.namespace) and self.name in (None, ref.name)
+
+    def make_error(self, problem: str) -> InvalidInput:
+        """Return an error that points to where the acceptance is written."""
+        return InvalidInput(self.file, self.line, f"{self.field}: {problem}")
+
+
+def parse_configured(accept: Accept, file: str, line: int | None) -> Acceptance:
+    """Parse an entry of the configuration's `accept` list. Raises InvalidInput."""
+    acceptance = Acceptance(accept.property, accept.reason, accept.event, None, accept.namespace, None, file, line, "accept")
+    if accept.object is None:
+        return acceptance
+    given, name = re.split("[/ ]", accept.object, maxsplit=1)
+    kind = given.lower().partition(".")[0]
+    # Any other kind is a custom one. With its group, it may be as similar to a built-in one as it likes.
+    if accept.property != LEFT_OUT and "." not in given and _is_near_miss(kind):
+        raise acceptance.make_error(f"object: {explain_unknown_value(given, KINDS_BY_ALIAS)}")
+    return acceptance._replace(kind=KINDS_BY_ALIAS.get(kind, kind), name=None if name == "*" else name)
+
+
+def _is_near_miss(kind: str) -> bool:
+    return kind not in KINDS_BY_ALIAS and bool(get_close_matches(kind, KINDS_BY_ALIAS, cutoff=0.8))
+
+
+def format_entry(property_: str, ref: Ref | None) -> str:
+    """Return the entry of `accept` that covers a property of one object."""
+    fields = {"property": property_}
+    if ref:
+        kind = ref.kind.lower()
+        fields["object"] = f"{kind}{'.custom' if _is_near_miss(kind) else ''}/{ref.name or '*'}"
+        if ref.namespace not in ("", "default"):
+            fields["namespace"] = ref.namespace
+    pairs = ", ".join(f"{key} = {json.dumps(text, ensure_ascii=False)}" for key, text in fields.items())
+    return f'{{ {pairs}, reason = "REASON" }}'
+
+
+def advise_acceptance(property_: str, ref: Ref | None, purpose: str = "") -> str:
+    """Return the sentence that tells how to accept a property of one object. It starts with the `purpose` of that."""
+    purpose = purpose or ("To pass without checking it" if property_ == LEFT_OUT else "If that is intended")
+    return f"{purpose}, add to kubeproof.toml `accept = [{format_entry(property_, ref)}]`"
+
+
+def parse_annotated(found: Found) -> Iterator[Acceptance]:
+    """Yield the acceptances in an object's annotation. Raises InvalidInput.
+
+    Many charts only let their users annotate the pods, so the annotation may also be in the pod template.
+    """
+    # Controllers copy annotations to what they create.
+    if found.origin is None or found.value["metadata"].get("ownerReferences"):
+        return
+    for keys, value in ((), found.value), (("spec", "template"), find_pod_template(found.value) or {}):
+        yield from read_annotations(found.ref, found.origin, value.get("metadata", {}).get("annotations"), keys)
+
+
+def read_annotations(ref: Ref, origin: Origin, annotations: Any, keys: Sequence[str] = ()) -> Iterator[Acceptance]:
+    """Yield the acceptances in a map of annotations. `keys` is the path to their `metadata`. Raises InvalidInput."""
+    if not isinstance(annotations, dict):
+        return
+    for name, text in annotations.items():
+        if not get_close_matches(name, [ANNOTATION], cutoff=0.87):
+            continue
+        line = origin.find_line(*keys, "metadata", "annotations", name)
+        location = Acceptance("", "", None, *ref, origin.file, line, f"{ref}: {name}")
+        if name != ANNOTATION:
+            raise location.make_error(f"unknown annotation, did you mean {ANNOTATION}?")
+        yield from (_parse_line(location, entry.strip()) for entry in re.split(r"\n\s*", str(text).strip()))
+
+
+def _parse_line(location: Acceptance, text: str) -> Acceptance:
+    if not (parts := LINE.fullmatch(text)):
+        raise location.make_error(f"expected PROPERTY: REASON, or PROPERTY on EVENT: REASON, got {quote_value(text)}")
+    return location._replace(property=parts[1], event=parts[2], reason=parts[3])

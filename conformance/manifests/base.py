@@ -1,0 +1,352 @@
+"""Compares what a repository deploys with what it deployed at another commit, for `kubeproof verify --base`.
+
+The base is discovered and rendered in a copy of that commit, with its own configuration and values. That copy is the working
+directory meanwhile, so both sides have the same relative paths and names. An application whose objects are equal is not explored.
+One that cannot be rendered counts as unchanged if all its files and its owner are.
+"""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Iterable, Iterator, Sequence
+from contextlib import suppress
+from dataclasses import replace
+from difflib import SequenceMatcher
+from pathlib import Path
+from typing import NamedTuple
+
+import msgspec
+
+from kubeproof.conformance.manifests.accepted import WITHDRAWN, Acceptance, advise_acceptance
+from kubeproof.conformance.manifests.affected import find_unaffected
+from kubeproof.conformance.manifests.changing import NOT_PRUNED
+from kubeproof.conformance.manifests.cluster.workloads import ROLLING
+from kubeproof.conformance.manifests.discovery import Versions, discover, name_some
+from kubeproof.conformance.manifests.explorer import Explorer
+from kubeproof.conformance.manifests.left_out import is_accepted, refer_to_application
+from kubeproof.conformance.manifests.moved import Moves
+from kubeproof.conformance.manifests.reading import Inputs, decode_rendered
+from kubeproof.conformance.manifests.settings import Settings
+from kubeproof.conformance.run.collector import throttle_collector
+from kubeproof.conformance.run.decision import Account, decide
+from kubeproof.conformance.run.details.manifests import BaseDetails, Place
+from kubeproof.conformance.run.gaps import Gap, GapKind
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.verdict import InvalidInput, Result
+from kubeproof.conformance.systems.kubernetes.inputs.applications import Application
+from kubeproof.conformance.systems.kubernetes.inputs.charts import ChartStore
+from kubeproof.conformance.systems.kubernetes.inputs.checkouts import enter_checkout, find_checkout
+from kubeproof.conformance.systems.kubernetes.inputs.deployers import Refusal
+from kubeproof.conformance.systems.kubernetes.inputs.digests import digest_files
+from kubeproof.conformance.systems.kubernetes.inputs.fields import walk
+from kubeproof.conformance.systems.kubernetes.inputs.files import Manifest, get_mapping, read_manifests
+from kubeproof.conformance.systems.kubernetes.inputs.gitops.builds import refer_to
+from kubeproof.conformance.systems.kubernetes.inputs.ownership import has_pods
+from kubeproof.conformance.systems.kubernetes.inputs.placeholders import fill_placeholders, needs_values, read_values
+from kubeproof.conformance.systems.kubernetes.inputs.rendering import run_command
+from kubeproof.conformance.systems.kubernetes.inputs.updates import has_annotation
+from kubeproof.conformance.systems.kubernetes.invariants import Invariant
+from kubeproof.conformance.systems.kubernetes.invariants.static import (
+    Assessment,
+    list_changed,
+    list_handed_over,
+    report_unmatched,
+    select_for,
+)
+from kubeproof.conformance.systems.kubernetes.objects.references import Ref
+from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count, name_application
+
+SCHEDULES = ("interval", "retryInterval", "timeout", "dependsOn", "healthChecks", "project", "syncPolicy", "ignoreDifferences")
+"""The fields of owners and sources that say when and how manifests are applied, but not which."""
+
+
+class Rendering(NamedTuple):
+    """An application that no longer needs its files."""
+
+    application: Application
+    content: object
+    """What must be equal if it is unchanged."""
+    workloads: frozenset[Ref] = frozenset()
+
+
+class Base:
+    """The base of a pull request, in `folder`. `former` are the entries of `manifests` there, and `current` those here."""
+
+    def __init__(self, ref: str, folder: Path, former: Sequence[Settings], current: Sequence[Settings]) -> None:
+        self.ref = ref
+        self.folder = folder
+        self._former = former
+        self._dropped = [entry for entry in former if entry not in current]
+        self._working_directory = Path.cwd()
+        self._checkout = find_checkout(Path())
+        self._store = ChartStore([*dict.fromkeys(name for entry in current for name in entry.charts)])
+        self._rendered: dict[str, list[Rendering]] = {}
+        self._paired: set[int] = set()
+        self._unchanged: list[Rendering] = []
+        self._changed: list[str] = []
+        self._applications: list[Application] = []
+        self._forbids_removal = any(WITHDRAWN in entry.forbid for entry in current)
+        self.checked: list[str] = []
+        """The changed applications that were checked."""
+        self.unchecked: list[str] = []
+        """The changed applications and objects that neither side can check, each with the reason."""
+        self.warnings: list[Place] = []
+        """The warnings of the applications that have no result."""
+        self.gaps: list[Gap] = []
+        """The gaps that belong to no application."""
+        self.explorer: Explorer | None = None
+        """That of the first entry. Others may render the same objects."""
+        self._undeployed: list[str] = []
+        self.invariants: Sequence[Invariant] = ()
+        """The invariants of the base."""
+        self.assessed: dict[str, Inputs] = {}
+        """The applications of the latest entry, with what the invariants say of all their objects."""
+        self.reassessed: set[str] = set()
+        """Those of them that need nothing more: only an invariant that needs no search has changed."""
+
+    @throttle_collector()
+    def find_changed(self, settings: Settings, limits: Limits, invariants: Sequence[Invariant]) -> Versions:
+        """Return the applications of an entry that differ from the base. Raises InvalidInput and LimitReached."""
+        applications = discover(settings, limits, self._store, self._checkout)
+        self._applications += applications
+        names = {application.name for application in applications}
+        entries = [settings] if settings in self._former else self._dropped
+        candidates = [old for entry in entries for old in self._render_entry(entry, limits)]
+        versions: Versions = []
+        self.assessed.clear()
+        self.reassessed.clear()
+        renderings = [render_application(application, settings, limits) for application in applications]
+        former = [old.application for old in candidates]
+        moves = Moves(former, [new.application for new in renderings])
+        for found, rendering in zip(applications, renderings, strict=True):
+            # An entry that the pull request adds may name what the base has deployed already.
+            old = _match(rendering, candidates, names) or _match(rendering, self._render_entry(settings, limits), names)
+            self._paired.add(id(old))
+            refusals = tuple(_list_new_refusals(found, old.application if old else None, former))
+            staying = tuple(moves.list_staying(rendering.application, old.application)) if old else ()
+            application = replace(found, refusals=refusals, neighbours=(*found.neighbours, *staying))
+            new = rendering._replace(application=replace(rendering.application, refusals=refusals))
+            if staying and not new.application.error:
+                new = render_application(application, settings, limits)
+            is_same = old and old.content == new.content and not refusals
+            assessment = self._assess(new, old, settings, select_for(application, invariants))
+            if is_same and assessment != Assessment():
+                is_same = False
+                if assessment and not assessment.searched:
+                    self.reassessed.add(application.name)
+                else:
+                    self.assessed.pop(application.name, None)
+            is_whole = assessment is None or assessment.needs_all_workloads
+            if is_same or (not settings.command and self._has_surfaced(application, old)):
+                self._unchanged.append(new)
+                continue
+            self._changed.append(application.name)
+            for refusal in found.refusals:
+                if refusal not in refusals:
+                    self.unchecked.append(f"the sync of {application.name}, as in the base: {refusal.problem}")
+            if old:
+                application = application.advance()
+            if not application.files and needs_values((old or new).application):
+                versions.append(self._fill_placeholders(application, new, old, settings, limits))
+            elif old is None:
+                versions.append((application, None))
+            elif is_whole or not _may_omit_workloads(application, settings):
+                versions.append((application, old.application))
+            else:
+                versions.append(_omit_unaffected(new.application, old.application))
+        for name in applications[0].undeployed:
+            if digest_files([Path(name)]) != digest_files([self.folder / name]):
+                self._undeployed.append(name)
+        return versions
+
+    def _assess(
+        self, new: Rendering, old: Rendering | None, settings: Settings, invariants: list[Invariant]
+    ) -> Assessment | None:
+        """Evaluate the invariants whose result may have changed. Return None if that fails; the ordinary check says why."""
+        former = select_for(old.application, self.invariants) if old else invariants
+        handed = [[each.value for each in list_handed_over(side.application, invariants)] for side in (old or new, new)]
+        is_same = old and old.content == new.content and handed[0] == handed[1]
+        if is_same:
+            invariants = list_changed(invariants, former)
+        if not invariants:
+            return Assessment()
+        try:
+            inputs = decode_rendered(new.application, settings, [*invariants, *former])
+            if old:
+                before = inputs if is_same else decode_rendered(old.application, settings, [*invariants, *former])
+                inputs = replace(
+                    inputs, old=before.objects, formerly_given=before.given, origins={**before.origins, **inputs.origins}
+                )
+            self.assessed[new.application.name] = inputs = inputs.assess(invariants, former, settings.events)
+        except InvalidInput:
+            return None
+        return inputs.assessment
+
+    def report(self, subject: str, accepted: Sequence[Acceptance], invariants: Sequence[Invariant]) -> Iterator[Result]:
+        """Yield the result of the comparison, if anything was compared."""
+        if not (self._changed or self._unchanged or self.gaps):
+            return
+        present = {*self._changed, *[each.application.name for each in self._unchanged]}
+        unpaired = [old.application for found in self._rendered.values() for old in found if id(old) not in self._paired]
+        removed = {old.name: old for old in unpaired if old.name not in present and not old.part_of}
+        account = Account(["compared_with_base"], gaps=[*self.gaps])
+        account.gaps += report_unmatched(invariants, self.invariants, self._applications)
+        details = BaseDetails(len(self._changed), len(self.checked), self.unchecked)
+        details.warnings += self.warnings
+        for name, old in removed.items():
+            if is_accepted(old, WITHDRAWN, accepted):
+                continue
+            warning = Place(f"the change removes the application {name}", old.owner.origin.file if old.owner else name, None)
+            if self._forbids_removal:
+                advice = advise_acceptance(WITHDRAWN, refer_to_application(old))
+                account.gaps.append(Gap(GapKind.UNREAD, f"{warning.what}. {advice}"))
+            else:
+                details.warnings.append(warning)
+        yield decide(account).make_summary(subject, "manifests", details, message="; ".join(self._describe([*removed])))
+
+    def _describe(self, removed: Sequence[str]) -> Iterator[str]:
+        total = format_count(len(self._changed) + len(self._unchanged), "application")
+        names = f": {name_some([*map(name_application, self._changed)])}" if self._changed else ""
+        yield f"{len(self._changed)} of {total} changed since {self.ref}{names}"
+        if count := sum(bool(each.application.error) for each in self._unchanged):
+            yield f"the unchanged applications are not checked, and {count} of them cannot be rendered"
+        elif self._unchanged:
+            yield "the unchanged applications are not checked"
+        if removed:
+            yield f"removed: {name_some(removed)}"
+        if self._undeployed:
+            yield f"changed, but not deployed by Flux or Argo CD: {name_some(self._undeployed)}"
+
+    def _fill_placeholders(
+        self, application: Application, new: Rendering, old: Rendering | None, settings: Settings, limits: Limits
+    ) -> tuple[Application, Application | None]:
+        """Return both versions of a chart with the values that its base lacks, or that it lacks if it is new."""
+        if old is None:
+            return fill_placeholders(application, new.application, {}), None
+        with enter_checkout(self.folder):
+            values = read_values(old.application.chart)
+            filled = render_application(fill_placeholders(old.application, old.application, {}), settings, limits)
+        return fill_placeholders(application, old.application, values), filled.application
+
+    def _has_surfaced(self, application: Application, old: Rendering | None) -> bool:
+        """Whether an unchanged chart or overlay is only now an application by itself, as when its owner is broken or removed."""
+        if application.owner or application.neighbours or application.files or (old and not old.application.owner):
+            return False
+        sources = application.list_sources()
+        return digest_files(sources) == digest_files(self.folder / path for path in sources)
+
+    def _render_entry(self, settings: Settings, limits: Limits) -> list[Rendering]:
+        """Return the applications of an entry at the base, where its files may not exist yet."""
+        key = repr(settings)
+        if key not in self._rendered:
+            found = []
+            with enter_checkout(self.folder), suppress(InvalidInput):
+                entry = msgspec.structs.replace(
+                    settings, files=self._translate(settings.files), values=self._translate(settings.values)
+                )
+                found = [render_application(each, entry, limits) for each in discover(entry, limits, self._store, self._checkout)]
+            self._rendered[key] = found
+        return self._rendered[key]
+
+    def _translate(self, paths: Iterable[str]) -> list[str]:
+        """Return paths for the copy. An absolute one must not lead back into the working tree, which would equal itself."""
+        root = (self._working_directory / self._checkout.root).resolve()
+        translated = []
+        for path in paths:
+            whole = (self._working_directory / path).resolve()
+            if not whole.is_relative_to(root):
+                translated.append(str(whole))
+            else:
+                translated.append(os.path.relpath(whole, self._working_directory) if os.path.isabs(path) else path)
+        return translated
+
+
+def _list_new_refusals(new: Application, old: Application | None, former: Sequence[Application]) -> Iterator[Refusal]:
+    """Yield the refusals that the base lacks, and one for each absent object that none of its applications has needed."""
+    for refusal in new.refusals:
+        witnesses = former if refusal.is_of_cluster else filter(None, [old])
+        if all(
+            (refusal.cause, refusal.field) != (known.cause, known.field) for witness in witnesses for known in witness.refusals
+        ):
+            yield refusal
+    owner = new.owner
+    for source in old.definition if old else ():
+        if owner and (ref := refer_to(source)) in new.lacking and not has_annotation(source.value, NOT_PRUNED):
+            problem = f"Flux fails without {ref}, which the change removes; keep that, or make the reference optional"
+            yield Refusal(ref, owner.origin.file, owner.origin.line, problem, is_certain=True)
+    for ref in new.absent_dependencies:
+        # The namespace of a new application may have been prepared by hand. It is among the assumptions.
+        if any(ref in other.absent_dependencies for other in former) or (old is None and ref.kind == "Namespace"):
+            continue
+        if owner:
+            problem = f"it needs {ref}, which the repository does not deploy; correct that name, or add the object"
+            named = next((keys for keys, value in walk(owner.value["spec"]) if value == ref.name), ())
+            yield Refusal(ref, owner.origin.file, owner.origin.find_line("spec", *named), problem)
+
+
+def render_application(application: Application, settings: Settings, limits: Limits) -> Rendering:
+    """Render an application. If that fails, it gets the error. Raises LimitReached."""
+    namespace = application.namespace or settings.namespace
+    try:
+        printed = [run_command(settings.command, limits)] if settings.command else []
+        manifests = tuple(read_manifests([*printed, *application.render(limits, None, namespace)], limits))
+    except InvalidInput as error:
+        sources = application.list_sources()
+        essence = [*map(_select_essence, application.definition)]
+        content: object = type(error), digest_files(sources), essence
+        if settings.command or not all(map(os.path.exists, application.files)):
+            content = object()  # Nothing tells what it would have read.
+        return Rendering(replace(application, error=error), content)
+    values = [manifest.value for manifest in sorted(manifests, key=refer_to)]
+    workloads = frozenset(refer_to(manifest, namespace) for manifest in manifests if has_pods(manifest.value))
+    sources = [*application.sources, *map(Path, application.files), *[Path(each.origin.file) for each in application.neighbours]]
+    rendered = replace(application, manifests=manifests, files=(), neighbours=(), sources=tuple(sources))
+    return Rendering(rendered, (namespace, _describe_target(application), values), workloads)
+
+
+def _describe_target(application: Application) -> object:
+    """Return whether, where and how the objects of an application are applied."""
+    return application.namespace, application.deployer, application.unscaled
+
+
+def _may_omit_workloads(application: Application, settings: Settings) -> bool:
+    """Whether its rendered objects are final, and show all that links their workloads."""
+    is_rendered_again = settings.command or application.chart or application.next_manifests
+    return not (is_rendered_again or settings.node_size or settings.kinds)
+
+
+def _omit_unaffected(new: Application, old: Application) -> tuple[Application, Application]:
+    unaffected = find_unaffected(old.manifests or (), new.manifests or (), new.namespace)
+    count = sum(ref.kind in ROLLING for ref in unaffected)
+    if not count or new.error or old.error or _describe_target(new) != _describe_target(old):
+        return new, old
+
+    def select(version: Application) -> tuple[Manifest, ...]:
+        return tuple(each for each in version.manifests or () if refer_to(each, new.namespace) not in unaffected)
+
+    remark = f"the search omits {format_count(count, 'unchanged workload')} that the change cannot affect"
+    return replace(new, manifests=select(new), assumptions=(remark, *new.assumptions)), replace(old, manifests=select(old))
+
+
+def _select_essence(manifest: Manifest) -> object:
+    """Return what a rendering depends on in an owner, a source, a ConfigMap or a Secret."""
+    spec = {name: part for name, part in get_mapping(manifest.value, "spec").items() if name not in SCHEDULES}
+    return refer_to(manifest), spec, manifest.value.get("data"), manifest.value.get("stringData")
+
+
+def _match(new: Rendering, candidates: Sequence[Rendering], names: set[str]) -> Rendering | None:
+    """Return the application with the same name; or else one that has been moved or renamed, which its workloads tell."""
+    name = new.application.name
+    fitting = [old for old in candidates if name and old.application.name == name]
+    if not fitting and new.application.owner:  # It may be a second definition of an owner.
+        fitting = [old for old in candidates if old.application.name == name.rpartition(" #")[0]]
+    if not fitting and new.application.part_of:  # The base may have rendered what is now a remote part.
+        fitting = [old for old in candidates if old.application.name == new.application.part_of]
+    if not fitting:
+        vanished = [old for old in candidates if not name or old.application.name not in names]
+        fitting = [old for old in vanished if old.workloads & new.workloads or old.content == new.content]
+
+    def rank(old: Rendering) -> tuple[int, float]:
+        return len(old.workloads & new.workloads), SequenceMatcher(None, old.application.name, name).ratio()
+
+    return max(fitting, key=rank, default=None)

@@ -1,0 +1,449 @@
+"""The entry point of `kubeproof manifests`: from the settings to one `Result` per application and event.
+
+`check_applications` validates the settings and finds the applications in the given paths. An application is a Helm chart, a
+kustomization, or a set of plain files. Each one is paired with its deployed version (`discovery`, or `base` for a pull request),
+rendered, read into a `Problem` (`reading`), and handed to `incidents.results`, which explores it and explains the findings. If
+there are several applications, invalid input in one does not stop the others.
+"""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
+from copy import copy
+from dataclasses import replace
+from functools import partial
+from pathlib import Path
+from typing import Any
+
+import msgspec
+from msgspec import structs
+
+from kubeproof.conformance.manifests.accepted import (
+    EXTERNAL,
+    LEFT_OUT,
+    PSEUDO_PROPERTIES,
+    Acceptance,
+)
+from kubeproof.conformance.manifests.base import Base, render_application
+from kubeproof.conformance.manifests.cluster.workloads import KINDS
+from kubeproof.conformance.manifests.discovery import find_versions, name_some
+from kubeproof.conformance.manifests.events import parse_event, resolve_aliases
+from kubeproof.conformance.manifests.explorer import Explorer
+from kubeproof.conformance.manifests.fields.release_names import shows_guessed_release
+from kubeproof.conformance.manifests.incidents.changed_lines import point_at_changes
+from kubeproof.conformance.manifests.incidents.placeholders import Guesses
+from kubeproof.conformance.manifests.incidents.results import (
+    KIND,
+    check_manifests,
+    report_assessed,
+    report_unrendered,
+)
+from kubeproof.conformance.manifests.incidents.values import ValuesFinder
+from kubeproof.conformance.manifests.left_out import (
+    describe,
+    is_accepted,
+    list_event_names,
+    report_application,
+)
+from kubeproof.conformance.manifests.old_errors.proposal import Proposal
+from kubeproof.conformance.manifests.old_errors.reading import read_change
+from kubeproof.conformance.manifests.problem import Problem
+from kubeproof.conformance.manifests.properties import PROPERTIES
+from kubeproof.conformance.manifests.reading import (
+    NAMED_MAX,
+    Inputs,
+    NoWorkload,
+    OnlyLeftOut,
+    OnlyPolicies,
+    decode_rendered,
+    read_inputs,
+)
+from kubeproof.conformance.manifests.risks import FACTS, OBJECTS_ACCEPTED, make_fact
+from kubeproof.conformance.manifests.settings import Settings
+from kubeproof.conformance.manifests.traffic import HAZARDS
+from kubeproof.conformance.manifests.wiring import WIRING
+from kubeproof.conformance.run.decision import report_gap
+from kubeproof.conformance.run.details.manifests import ManifestsDetails
+from kubeproof.conformance.run.gaps import Gap, GapKind
+from kubeproof.conformance.run.limits import LimitReached, Limits
+from kubeproof.conformance.run.names import explain_unknown_value
+from kubeproof.conformance.run.progress import show_position
+from kubeproof.conformance.run.releases import read_named_release, read_release
+from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
+from kubeproof.conformance.systems.kubernetes.inputs.applications import Application
+from kubeproof.conformance.systems.kubernetes.inputs.charts import Incomplete, Unavailable
+from kubeproof.conformance.systems.kubernetes.inputs.documents import Location, Printed
+from kubeproof.conformance.systems.kubernetes.inputs.files import BY_RESOURCE
+from kubeproof.conformance.systems.kubernetes.inputs.gitops.builds import refer_to
+from kubeproof.conformance.systems.kubernetes.inputs.nodes import Nodes
+from kubeproof.conformance.systems.kubernetes.inputs.rendering import GUESSED_RELEASE, run_command
+from kubeproof.conformance.systems.kubernetes.inputs.updates import NotReplaced
+from kubeproof.conformance.systems.kubernetes.inputs.values import add_values, find_chart
+from kubeproof.conformance.systems.kubernetes.invariants import Invariant
+from kubeproof.conformance.systems.kubernetes.invariants.static import explain_unapplied, list_resources, select_for
+from kubeproof.conformance.systems.kubernetes.objects.references import Json
+from kubeproof.conformance.systems.kubernetes.objects.sentences import join_with_and, name_application
+from kubeproof.conformance.workers.executor import Executor
+
+APPLICATION_SHARE = 0.5
+"""The part of the remaining time that an application may use if others follow. A hard search would otherwise take all of it."""
+
+
+def check_applications(
+    settings: Settings,
+    limits: Limits,
+    invariants: Sequence[Invariant] = (),
+    accepted: Iterable[Acceptance] = (),
+    *,
+    out: str | None = None,
+    executor: Executor | None = None,
+    progress: Callable[[int, int], None] | None = None,
+    suggest: bool = True,
+    base: Base | None = None,
+    is_last: bool = True,
+    is_configured: bool = False,
+) -> list[Result]:
+    """Return a result for each event of each application. Raises InvalidInput, unless it concerns one application of several.
+
+    With a `base`, only the applications that differ from it have results, and only their new violations count. Unless this
+    check `is_last`, it leaves time for others. If it `is_configured` in a file, advice names the keys of that.
+    """
+    if settings.deployed:
+        base = None
+    started = time.perf_counter()
+    # Mistakes in the arguments are reported first, since rendering a chart and exploring it take time.
+    settings = structs.replace(settings, events=[*map(resolve_aliases, settings.events)])
+    for event in settings.events:
+        parse_event(event)
+    if settings.only_new and not (settings.deployed or base):
+        problem = "expected the deployed version to compare with: give it with --from, or as `from` in kubeproof.toml"
+        raise InvalidInput("--only-new", None, problem)
+    for hazard in settings.forbid:
+        if hazard not in (*HAZARDS, *PSEUDO_PROPERTIES):
+            raise InvalidInput("--forbid", None, explain_unknown_value(hazard, [*HAZARDS, *PSEUDO_PROPERTIES]))
+    names = [*PROPERTIES, *WIRING, *HAZARDS, *FACTS]
+    for invariant in invariants:
+        if invariant.name in names:
+            raise invariant.make_error("expected another name: a property has this one already")
+        names.append(invariant.name)
+        for event in invariant.events:
+            _require_event(event, invariant)
+    invariants = [invariant.resolve() for invariant in invariants]
+    try:
+        versions = base.find_changed(settings, limits, invariants) if base else find_versions(settings, limits)
+    except LimitReached as limit:
+        return [_report_limit(settings.subject, limit, started)]
+    explorer = Explorer(executor, progress)
+    if base:
+        explorer = base.explorer = base.explorer or explorer
+    check = partial(
+        _check_application,
+        settings,
+        invariants,
+        [*accepted],
+        out=out,
+        explorer=explorer,
+        suggest=suggest,
+        base=base,
+        is_configured=is_configured,
+    )
+    if len(versions) == 1 and not (base or versions[0][0].owner):
+        return check(settings.subject, *versions[0], limits if is_last else limits.share(APPLICATION_SHARE))
+    results: list[Result] = []
+    empty: list[str] = []
+    for number, (application, old) in enumerate(versions, 1):
+        own_limits = limits if is_last and number == len(versions) else limits.share(APPLICATION_SHARE)
+        subject = settings.subject if settings.command else application.name
+        show_position(f"application {number} of {len(versions)}")
+        try:
+            results += check(subject, application, old, own_limits)
+        except OnlyPolicies:
+            files = join_with_and(application.files[:NAMED_MAX]) or "them"
+            message = f"it has budgets, autoscalers or quotas, but no workload: check {files} together with their workloads"
+            results.append(report_gap(subject, KIND, Gap(GapKind.UNCHECKED, message)))
+        except NoWorkload:
+            empty.append(subject)
+        except InvalidInput as error:
+            results.append(error.make_result(subject, KIND))
+            if base:
+                base.checked.append(subject)
+    show_position("")
+    if base:
+        return results
+    if not results:
+        advice = "if they only refer to charts or other repositories, check those, or the output of `helm template`"
+        raise InvalidInput(settings.subject, None, f"expected a workload, got none in {name_some(empty)}; {advice}")
+    if empty:
+        return [_note_omitted(result, f"without workloads, or accepted as {LEFT_OUT}: {name_some(empty)}") for result in results]
+    return results
+
+
+def _check_application(
+    settings: Settings,
+    invariants: Sequence[Invariant],
+    accepted: Sequence[Acceptance],
+    subject: str,
+    application: Application,
+    old: Application | None,
+    limits: Limits,
+    *,
+    out: str | None,
+    explorer: Explorer,
+    suggest: bool,
+    base: Base | None,
+    is_configured: bool,
+) -> list[Result]:
+    started = time.perf_counter()
+    forbidden = settings.forbid if base else [*settings.forbid, LEFT_OUT]
+    own = select_for(application, invariants)
+    if base and application.name in base.reassessed:
+        base.checked.append(subject)
+        return [report_assessed(subject, base.assessed[application.name], accepted)]
+
+    def read(settings: Settings, new: Application, old: Application | None) -> Inputs:
+        return read_application(settings, limits, invariants, accepted, new, old, needs_workload=base is None)
+
+    try:
+        if base:
+            inputs = read_change(read, Proposal(application, old, settings, limits, accepted), base.folder)
+        else:
+            inputs = read(settings, application, old)
+    except (Unavailable, NoWorkload) as error:
+        gaps = [error.gap] if isinstance(error, OnlyLeftOut) else []
+        if isinstance(error, Incomplete) or (isinstance(error, Unavailable) and LEFT_OUT in forbidden):
+            gaps += report_application(application, error, accepted)
+        if base and not gaps:
+            base.unchecked.append(f"{name_application(subject)}: {error}")
+        if results := report_unrendered(
+            subject, _add_refusals(Inputs((), accepted=tuple(accepted), gaps=tuple(gaps)), application, accepted)
+        ):
+            return results
+        if base and (assessed := base.assessed.get(application.name)) and assessed.assessment.has_new_findings:
+            return [report_assessed(subject, assessed, accepted)]
+        if own and isinstance(error, NoWorkload) and not old:
+            inputs = decode_rendered(render_application(application, settings, limits).application, settings, own)
+            inputs = inputs.assess(own, own, ())
+            if inputs.assessment.findings or (inputs.assessment.evaluated and not isinstance(error, OnlyPolicies)):
+                return [report_assessed(subject, inputs, accepted)]
+        raise error if isinstance(error, NoWorkload) else NoWorkload(*error.args) from None
+    except LimitReached as limit:
+        return [_report_limit(subject, limit, started)]
+    except InvalidInput as error:
+        raise _advise_values(application, error) from None
+    inputs = _add_refusals(replace(inputs, forbidden=forbidden), application, accepted)
+    for acceptance in inputs.accepted:
+        # A misspelt name would otherwise silently accept nothing.
+        _require_known(
+            acceptance, [*PROPERTIES, *WIRING, *HAZARDS, *FACTS, *PSEUDO_PROPERTIES, *[each.name for each in invariants]]
+        )
+    if out is not None:
+        try:
+            Path(out).mkdir(parents=True, exist_ok=True)
+        except OSError as error:
+            raise InvalidInput("--out", None, f"cannot create {out}: {error.strerror}") from None
+    if base and (assessed := base.assessed.get(application.name)):
+        places = {**assessed.origins, **inputs.origins}
+        inputs = replace(inputs, assessment=assessed.assessment, origins=places, accepted=inputs.accepted + assessed.accepted)
+    elif own:
+        inputs = inputs.assess(own, select_for(old, base.invariants) if base and old else own, settings.events)
+    inputs = replace(inputs, not_modelled=(*explain_unapplied(own, inputs.assessment), *inputs.not_modelled))
+    problem = Problem(
+        inputs.objects,
+        inputs.old,
+        tuple(inputs.assessment.searched),
+        single_replicas=settings.single_replicas,
+        strict=settings.strict,
+        scores=settings.scores,
+        seed=settings.seed,
+        release=read_release(settings.release),
+        change=inputs.change,
+        forbidden=tuple(name for name in dict.fromkeys(settings.forbid) if name in HAZARDS),
+        deployer=inputs.deployer,
+        has_invented_nodes=inputs.has_invented_nodes,
+        former_invariants=inputs.assessment.former,
+        written=inputs.assessment.written.new,
+        formerly_written=inputs.assessment.written.old,
+        is_configured=is_configured,
+    )
+    events = [*dict.fromkeys(settings.events)]
+    finder = _create_finder(settings, limits, invariants, application, None if inputs.old is None else old, inputs)
+    try:
+        results = check_manifests(
+            subject,
+            inputs,
+            problem,
+            events,
+            limits,
+            only_new=settings.only_new or base is not None,
+            out=out,
+            explorer=explorer,
+            suggest=suggest,
+            finder=finder,
+        )
+    except LimitReached as limit:
+        return [_report_limit(subject, limit, started)]
+    except InvalidInput as error:  # The exploration knows objects by their names only.
+        where, _, problem_ = error.args
+        origins = [origin for ref, origin in inputs.origins.items() if str(ref) == where]
+        raise origins[0].make_error(f"{where}: {problem_}") if len(origins) == 1 else error from None
+    if any("failover" in list_event_names(event) for event in events):
+        # The model of failover takes a while to import, and no default event needs it.
+        from kubeproof.conformance.manifests.failover_hazards import add_hazards
+
+        results = add_hazards(results, inputs, problem.release, limits)
+    results = point_at_changes(results, inputs, base.folder if base else None)
+    return _count_coverage(base, subject, inputs, results) if base else results
+
+
+def _add_refusals(inputs: Inputs, application: Application, accepted: Sequence[Acceptance]) -> Inputs:
+    """Add the deployer's refusals as facts and gaps, unless the user accepts this very application. Raises InvalidInput."""
+    # A pattern is written for what cannot be rendered, such as remote charts, and must not let a broken sync pass.
+    if not application.refusals or is_accepted(application, LEFT_OUT, [entry for entry in accepted if entry.name]):
+        return inputs
+    risks = [*inputs.risks]
+    gaps = [*inputs.gaps]
+    for refusal in application.refusals:
+        if refusal.is_certain:
+            ref = refer_to(application.owner) if application.owner else refusal.cause
+            location = Location(refusal.file, refusal.line or 1)
+            fact = make_fact(OBJECTS_ACCEPTED, ref, location, refusal.problem, ("refused", refusal.field), refusal.cause)
+            risks.append(fact._replace(accepted_as=OBJECTS_ACCEPTED))
+        else:
+            gaps += report_application(application, InvalidInput(refusal.file, refusal.line, refusal.problem), ())
+    return replace(inputs, risks=tuple(risks), gaps=tuple(gaps))
+
+
+def _count_coverage(base: Base, subject: str, inputs: Inputs, results: list[Result]) -> list[Result]:
+    """Tell the base what was checked of an application, and return its results. If its change is left out, none holds."""
+    owners = [describe(owner) for owner in inputs.left_out if owner.ref in inputs.changed]
+    reasons = "\n".join(gap.reason for result in results if result.verdict is Verdict.UNKNOWN for gap in result.gaps)
+    base.unchecked += [f"{owner} in {name_application(subject)}" for owner in owners if owner not in reasons]
+    if _is_change_left_out(inputs):
+        for result in filter(None, results):
+            if isinstance(result.details, ManifestsDetails):
+                base.warnings += [warning for warning in result.details.warnings or () if warning not in base.warnings]
+        results = [result for result in results if not result]
+    verdicts = {result.verdict for result in results}
+    if Verdict.VIOLATED in verdicts or verdicts == {Verdict.HOLDS}:
+        base.checked.append(subject)
+    return results
+
+
+def _is_change_left_out(inputs: Inputs) -> bool:
+    """Whether all changed owners of pods are left out, or all changed objects if no such owner is among them."""
+    left_out = {owner.ref for owner in inputs.left_out if not owner.events}
+    built_in = {kind.name for kind in BY_RESOURCE.values()}
+    custom = {ref for ref in left_out if ref.kind not in built_in} | {stand_in.owner for stand_in in inputs.stand_ins}
+    owners = {ref for ref in inputs.changed if ref.kind in (*KINDS, "CronJob") or ref in custom}
+    return bool(inputs.changed) and left_out.issuperset(owners or inputs.changed)
+
+
+def _create_finder(
+    settings: Settings,
+    limits: Limits,
+    invariants: Sequence[Invariant],
+    application: Application,
+    old: Application | None,
+    inputs: Inputs,
+) -> ValuesFinder | None:
+    """Return what turns suggestions into values, if the manifests come from a chart on this machine."""
+
+    def render_folder(values: Json) -> Sequence[Json]:
+        return read_application(settings, limits, invariants, (), application, old, values).objects
+
+    def render_command(command: str, values: Json) -> Sequence[Json]:
+        with add_values(command, values) as longer:
+            changed = msgspec.structs.replace(settings, command=longer)
+            return read_application(changed, limits, invariants, (), application, old).objects
+
+    is_unnamed = _is_release_guessed(application) or shows_guessed_release(inputs.objects)
+    guesses = Guesses(is_unnamed, is_unnamed and not (application.namespace or settings.namespace))
+    if application.chart:
+        return ValuesFinder(Path(application.chart.folder), inputs.objects, render_folder, guesses)
+    if settings.command and (chart := find_chart(settings.command)):
+        return ValuesFinder(chart, inputs.objects, partial(render_command, settings.command), guesses)
+    return None
+
+
+def _is_release_guessed(application: Application) -> bool:
+    return application.chart is not None and application.chart.release == GUESSED_RELEASE
+
+
+def _advise_values(application: Application, error: InvalidInput) -> InvalidInput:
+    """Add advice to an error in a template. Many charts render an incomplete object until they get their values."""
+    where, line, problem = error.args
+    chart = application.chart
+    if isinstance(error, NotReplaced):  # The cause is the deployed version, and not a missing value.
+        return error
+    if chart is None or chart.values or chart.inline or not Path(where).is_relative_to(Path(chart.folder, "templates")):
+        return error
+    advice = "correct the template, or give the values that it needs with --values, or as `values` in kubeproof.toml"
+    return InvalidInput(where, line, f"{problem}; {advice}")
+
+
+def _report_limit(subject: str, limit: LimitReached, started: float) -> Result:
+    return report_gap(subject, KIND, limit.make_gap(), seconds=time.perf_counter() - started)
+
+
+def read_application(
+    settings: Settings,
+    limits: Limits,
+    invariants: Sequence[Invariant],
+    accepted: Iterable[Acceptance],
+    application: Application,
+    old: Application | None,
+    values: Mapping[str, Any] | None = None,
+    *,
+    needs_workload: bool = True,
+) -> Inputs:
+    """Render and read an application. A chart gets these further values. Raises InvalidInput and LimitReached."""
+    printed: list[Printed] = [run_command(settings.command, limits)] if settings.command else []
+    inputs = read_inputs(
+        [*printed, *application.render(limits, values, settings.namespace)],
+        limits,
+        deployed=old.render(limits, None, settings.namespace) if old else (),
+        nodes=Nodes(settings.nodes, settings.zones, settings.node_size),
+        namespace=application.namespace or settings.namespace,
+        accepted=[*accepted, *_declare_services(application)],
+        resources=list_resources(invariants),
+        is_strict=not settings.ignore_unknown_fields,
+        kinds=settings.kinds,
+        deployer=application.deployer,
+        unscaled=application.unscaled,
+        needs_workload=needs_workload,
+        formerly_unscaled=old.unscaled if old else (),
+        release=read_named_release(settings.release),
+        is_release_guessed=_is_release_guessed(application),
+    )
+    skipped = [f"files that are no manifests: {name_some(application.skipped)}"] if application.skipped else []
+    if application.undeployed:
+        skipped.append(f"what neither Flux nor Argo CD deploys: {name_some(application.undeployed)}")
+    assumptions = (*application.assumptions, *inputs.assumptions)
+    return replace(inputs, application=application, assumptions=assumptions, not_modelled=(*inputs.not_modelled, *skipped))
+
+
+def _declare_services(application: Application) -> list[Acceptance]:
+    reason = "another application deploys it"
+    return [Acceptance(EXTERNAL, reason, None, *ref) for ref in application.cluster_services]
+
+
+def _note_omitted(result: Result, text: str) -> Result:
+    if not isinstance(result.details, ManifestsDetails):
+        return result
+    details = copy(result.details)
+    details.not_modelled = [*details.not_modelled, text]
+    return replace(result, details=details)
+
+
+def _require_known(acceptance: Acceptance, properties: Collection[str]) -> None:
+    if acceptance.property not in properties:
+        raise acceptance.make_error(explain_unknown_value(acceptance.property, properties))
+    _require_event(acceptance.event or "install", acceptance)
+
+
+def _require_event(event: str, entry: Acceptance | Invariant) -> None:
+    try:
+        parse_event(event)
+    except InvalidInput as error:
+        raise entry.make_error(error.args[2]) from None

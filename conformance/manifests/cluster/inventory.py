@@ -1,0 +1,244 @@
+"""Sorts the flat list of a user's objects into what the search needs: nodes, workloads, Services, budgets and storage.
+
+`Inventory` is built once for each `Problem`, and all searches of `kubeproof manifests` share it. It applies the API server's
+defaults, pairs the deployed and the new version of each workload, and assigns the pods of a dump to their owners. A pod whose
+controller is not modelled becomes *load*: it takes up capacity, but nothing is checked for it.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from functools import cached_property
+
+from kubeproof.conformance.manifests.cluster.api import RESOURCES, Api
+from kubeproof.conformance.manifests.cluster.jobs import derive_job, is_recurring, is_selected
+from kubeproof.conformance.manifests.cluster.routes import find_portless, find_reroutings
+from kubeproof.conformance.manifests.cluster.storage import Storage
+from kubeproof.conformance.manifests.cluster.webhooks import Webhooks
+from kubeproof.conformance.manifests.cluster.workloads import KINDS, Order, Workload, get_pod_template
+from kubeproof.conformance.manifests.problem import Problem
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.systems.kubernetes.inputs.decoding import WEBHOOKS
+from kubeproof.conformance.systems.kubernetes.inputs.dumps import find_controller_ref
+from kubeproof.conformance.systems.kubernetes.inputs.hooks import is_awaited, list_steps
+from kubeproof.conformance.systems.kubernetes.inputs.jobs import UID_LABELS
+from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, make_ref
+from kubeproof.impl.controllers.kinds import BY_NAME
+from kubeproof.impl.controllers.pods import has_ended
+from kubeproof.impl.controllers.rollout import HASH
+from kubeproof.impl.scheduler.framework import PodInfo
+from kubeproof.impl.scheduler.plugins.spread_constraints import HOSTNAME
+
+PRUNED = ("Service", "PodDisruptionBudget", "HorizontalPodAutoscaler", "ResourceQuota", "LimitRange")
+"""The kinds that no longer count if the new version lacks them."""
+STAYING = (
+    "Namespace",
+    "ServiceAccount",
+    "PriorityClass",
+    "RuntimeClass",
+    "StorageClass",
+    "PersistentVolume",
+    "PersistentVolumeClaim",
+)
+"""The kinds that the pods of the deployed version are installed with, even if the new version lacks them."""
+
+
+class Inventory:
+    """All that the groups of a problem share. Raises InvalidInput for objects that the API server rejects."""
+
+    def __init__(self, problem: Problem, limits: Limits | None = None) -> None:
+        self.problem = problem
+        new = {make_ref(value): value for value in problem.objects if is_built_in(value)}
+        old = new if problem.old is None else {make_ref(value): value for value in problem.old if is_built_in(value)}
+        self.is_dump = any(find_controller_ref(value) for ref, value in old.items() if ref.kind == "Pod")
+        # A new version replaces a whole release, but only a part of a cluster.
+        removed = set() if self.is_dump else old.keys() - new.keys()
+        self.objects = [value for ref, value in (old | new).items() if ref not in removed or ref.kind not in PRUNED]
+        self.api = Api(self.objects, limits, problem.release)
+        self.nodes = [_complete_node(value) for value in self.list_kind("Node")]
+        if not self.nodes:
+            raise InvalidInput("manifests", None, "expected at least one Node")
+        self.services = [value for value in self.list_kind("Service") if _selects_pods(value)]
+        self.old_selectors = {ref: value["spec"].get("selector") for ref, value in old.items() if ref.kind == "Service"}
+        self.budgets = [self.api.apply_defaults(value) for value in self.list_kind("PodDisruptionBudget")]
+        self.workloads = [*self._find_workloads(old, new, removed)]
+        self.reroutings = dict(find_reroutings(old, self.services, self.workloads)) if new is not old else {}
+        self.former_selectors = {
+            ref: old[ref]["spec"].get("selector") for ref in map(make_ref, self.budgets) if _is_reselected(ref, old, new)
+        }
+        """The selectors that budgets have lost by the change."""
+        registered = [value for value in self.objects if make_ref(value) not in removed or value["kind"] not in WEBHOOKS]
+        self.webhooks = Webhooks(registered, limits, problem.release)
+        self.storage = Storage(self.api, self.objects, self.workloads)
+
+    def list_kind(self, kind: str) -> list[Json]:
+        """Return the objects of a built-in kind."""
+        return [value for value in self.objects if value["kind"] == kind]
+
+    def is_portless(self, service: Json, workload: Workload) -> bool:
+        """Whether a Service selects the pods of a workload without sending them traffic. A rerouting has its own ports."""
+        ref = make_ref(service)
+        return ref not in self.reroutings and workload in self._portless[ref]
+
+    @cached_property
+    def _portless(self) -> dict[Ref, set[Workload]]:
+        return {make_ref(service): find_portless(service, self.workloads) for service in self.services}
+
+    @cached_property
+    def samples(self) -> dict[Workload, list[PodInfo]]:
+        """A pod of each given version of each workload, after admission. It lacks the labels that controllers add."""
+        return {workload: [self._make_sample(workload, version) for version in workload.versions] for workload in self.workloads}
+
+    def _make_sample(self, workload: Workload, value: Json) -> PodInfo:
+        template = get_pod_template(value)
+        namespace = workload.ref.namespace
+        pod = {"metadata": template["metadata"] | {"name": "sample"}, "spec": template["spec"]}
+        if workload.ref.kind == "StatefulSet":  # whose containers mount volumes that the template lacks
+            own = [
+                {"name": claim["metadata"]["name"], "emptyDir": {}} for claim in value["spec"].get("volumeClaimTemplates") or ()
+            ]
+            own_names = [volume["name"] for volume in own]
+            others = [volume for volume in pod["spec"].get("volumes") or () if volume["name"] not in own_names]
+            pod["spec"] = pod["spec"] | {"volumes": own + others}
+        # A pod that already runs has passed admission. Like a rejected one, it is taken as it is.
+        admitted = "" if workload.ref.kind == "Pod" and workload.pods else self.api.admit(namespace, pod)
+        if isinstance(admitted, str):
+            admitted = {"kind": "Pod", "metadata": pod["metadata"] | {"namespace": namespace}, "spec": pod["spec"], "status": {}}
+        return PodInfo(admitted)
+
+    def _find_workloads(self, old: dict[Ref, Json], new: dict[Ref, Json], removed: set[Ref]) -> Iterator[Workload]:
+        """Yield the workloads: recurring Jobs, owners of pods with both their versions, and pods without a modelled owner."""
+        given = old | new
+        owners = {ref for ref, manifest in given.items() if ref.kind in KINDS and ref.kind != "Pod" and _is_modelled(manifest)}
+        pods: dict[Ref, list[Json]] = {}
+        for ref, pod in old.items():
+            if ref.kind == "Pod" and not has_ended(pod) and (owner := find_workload(pod, given)) in owners:
+                pods.setdefault(owner, []).append(pod)
+        limits = find_autoscaler_limits(self.objects)
+        change = self.problem.change
+        resets = dict(change.resets)
+        for ref, value in given.items():
+            if is_recurring(value, self.budgets, self.problem.deployer):
+                if ref not in removed:
+                    yield from self._derive_recurring(ref, value)
+            elif ref in owners:
+                installed = self._apply_defaults(old[ref], limits.get(ref)) if ref in old else None
+                updated = None if ref in removed else installed
+                if new is not old and ref in new and (ref.kind != "Job" or installed is None):
+                    updated = self._apply_update(installed, new[ref], limits.get(ref))
+                own = tuple(pods.get(ref, ()))
+                yield Workload(
+                    ref,
+                    installed,
+                    updated,
+                    new is old,
+                    own,
+                    limits.get(ref),
+                    sets_replicas=ref in change.written,
+                    reset=resets.get(ref),
+                    order=self.find_order(value),
+                )
+            elif ref.kind == "Pod" and not has_ended(value) and find_workload(value, given) not in owners:
+                has_started = bool(find_controller_ref(value)) or value.get("status", {}).get("phase") == "Running"
+                pod = value if has_started else self.api.apply_defaults(value)
+                updated = None if ref in removed and not find_controller_ref(value) else pod
+                yield Workload(ref, pod, updated, pods=(value,) if has_started else (), is_load=bool(find_controller_ref(value)))
+
+    def _derive_recurring(self, ref: Ref, value: Json) -> Iterator[Workload]:
+        if job := derive_job(value, self.problem.deployer):
+            is_transient = not is_selected(job, self.budgets)
+            if self.problem.deployer or not is_transient:
+                job = self._apply_defaults(job, None)
+                yield Workload(ref, job, job, is_recurring=True, is_transient=is_transient, order=self.find_order(value))
+
+    def find_order(self, value: Json) -> Order:
+        """Return when the deployer applies an object. The installation of a dump is over."""
+        deployer = self.problem.deployer
+        if deployer is None or value["kind"] == "CronJob":
+            return Order()
+        install = [] if self.is_dump else list_steps(value, deployer, "install")
+        return Order(install, list_steps(value, deployer, "upgrade"), is_awaited(value, deployer))
+
+    def _apply_defaults(self, value: Json, limits: tuple[int, int] | None) -> Json:
+        if limits and "replicas" not in value["spec"]:
+            value = value | {"spec": value["spec"] | {"replicas": limits[0]}}
+        stored = self.api.apply_defaults(_strip_generated_selector(value))
+        return stored | {"status": value.get("status") or {}}
+
+    def _apply_update(self, installed: Json | None, value: Json, limits: tuple[int, int] | None) -> Json:
+        """Return a workload after the new version is applied. If its spec is unchanged, that is `installed` itself."""
+        updated = self._apply_defaults(value, limits)
+        if installed is None:
+            return updated
+        # The autoscaler, not the manifest, says how many replicas there are.
+        if limits and make_ref(value) not in self.problem.change.written:
+            replicas = min(max(installed["spec"]["replicas"], limits[0]), limits[1])
+            updated = updated | {"spec": updated["spec"] | {"replicas": replicas}}
+        if updated["spec"] == installed["spec"]:
+            return installed
+        self.api.require_update(installed, updated)
+        return updated
+
+
+def is_built_in(value: Json) -> bool:
+    """Whether an object is of a kind of Kubernetes itself. A Service of Knative is not."""
+    version = value.get("apiVersion")
+    return (version, value["kind"]) in BY_NAME if version else value["kind"] in RESOURCES
+
+
+def _complete_node(given: Json) -> Json:
+    """Add the hostname label and the allocatable resources, as a node's kubelet would."""
+    metadata = given["metadata"]
+    status = given.get("status") or {}
+    labels = {HOSTNAME: metadata["name"]} | (metadata.get("labels") or {})
+    status = status | {"allocatable": status.get("allocatable") or status.get("capacity") or {}}
+    return given | {"metadata": metadata | {"labels": labels}, "spec": given.get("spec") or {}, "status": status}
+
+
+def _selects_pods(service: Json) -> bool:
+    return bool(service["spec"].get("selector")) and service["spec"].get("type") != "ExternalName"
+
+
+def _is_reselected(ref: Ref, old: dict[Ref, Json], new: dict[Ref, Json]) -> bool:
+    return ref in old and ref in new and old[ref]["spec"].get("selector") != new[ref]["spec"].get("selector")
+
+
+def _is_modelled(value: Json) -> bool:
+    """Whether an object is explored as a workload. A ReplicaSet with an owner is not, and neither is a Job that has started."""
+    if value["kind"] == "Job":
+        return not (value.get("status") or {}).get("startTime")
+    return value["kind"] != "ReplicaSet" or find_controller_ref(value) is None
+
+
+def find_workload(pod: Json, given: dict[Ref, Json]) -> Ref | None:
+    """Return the workload of a pod. If a dump lacks its ReplicaSet, the Deployment is inferred from that set's name."""
+    owner = find_controller_ref(pod)
+    if owner is None or owner.kind != "ReplicaSet":
+        return owner
+    if owner in given:
+        return find_controller_ref(given[owner]) or owner
+    suffix = f"-{(pod['metadata'].get('labels') or {}).get(HASH)}"
+    return Ref("Deployment", owner.namespace, owner.name.removesuffix(suffix)) if owner.name.endswith(suffix) else owner
+
+
+def find_autoscaler_limits(objects: Iterable[Json]) -> dict[Ref, tuple[int, int]]:
+    """Return minReplicas and maxReplicas for each workload that has an autoscaler."""
+    limits = {}
+    for value in objects:
+        if value["kind"] == "HorizontalPodAutoscaler":
+            spec = value["spec"]
+            target = Ref(spec["scaleTargetRef"]["kind"], value["metadata"]["namespace"], spec["scaleTargetRef"]["name"])
+            limits[target] = spec.get("minReplicas", 1), spec["maxReplicas"]
+    return limits
+
+
+def _strip_generated_selector(value: Json) -> Json:
+    """Remove the selector that a server has generated from a Job's UID, which another server would reject."""
+    if value["kind"] != "Job" or value["spec"].get("manualSelector"):
+        return value
+    template = value["spec"]["template"]
+    metadata = template.get("metadata") or {}
+    labels = {name: text for name, text in (metadata.get("labels") or {}).items() if name not in UID_LABELS}
+    spec = {name: content for name, content in value["spec"].items() if name != "selector"}
+    return value | {"spec": spec | {"template": template | {"metadata": metadata | {"labels": labels}}}}

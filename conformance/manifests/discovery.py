@@ -1,0 +1,106 @@
+"""Finds the applications that some settings name, and pairs each with its deployed version from `--from`.
+
+This happens at each run, so a new chart, overlay or Application is checked without a change of the configuration.
+"""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Iterator, Sequence
+from contextlib import suppress
+from dataclasses import replace
+from fnmatch import fnmatchcase
+from pathlib import Path
+
+import msgspec
+
+from kubeproof.conformance.manifests.reading import NAMED_MAX
+from kubeproof.conformance.manifests.settings import Settings
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.systems.kubernetes.inputs.applications import (
+    Application,
+    find_applications,
+    find_deployed_values,
+    find_predecessor,
+)
+from kubeproof.conformance.systems.kubernetes.inputs.charts import ChartStore
+from kubeproof.conformance.systems.kubernetes.inputs.checkouts import Checkout, find_checkout
+from kubeproof.conformance.systems.kubernetes.inputs.deployers import Deployer
+from kubeproof.conformance.systems.kubernetes.inputs.gitops.builds import Repository
+from kubeproof.conformance.systems.kubernetes.inputs.gitops.following import follow_owners, number_namesakes
+from kubeproof.conformance.systems.kubernetes.inputs.gitops.helmfile import find_helmfiles, follow_helmfiles
+from kubeproof.conformance.systems.kubernetes.inputs.overlays import Overlay
+from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count, join_with_and
+
+Versions = list[tuple[Application, Application | None]]
+"""Applications, each with its deployed version unless it is new."""
+
+
+def discover(settings: Settings, limits: Limits, store: ChartStore, checkout: Checkout | None = None) -> list[Application]:
+    """Return the applications, at least one. Raises InvalidInput and LimitReached."""
+    if not (settings.command or settings.files):
+        raise InvalidInput("manifests", None, "expected files, or a command that prints manifests")
+
+    def is_wanted(name: str) -> bool:
+        patterns = [os.path.normpath(pattern) + ending for pattern in settings.exclude for ending in ("", "/*", " *")]
+        return not any(fnmatchcase(os.path.normpath(name), pattern) for pattern in patterns)
+
+    deployer = Deployer("helm", waits=True) if settings.wait else None
+    found = []
+    for application in find_applications(settings.files, limits, settings.values):
+        files = tuple(filter(is_wanted, application.files))
+        names = [application.name, *application.chart.values] if application.chart else [application.name]
+        if all(map(is_wanted, names)) and (files or application.chart or application.kustomization or settings.command):
+            found.append(replace(application, files=files, namespace=settings.namespace, deployer=deployer))
+    found = follow_owners(found, settings.files, limits, store, checkout)
+    helmfiles = [file for file in find_helmfiles(settings.files, limits) if is_wanted(str(file))]
+    if helmfiles and not (settings.values or settings.command):
+        repository = Repository(
+            checkout or find_checkout(helmfiles[0]), store, limits, [Path(path).resolve() for path in settings.files]
+        )
+        found = [*number_namesakes(follow_helmfiles(found, helmfiles, repository))]
+    if deployed := [each for each in _add_remote_parts(found) if is_wanted(each.name)]:
+        return deployed
+    raise InvalidInput("--exclude", None, f"expected it to leave something of {settings.subject}")
+
+
+def _add_remote_parts(applications: Sequence[Application]) -> Iterator[Application]:
+    """Yield the applications, and after a kustomization without an owner what stands for its remote parts."""
+    for application in applications:
+        yield application
+        if application.kustomization and not application.error:
+            with suppress(InvalidInput):  # Rendering it reports that.
+                if omission := Overlay(Path(application.kustomization)).omission:
+                    yield application.make_part(omission)
+
+
+def find_versions(settings: Settings, limits: Limits) -> Versions:
+    """Return each application with its deployed version. Raises InvalidInput and LimitReached."""
+    store = ChartStore(settings.charts)
+    new = discover(settings, limits, store)
+    if not settings.deployed:
+        return [(application, None) for application in new]
+    new = [application.advance() for application in new]
+    former = msgspec.structs.replace(settings, files=settings.deployed, values=[])
+    if settings.values and any(application.chart for application in find_applications(settings.deployed, limits)):
+        # Without any file, each file of values in the chart would make an application of its own.
+        former.values = find_deployed_values(settings.values, settings.files, settings.deployed) or [os.devnull]
+    old = discover(former, limits, store)
+    if len(new) == len(old) == 1:
+        return [(new[0], old[0])]
+    versions = [
+        (application, find_predecessor(application, settings.files, old, settings.deployed, has_values=bool(settings.values)))
+        for application in new
+    ]
+    if not any(deployed for _, deployed in versions):
+        names = name_some([application.name for application in old])
+        raise InvalidInput("--from", None, f"expected the same folders as in {settings.subject}, got {names}")
+    return versions
+
+
+def name_some(names: Sequence[str]) -> str:
+    """Return the first few names, and the number of the others."""
+    if len(names) <= NAMED_MAX:
+        return join_with_and(names)
+    return join_with_and([*names[:NAMED_MAX], format_count(len(names) - NAMED_MAX, "other")])

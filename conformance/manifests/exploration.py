@@ -1,0 +1,384 @@
+"""Plans and runs the searches of `kubeproof manifests`, and merges their results into one `Outcome` per event.
+
+Searching all workloads at once would multiply their state spaces. So `explore` makes a `Task` of each independent group of
+workloads under each event, and can run the tasks in parallel. `_Plan` adds a joint task where that independence is in doubt: if
+groups may compete for capacity, or if they back the same Service.
+
+Tasks run in rounds of growing effort, so that one hard group cannot use up the time limit before the easy ones are decided. A
+property that remains undecided is `unknown`.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+from dataclasses import replace
+from functools import cached_property, reduce
+from itertools import count
+from typing import NamedTuple
+
+from kubeproof.conformance.manifests.caveats import (
+    explain_impossible,
+    list_assumptions,
+    list_guesses,
+    list_not_modelled,
+)
+from kubeproof.conformance.manifests.cluster.workloads import Workload
+from kubeproof.conformance.manifests.events import DEFAULT_EVENTS, parse_event
+from kubeproof.conformance.manifests.losses import find_loss
+from kubeproof.conformance.manifests.outcomes import Counterexample, Exploration, Outcome
+from kubeproof.conformance.manifests.problem import Problem
+from kubeproof.conformance.manifests.properties import PROPERTIES
+from kubeproof.conformance.manifests.search.examination import FIRST_EFFORT, Examination, examine
+from kubeproof.conformance.manifests.starts import Start, find_starts
+from kubeproof.conformance.manifests.traffic import add_forbidden, note_hazards
+from kubeproof.conformance.manifests.wiring import add_wiring
+from kubeproof.conformance.manifests.world.traits import ALL, Reductions
+from kubeproof.conformance.manifests.world.world import Cluster, Scope
+from kubeproof.conformance.run.gaps import Gap, GapKind
+from kubeproof.conformance.run.limits import LimitReached, Limits
+from kubeproof.conformance.systems.kubernetes.objects.references import Ref
+from kubeproof.conformance.systems.kubernetes.objects.sentences import join_with_and
+from kubeproof.conformance.workers.executor import Executor, InProcess, WorkerLost
+
+THOROUGH = 5_000_000
+"""The effort of a search without a time limit: about a minute."""
+GROWTH = 8
+"""The factor by which the effort grows from round to round."""
+NAMES_MAX = 3
+CROWDED = "other workloads may leave too little capacity for {}, and the joint search of all workloads did not finish"
+
+
+class Task(NamedTuple):
+    """Workloads, by their numbers in the inventory, that are to be examined together."""
+
+    event: str
+    workloads: tuple[int, ...]
+    services: tuple[Ref, ...] = ()
+    """If there are any, the workloads are several groups, and only the availability of these Services is examined."""
+
+
+class Examiner:
+    """Runs tasks, possibly in a worker. A forked worker inherits `cluster`; one on another machine derives it again."""
+
+    def __init__(self, problem: Problem, limits: Limits, reductions: Reductions) -> None:
+        self._arguments = problem, limits, reductions
+
+    def __reduce__(self) -> tuple[type[Examiner], tuple[Problem, Limits, Reductions]]:
+        return Examiner, self._arguments
+
+    @cached_property
+    def cluster(self) -> Cluster:
+        """The analysis of the problem, which all tasks share."""
+        return Cluster(*self._arguments[:2])
+
+    def __call__(self, order: tuple[Task, int]) -> tuple[Task, Examination]:
+        task, units = order
+        _, limits, reductions = self._arguments
+        try:
+            limits.check()
+        except LimitReached as limit:
+            return task, self.abandon(GapKind.LIMIT, str(limit))
+        workloads = [self.cluster.inventory.workloads[number] for number in task.workloads]
+        scope = Scope(self.cluster, workloads, task.event)
+        return task, examine(scope, units, limits, reductions, task.services)
+
+    def abandon(self, kind: GapKind, reason: str) -> Examination:
+        """Return the examination of a task that was not done."""
+        # Even to find out which properties apply would take too long for thousands of tasks.
+        names = [*PROPERTIES, *[invariant.name for invariant in self.cluster.inventory.problem.invariants]]
+        return Examination(frozenset(["pods_placed"]), unfinished=frozenset(names), limit=reason, gap_kind=kind)
+
+
+def explore(
+    problem: Problem,
+    events: Sequence[str] = DEFAULT_EVENTS,
+    limits: Limits | None = None,
+    *,
+    executor: Executor | None = None,
+    progress: Callable[[int, int], None] | None = None,
+    only: Collection[Ref] = (),
+    reductions: Reductions = ALL,
+    effort: int | None = None,
+) -> Exploration:
+    """Find out what each event can do. A limit that is reached gives the verdict `unknown`.
+
+    Raises InvalidInput, and LimitReached if the objects cannot even be admitted within the limits.
+
+    `progress` is told how many tasks are done, and how many there are. With `only`, just the groups of these workloads are
+    explored. `effort` bounds each search; by default searches run until the time limit, or for about a minute without one.
+    """
+    limits = limits or Limits()
+    campaigns = [_Campaign(start, limits, reductions) for start in find_starts(problem, events, only)]
+    done = 0
+    for units in _generate_efforts(limits, effort):
+        for campaign in campaigns:
+            for remaining in campaign.advance(units, executor):
+                done += 1
+                if progress:
+                    progress(done, done + remaining)
+        if not any(campaign.plan.list_open_tasks() for campaign in campaigns):
+            break
+    return _combine([campaign.conclude() for campaign in campaigns], events)
+
+
+class _Campaign:
+    """The searches from one starting point (see `starts`)."""
+
+    def __init__(self, start: Start, limits: Limits, reductions: Reductions) -> None:
+        self._start = start
+        self._examiner = Examiner(start.problem, limits, reductions)
+        cluster = self._examiner.cluster
+        self._impossible = {event: explain_impossible(cluster.inventory, parse_event(event)) for event in start.events}
+        self._possible = [event for event, reason in self._impossible.items() if not reason]
+        self.plan = _Plan(cluster, self._possible, start.only, is_grouped=reductions.groups)
+
+    def advance(self, units: int, executor: Executor | None) -> Iterator[int]:
+        """Run each open task with `units` of effort. After each one, yield how many are known to remain."""
+        tried: set[Task] = set()
+        while tasks := [task for task in self.plan.list_open_tasks() if task not in tried]:
+            tried.update(tasks)
+            runner = executor if executor and len(tasks) > 1 else InProcess()
+            remaining = {*tasks}
+            try:
+                for task, examination in runner.map_unordered(self._examiner, [(task, units) for task in tasks], lambda: None):
+                    self.plan.note(task, examination)
+                    remaining.discard(task)
+                    yield len(remaining)
+            except WorkerLost as lost:
+                for task in remaining:
+                    self.plan.note(task, self._examiner.abandon(GapKind.FAILED_WORK, str(lost)))
+
+    def conclude(self) -> Exploration:
+        """Return what is known of the events of this start."""
+        cluster = self._examiner.cluster
+        outcomes = []
+        for event, reason in self._impossible.items():
+            outcome = Outcome(event, gaps=(Gap(GapKind.UNCHECKED, reason, ()),)) if reason else self.plan.build_outcome(event)
+            marked = [replace(example, is_at_minimum=self._start.is_at_minimum) for example in outcome.counterexamples]
+            outcome = replace(outcome, counterexamples=tuple(marked))
+            outcomes.append(outcome if reason else add_forbidden(cluster.inventory, add_wiring(cluster.inventory, outcome)))
+        assumed = *list_assumptions(cluster, [*map(parse_event, self._possible)]), *self._start.assumptions
+        return Exploration(
+            tuple(outcomes),
+            assumed,
+            list_not_modelled(cluster.inventory),
+            self.plan.list_groups(),
+            note_hazards(cluster.inventory),
+            list_guesses(cluster, outcomes),
+        )
+
+
+def _combine(explorations: Sequence[Exploration], events: Sequence[str]) -> Exploration:
+    """Return what the explorations from several starts say together."""
+    outcomes = [outcome for part in explorations for outcome in part.outcomes]
+    return Exploration(
+        tuple([reduce(_add_outcome, [part for part in outcomes if part.event == event]) for event in events]),
+        tuple(dict.fromkeys([text for part in explorations for text in part.assumptions])),
+        tuple(dict.fromkeys([note for part in explorations for note in part.not_modelled])),
+        tuple(dict.fromkeys([group for part in explorations for group in part.groups])),
+        tuple(dict.fromkeys([note for part in explorations for note in part.notes])),
+        tuple(dict.fromkeys([text for part in explorations for text in part.guesses])),
+    )
+
+
+def _add_outcome(first: Outcome, other: Outcome) -> Outcome:
+    """Merge the outcomes of two starts. The first counterexample for each object is kept."""
+    known = {found.identity for found in first.counterexamples}
+    new = [found for found in other.counterexamples if found.identity not in known]
+    return Outcome(
+        first.event,
+        tuple(dict.fromkeys([*first.checked, *other.checked])),
+        (*first.counterexamples, *new),
+        tuple(dict.fromkeys([*first.gaps, *other.gaps])),
+        tuple(dict.fromkeys([*first.outages, *other.outages])),
+        first.states + other.states,
+        first.seconds + other.seconds,
+        tuple(dict.fromkeys([*first.losses, *other.losses])),
+        first.is_blocked or other.is_blocked,
+        (*first.undecided, *other.undecided),
+    )
+
+
+def _generate_efforts(limits: Limits, effort: int | None) -> Iterator[int]:
+    """Yield the effort of each round. With a time limit, it grows until that limit stops the search."""
+    if effort is not None:
+        yield from sorted({min(effort, FIRST_EFFORT), effort})
+        return
+    yield FIRST_EFFORT
+    yield THOROUGH
+    if limits.has_time_limit:
+        for power in count(1):
+            yield THOROUGH * GROWTH**power
+
+
+def _find_shared_services(
+    cluster: Cluster, tasks: Mapping[tuple[Workload, ...], Task], chosen: Collection[Task]
+) -> dict[Ref, list[Task]]:
+    """Return the Services that select pods of a chosen group and of others, with the tasks of all their groups."""
+    task_of = {workload: task for group, task in tasks.items() for workload in group}
+    shared = {}
+    for service, workloads in cluster.relations.find_backends().items():
+        members = sorted({task_of[workload] for workload in workloads if workload in task_of})
+        if len(members) > 1 and any(task in chosen for task in members):
+            shared[service] = members
+    return shared
+
+
+def _collect_counterexamples(apart: Collection[Examination], together: Examination | None) -> list[Counterexample]:
+    """Return a counterexample for each property and object. That of an entangled group may be impossible with the others."""
+    found = {example.identity: example for example in together.counterexamples} if together else {}
+    for examination in apart:
+        if not examination.is_entangled:
+            for example in examination.counterexamples:
+                found.setdefault(example.identity, example)
+    return [*found.values()]
+
+
+class _Plan:
+    """The tasks of all events, and their results so far.
+
+    For each event, `_apart` has a task for each group, and `_together` the fallback task with all workloads.
+    """
+
+    def __init__(self, cluster: Cluster, events: Sequence[str], only: Collection[Ref], *, is_grouped: bool) -> None:
+        self._inventory = cluster.inventory
+        self._workloads = cluster.inventory.workloads
+        self._known: dict[Task, Examination] = {}
+        numbers = {workload: number for number, workload in enumerate(self._workloads)}
+        self._apart: dict[str, list[Task]] = {}
+        self._together: dict[str, Task] = {}
+        self._shared: dict[str, dict[Ref, list[Task]]] = {}
+        """For each event the Services of several groups, with the tasks of those."""
+        # Pods of other controllers only take up capacity, unless they can be preempted.
+        priorities = cluster.demand.priorities
+        highest = max([priority for workload, own in priorities.items() if not workload.is_load for priority in own], default=0)
+        involved = [workload for workload in self._workloads if not workload.is_load or min(priorities[workload]) < highest]
+        for event in events:
+            stages = parse_event(event)
+            groups = cluster.relations.partition(stages)
+            for invariant in cluster.inventory.problem.invariants:
+                observed = cluster.find_observed(invariant, stages)
+                # One workload may block an upgrade, and so change the state in which the others converge.
+                is_coupled = (invariant.is_eventual and "upgrade" in event) or any(workload.is_load for workload in observed)
+                if observed and (is_coupled or not invariant.is_per_workload):
+                    joined = observed.union(*[group for group in groups if observed & {*group}])
+                    groups = [group for group in groups if observed.isdisjoint(group)]
+                    groups.append(tuple(sorted(joined, key=numbers.__getitem__)))
+            everything = {workload for workload in involved if workload.takes_part(stages)}.union(*groups)
+            self._together[event] = Task(event, tuple(sorted([numbers[workload] for workload in everything])))
+            tasks = {group: Task(event, tuple([numbers[workload] for workload in group])) for group in groups}
+            apart = [task for group, task in tasks.items() if not only or any(workload.ref in only for workload in group)]
+            self._apart[event] = apart if is_grouped else [self._together[event]]
+            self._shared[event] = {}
+            if self._apart[event] == apart and len(stages) > 1:
+                self._shared[event] = _find_shared_services(cluster, tasks, {*apart})
+
+    def list_groups(self) -> tuple[tuple[Ref, ...], ...]:
+        """Return the sets of workloads that were explored together, in any event."""
+        return tuple(
+            dict.fromkeys([tuple([self._workloads[number].ref for number in task.workloads]) for task in sorted(self._known)])
+        )
+
+    def note(self, task: Task, examination: Examination) -> None:
+        """Record the result of a task. One that a limit has cut short replaces an earlier one only if it has found more."""
+        earlier = self._known.get(task)
+        if earlier and examination.limit and len(examination.counterexamples) <= len(earlier.counterexamples):
+            examination = replace(earlier, limit=examination.limit, gap_kind=examination.gap_kind, seconds=examination.seconds)
+        self._known[task] = replace(examination, seconds=examination.seconds + (earlier.seconds if earlier else 0))
+
+    def list_open_tasks(self) -> list[Task]:
+        """Return the tasks that have not run yet, or for which more effort might decide a property."""
+        tasks = []
+        for event, apart in self._apart.items():
+            together = self._together[event]
+            if together in self._known and not self._known[together].unfinished:
+                continue
+            needed = [*apart, *self._plan_service_tasks(event)]
+            tasks += needed
+            if any(self._known[task].crowded for task in needed if task in self._known):
+                tasks.append(together)
+        return [task for task in dict.fromkeys(tasks) if self._is_open(task)]
+
+    def _plan_service_tasks(self, event: str) -> list[Task]:
+        """Return the tasks for each shared Service that no single group keeps available: first its groups, then their union."""
+        tasks: list[Task] = []
+        services: dict[tuple[int, ...], list[Ref]] = {}
+        for service, members in self._shared[event].items():
+            known = [self._known[task] for task in members if task in self._known]
+            if any(service in examination.kept for examination in known):
+                continue
+            tasks += members
+            if len(known) == len(members):
+                workloads = sorted([number for task in members for number in task.workloads])
+                services.setdefault(tuple(workloads), []).append(service)
+        return [*tasks, *[Task(event, workloads, tuple(refs)) for workloads, refs in services.items()]]
+
+    def _is_open(self, task: Task) -> bool:
+        known = self._known.get(task)
+        if known is None:
+            return True
+        return not known.limit and bool(known.unfinished)
+
+    def build_outcome(self, event: str) -> Outcome:
+        """Merge the results of an event's tasks."""
+        joint = [task for task in self._plan_service_tasks(event) if task.services and task in self._known]
+        apart = {task: self._known[task] for task in (*self._apart[event], *joint)}
+        whole = self._together[event]
+        together = None if whole in apart else self._known.get(whole)
+        everything = [*apart.values()]
+        if together:
+            everything.append(together)
+        if together and not together.unfinished:  # A complete joint search supersedes those of the groups.
+            apart = {whole: together}
+            together = None
+        counterexamples = []
+        losses = [loss for result in apart.values() for loss in result.losses]
+        for example in _collect_counterexamples(apart.values(), together):
+            if loss := find_loss(self._inventory, example):
+                losses.append(loss)
+            else:
+                counterexamples.append(example)
+        violated = {found.violation.property for found in counterexamples}
+        names = violated.union(*[result.checked for result in apart.values()])
+        checked = tuple([name for name in dict.fromkeys([*PROPERTIES, *sorted(names)]) if name in names])
+        gaps = dict(self._list_gaps(apart, checked))
+        undecided = [
+            (gap, self._list_refs(task)) for gap, tasks in gaps.items() for task in tasks if gap.kind is not GapKind.FAILED_WORK
+        ]
+        return Outcome(
+            event,
+            checked,
+            tuple(sorted(counterexamples, key=lambda found: checked.index(found.violation.property))),
+            tuple(gaps),
+            tuple(dict.fromkeys([ref for result in apart.values() for ref in result.outages])),
+            sum(result.states for result in everything),
+            sum(result.seconds for result in everything),
+            tuple(dict.fromkeys(losses)),
+            is_blocked="upgrade" in event and "drain_ends" in violated and len(apart) > 1,
+            undecided=tuple(undecided),
+        )
+
+    def _list_gaps(self, apart: Mapping[Task, Examination], checked: Sequence[str]) -> Iterator[tuple[Gap, list[Task]]]:
+        """Yield the gaps of an event's tasks. Those with the same cause share one."""
+        causes: dict[tuple[GapKind, str], list[Task]] = {}
+        for task, examination in apart.items():
+            if examination.unfinished:
+                limit = examination.limit or "a longer --time-limit lets it continue"
+                walks = ", and random walks found nothing more" if examination.states else ""
+                causes.setdefault((examination.gap_kind, f"the search of {{}} did not finish{walks} ({limit})"), []).append(task)
+            elif examination.crowded or examination.is_entangled:
+                causes.setdefault((GapKind.UNSETTLED, CROWDED), []).append(task)
+        for (kind, template), tasks in causes.items():
+            undecided = {name for task in tasks for name in apart[task].unfinished | apart[task].crowded}
+            is_entangled = any(apart[task].is_entangled for task in tasks)
+            names = tuple([name for name in checked if is_entangled or name in undecided])
+            yield Gap(kind, template.replace("{}", self._name_workloads(tasks)), names), tasks
+
+    def _list_refs(self, task: Task) -> tuple[Ref, ...]:
+        return tuple([self._workloads[number].ref for number in task.workloads if not self._workloads[number].is_load])
+
+    def _name_workloads(self, tasks: Sequence[Task]) -> str:
+        names = [str(ref) for task in tasks for ref in self._list_refs(task)]
+        return join_with_and(
+            names if len(names) <= NAMES_MAX + 1 else [*names[:NAMES_MAX], f"{len(names) - NAMES_MAX} other workloads"]
+        )

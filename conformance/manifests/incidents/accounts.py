@@ -1,0 +1,203 @@
+"""Makes the Account of one event, from which all its verdicts follow.
+
+The search knows only the objects that it has explored. This module adds what the input leaves open, what the user accepts, and
+what the deployed version already had. A property that was observed to fail never holds: if no violation counts, it is outside
+the claim, and reported as not checked.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Hashable, Iterator, Sequence
+
+from kubeproof.conformance.manifests.accepted import LEFT_OUT, advise_acceptance
+from kubeproof.conformance.manifests.cluster.webhooks import find_fail_closed
+from kubeproof.conformance.manifests.incidents.inherited import Inheritance
+from kubeproof.conformance.manifests.incidents.narratives import abbreviate_names, format_ref
+from kubeproof.conformance.manifests.left_out import depends_on, find_unaccepted, report_left_out
+from kubeproof.conformance.manifests.outcomes import Counterexample, Outcome, Violation
+from kubeproof.conformance.manifests.properties import OF_CONVERGED_STATES, PROPERTIES
+from kubeproof.conformance.manifests.reading import Inputs
+from kubeproof.conformance.manifests.risks import (
+    CONTAINERS_CREATED,
+    OBJECTS_ACCEPTED,
+    RENDERED,
+    START,
+    Effect,
+    Risk,
+    report_risks,
+)
+from kubeproof.conformance.manifests.settings import spell_option
+from kubeproof.conformance.run.decision import Account
+from kubeproof.conformance.run.findings import Finding, accept
+from kubeproof.conformance.run.gaps import Gap, GapKind
+from kubeproof.conformance.systems.kubernetes.inputs.custom import LeftOut
+from kubeproof.conformance.systems.kubernetes.objects.references import Ref
+
+ACCEPTED = "accepted"
+INHERITED = "inherited"
+REASON = "the deployed version has it, too"
+UNFINISHED = "the search of the deployed version did not finish, and needs a longer --time-limit"
+
+LOSSES = {
+    "available": "an outage that no placement of the pods could prevent",
+    "budget_kept": "a broken budget that no placement of the pods could keep",
+    "pods_placed": "a lost pod that Kubernetes cannot replace",
+}
+"""What is only a note, by the property that it would violate (losses.py)."""
+
+
+def build_account(
+    outcome: Outcome, inputs: Inputs, inheritance: Inheritance, *, only_new: bool, is_configured: bool = False
+) -> Account:
+    """Return the account of an event. With `only_new`, the risks and omissions of the deployed version are no gaps."""
+    account = Account(
+        [*outcome.checked], gaps=[*inputs.gaps], outside=dict(_list_outside(outcome, inputs, is_configured=is_configured))
+    )
+    for gap in outcome.gaps:
+        account.extend(_account_for_search(outcome, inputs, gap) if only_new else Account(gaps=[gap]))
+    inherited = inputs.inherited if only_new else ()
+    account.extend(_account_for_facts(outcome, inputs, inherited))
+    if not outcome.checked:
+        return account
+    left_out = [owner for owner in inputs.left_out if depends_on(outcome.event, owner)]
+    account.extend(_account_for_owners(outcome, inputs, [owner for owner in left_out if owner.ref not in inherited]))
+    account.gaps += report_risks(outcome, list_open_risks(inputs, outcome.event, inherited), inputs.forbidden)
+    inexact = {stand_in.ref for stand_in in inputs.stand_ins if any(stand_in.owner == owner.ref for owner in left_out)}
+    for risk in list_open_risks(inputs, outcome.event, ()):
+        if risk.is_of_guess and risk.key in inherited:
+            account.extend(_exclude_search(outcome, str(risk)))
+    for ref, field in inputs.guessed.items():
+        account.extend(_exclude_search(outcome, f"{field} of {ref} has no usable value"))
+    for example in _select_reported(outcome, inheritance):
+        violation = _excuse(example, inputs, inheritance)
+        name = violation.property
+        if not inexact.isdisjoint(example.workloads):
+            account.outside[name] = f"it fails for {min(inexact.intersection(example.workloads))}, which is only roughly modelled"
+        elif example.identity in inheritance.undecided:
+            doubt = f"{violation.message}, which may not be new: {UNFINISHED}"
+            account.gaps.append(Gap(GapKind.UNSETTLED, f"{doubt}. {advise_acceptance(name, example.subject)}", (name,)))
+        elif not violation.excuse and (
+            guessed := [ref for ref in (*list_concerned(example), *example.group) if ref in inputs.guessed]
+        ):
+            doubt = (
+                f"{violation.message}, with a guess for {inputs.guessed[guessed[0]]} of {guessed[0]}, which has no usable value"
+            )
+            account.gaps.append(Gap(GapKind.UNSETTLED, f"{doubt}. {advise_acceptance(name, example.subject)}", (name,)))
+        else:
+            account.findings.append(violation)
+            if violation.excuse:
+                account.outside[name] = _describe_acceptance(example.subject, violation.excuse.effect)
+    return account
+
+
+def _describe_acceptance(subject: Ref | None, reason: str) -> str:
+    """Return why a property has no verdict. It names the object, since another one may violate the property."""
+    violation = f"its violation for {subject}" if subject else "its violation"
+    return f"{violation} is accepted: {reason}"
+
+
+def _account_for_search(outcome: Outcome, inputs: Inputs, gap: Gap) -> Account:
+    """Return a gap of the search, unless the user accepts by name that a workload of each of its groups is left out."""
+    groups = [refs for other, refs in outcome.undecided if other == gap]
+    if not (groups and all(groups)):
+        return Account(gaps=[gap])
+    for refs in groups:
+        if not any(entry.name and entry.covers(LEFT_OUT, outcome.event, refs) for entry in inputs.accepted):
+            return Account(gaps=[gap._replace(reason=f"{gap.reason}. {advise_acceptance(LEFT_OUT, refs[0])}")])
+    return Account([RENDERED], outside=dict.fromkeys(gap.properties or (), f"it is accepted that {gap.reason}"))
+
+
+def _select_reported(outcome: Outcome, inheritance: Inheritance) -> Iterator[Counterexample]:
+    """Yield one counterexample for each property and object. Of several causes or offences, it is a new one."""
+    alike: dict[Hashable, list[Counterexample]] = {}
+    for example in outcome.counterexamples:
+        alike.setdefault(example.identity[:3], []).append(example)
+    for examples in alike.values():
+        yield min(examples, key=lambda each: (each.identity in inheritance.inherited, each.identity in inheritance.undecided))
+
+
+def find_user_reason(inputs: Inputs, example: Counterexample) -> str | None:
+    """Return why the user accepts a violation, or None if no acceptance fits its event, property and objects."""
+    concerned = list_concerned(example) or [*inputs.origins]  # An invariant without an offender concerns all objects.
+    return inputs.find_acceptance_reason(example.violation.property, example.event, concerned)
+
+
+def list_concerned(example: Counterexample) -> list[Ref]:
+    """Return the workloads of a violation, and the object whose guarantee they break."""
+    return [*dict.fromkeys([*example.workloads, *example.violation.objects])]
+
+
+def _excuse(example: Counterexample, inputs: Inputs, inheritance: Inheritance) -> Violation:
+    if (reason := find_user_reason(inputs, example)) is not None:
+        return accept(example.violation, ACCEPTED, reason)
+    if example.identity in inheritance.inherited:
+        return accept(example.violation, INHERITED, REASON)
+    return example.violation
+
+
+def list_open_risks(inputs: Inputs, event: str, inherited: Collection[Hashable]) -> list[Risk]:
+    """Return the risks that are neither accepted nor inherited."""
+    risks = [risk for risk in inputs.risks if risk.key not in inherited]
+    return [risk for risk in risks if not inputs.find_acceptance_reason(risk.accepted_as, event, risk.objects)]
+
+
+def _account_for_facts(outcome: Outcome, inputs: Inputs, inherited: Collection[Hashable]) -> Account:
+    """Return the findings for the certain facts. The evidence of each is its place."""
+    account = Account()
+    for risk in inputs.risks:
+        if risk.effect is not Effect.FACT:
+            continue
+        [name] = risk.properties
+        finding = Finding(
+            name,
+            f"{risk.ref}: {risk.text}",
+            objects=risk.objects,
+            evidence=[risk.make_place(format_ref(risk.ref))],
+            advice=risk.fix,
+        )
+        reasons = [inputs.find_acceptance_reason(given, outcome.event, risk.objects) for given in (name, risk.accepted_as)]
+        if reason := next(filter(None, reasons), None):
+            finding = accept(finding, ACCEPTED, reason)
+        elif risk.key in inherited:
+            finding = accept(finding, INHERITED, REASON)
+        account.findings.append(finding)
+        if finding.excuse:
+            account.outside[name] = _describe_acceptance(risk.ref, finding.excuse.effect)
+        elif name in (OBJECTS_ACCEPTED, CONTAINERS_CREATED):
+            account.outside |= {other: f"{risk.ref} must be fixed first" for other in outcome.checked if other in START}
+    return account
+
+
+def _account_for_owners(outcome: Outcome, inputs: Inputs, left_out: Sequence[LeftOut]) -> Account:
+    """Return what omitted owners do to an event. They are gaps if that is forbidden, or if the change loses their coverage."""
+    unaccepted = find_unaccepted(left_out, inputs.accepted, outcome.event)
+    if blocking := [owner for owner in unaccepted if LEFT_OUT in inputs.forbidden or owner.ref in inputs.lost]:
+        return Account(gaps=[report_left_out(blocking)._replace(properties=outcome.checked)])
+    if not unaccepted:
+        return Account()
+    return _exclude_search(outcome, f"{unaccepted[0].ref} is not modelled")
+
+
+def _exclude_search(outcome: Outcome, reason: str) -> Account:
+    """Return the account by which no property of a search holds."""
+    return Account([RENDERED], outside={name: reason for name in outcome.checked if name in PROPERTIES})
+
+
+def _list_outside(outcome: Outcome, inputs: Inputs, *, is_configured: bool) -> Iterator[tuple[str, str]]:
+    """Yield the properties of which the search guarantees only a part, each with the reason."""
+    if outcome.is_blocked:
+        for name in OF_CONVERGED_STATES:
+            if name in outcome.checked:
+                yield name, "the upgrade is stuck with a node cordoned; the event drain checks the other workloads in that state"
+    if outcome.outages:
+        names = abbreviate_names([*map(str, outcome.outages)])
+        option = spell_option("single_replicas", is_configured=is_configured)
+        harm = ""
+        if webhooks := [webhook.name for webhook in find_fail_closed(inputs.objects) if webhook.service in outcome.outages]:
+            needed = f"{'the webhook' if len(webhooks) == 1 else 'the webhooks'} {abbreviate_names(webhooks)}"
+            harm = f", although the API server then rejects the requests that need {needed}"
+        yield "available", f"the outage of a single pod is not counted for {names}{harm}; {option} counts it"
+    for name in dict.fromkeys(loss.property for loss in outcome.losses if loss.property in outcome.checked):
+        names = abbreviate_names([*dict.fromkeys(str(loss.subject) for loss in outcome.losses if loss.property == name)])
+        option = spell_option("strict", is_configured=is_configured)
+        yield name, f"{LOSSES[name]} is not counted for {names}; {option} counts it"

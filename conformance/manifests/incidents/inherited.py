@@ -1,0 +1,215 @@
+"""Finds out which violations of a new release the deployed one already has, for `--from` and `--only-new`.
+
+A pull request should not fail for problems that it did not introduce. A violation is *inherited* if the same property fails for
+the same object in the same event in the deployed version, and for the same cause (`causes`). Two shortcuts avoid most of the
+work: the change is evidently the cause, or nothing that the search has read has changed. For the remaining violations, the
+deployed version is explored.
+
+Only a counterexample excuses a violation, and only a finished search shows that it is new. Any other is *undecided*, and is
+a gap of its property.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Iterator, Sequence
+from contextlib import suppress
+from dataclasses import dataclass, field, replace
+from functools import cached_property
+
+from kubeproof.conformance.manifests.causes import Reason, decode_cause, is_relaxed
+from kubeproof.conformance.manifests.cluster.groups import list_claims
+from kubeproof.conformance.manifests.cluster.obstacles import find_obstacles
+from kubeproof.conformance.manifests.cluster.workloads import KINDS
+from kubeproof.conformance.manifests.events import applies_change, parse_event
+from kubeproof.conformance.manifests.explorer import Explorer
+from kubeproof.conformance.manifests.outcomes import Counterexample, Identity, Outcome
+from kubeproof.conformance.manifests.problem import Change, Problem
+from kubeproof.conformance.manifests.search.examination import FIRST_EFFORT
+from kubeproof.conformance.manifests.starts import derive_problem
+from kubeproof.conformance.manifests.wiring import WIRING
+from kubeproof.conformance.manifests.world.world import Cluster
+from kubeproof.conformance.run.limits import LimitReached, Limits
+from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.systems.kubernetes.invariants.offences import CODE_PREFIX, is_no_worse
+from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, make_ref
+
+OF_GROUPS = (
+    *KINDS,
+    "ControllerRevision",
+    "Service",
+    "PodDisruptionBudget",
+    "HorizontalPodAutoscaler",
+    "PersistentVolumeClaim",
+    "ServiceAccount",
+)
+"""The kinds whose objects matter only to the groups that have or name them."""
+
+
+@dataclass(slots=True)
+class Inheritance:
+    """The violations of a change that are not known to be new."""
+
+    inherited: set[Identity] = field(default_factory=set)
+    undecided: set[Identity] = field(default_factory=set)
+
+    def record(self, identity: Identity, *, is_inherited: bool) -> None:
+        """Record whether the deployed version has a violation."""
+        self.undecided.discard(identity)
+        if is_inherited:
+            self.inherited.add(identity)
+
+    def select_doubtful(self, examples: Sequence[Counterexample]) -> list[Counterexample]:
+        """Return the undecided violations, except for those that are known to have another, new cause."""
+        new = {identity[:3] for identity in {example.identity for example in examples} - self.inherited - self.undecided}
+        return [example for example in examples if example.identity in self.undecided and example.identity[:3] not in new]
+
+
+def find_inherited(
+    problem: Problem, former_change: Change, counterexamples: Sequence[Counterexample], limits: Limits, explorer: Explorer
+) -> Inheritance:
+    """Compare the violations of a change with those of its deployed version. There a rollout applies that version again."""
+    if problem.old is None:
+        return Inheritance()
+    inheritance = Inheritance(undecided={example.identity for example in counterexamples})
+    deployed = replace(problem, objects=problem.old, old=None, change=former_change, written=problem.formerly_written)
+    comparison = _Comparison(problem, deployed, {*inheritance.undecided})
+    with suppress(LimitReached):
+        for example in counterexamples:
+            limits.check()
+            if comparison.is_caused_by_change(example):
+                inheritance.record(example.identity, is_inherited=False)
+            elif comparison.is_unchanged(example):
+                inheritance.record(example.identity, is_inherited=True)
+            elif not comparison.find_predecessors(example):
+                inheritance.record(example.identity, is_inherited=False)
+        # Most violations are found long before a search could finish.
+        for effort in FIRST_EFFORT, None:
+            doubtful = inheritance.select_doubtful(counterexamples)
+            for identity, is_inherited in comparison.search_deployed(doubtful, limits, explorer, effort):
+                inheritance.record(identity, is_inherited=is_inherited)
+    return inheritance
+
+
+class _Comparison:
+    """Compares the cluster before a change, during its rollout, and after it."""
+
+    def __init__(self, problem: Problem, deployed: Problem, found: Collection[Identity]) -> None:
+        self._found = found
+        self._problem = problem
+        self._deployed = deployed
+
+    @cached_property
+    def _before(self) -> Cluster:
+        return Cluster(self._deployed)
+
+    @cached_property
+    def _during(self) -> Cluster:
+        return Cluster(self._problem)
+
+    @cached_property
+    def _after(self) -> Cluster:
+        return Cluster(replace(derive_problem(self._problem, "install", is_at_minimum=False), change=self._problem.change))
+
+    def is_caused_by_change(self, counterexample: Counterexample) -> bool:
+        """Return whether the change breaks the objects of a violation in a way that no version has by itself."""
+        inventory = self._during.inventory
+        if applies_change(counterexample.event) and counterexample.subject in (
+            *inventory.reroutings,
+            *inventory.former_selectors,
+        ):
+            return True
+        cause = decode_cause(counterexample.violation.code)
+        is_static = cause is not None and cause.reason in (Reason.STRICT_BUDGET, Reason.SEVERAL_BUDGETS)
+        if is_static and self._forbids_evictions(counterexample.subject):
+            return True
+        missing = [entry for entry in self._problem.change.missing if entry not in self._deployed.change.missing]
+        for workload in inventory.workloads:
+            if workload.ref not in counterexample.workloads:
+                continue
+            claims = [make_ref(inventory.storage.claims[number].object) for number in list_claims(inventory, workload)]
+            if any(removed.reference.target in claims and removed.user in (None, workload.ref) for removed in missing):
+                return True
+            pods = inventory.samples[workload]
+            obstacles = find_obstacles(missing, workload.ref, dict(pods[-1].spec))
+            if any(obstacles) and obstacles != find_obstacles((), workload.ref, dict(pods[0].spec)):
+                return True
+        return False
+
+    def _forbids_evictions(self, workload: Ref | None) -> bool:
+        """Whether the change blocks every drain of a workload. The deployed version can at most block some, by unready pods."""
+        return self._after.relations.allows_eviction(workload) is False and bool(self._before.relations.allows_eviction(workload))
+
+    def is_unchanged(self, counterexample: Counterexample) -> bool:
+        """Return whether a search of the deployed version would be the same one. An invariant may read any object."""
+        if counterexample.violation.code.startswith(CODE_PREFIX) and self._problem.former_invariants is not None:
+            return False
+        if self._problem.invariants or counterexample.violation.property in WIRING:
+            return (self._problem.objects, self._problem.written) == (self._deployed.objects, self._deployed.written)
+        return _describe_search(self._before, counterexample) == _describe_search(self._after, counterexample)
+
+    def find_predecessors(self, counterexample: Counterexample) -> set[Ref]:
+        """Return the deployed workloads that may have a violation. One that the change removes may have been renamed."""
+        deployed = [workload for workload in self._during.inventory.workloads if workload.installed]
+        return {workload.ref for workload in deployed if workload.ref in counterexample.group or not workload.updated}
+
+    def search_deployed(
+        self, doubtful: Sequence[Counterexample], limits: Limits, explorer: Explorer, effort: int | None
+    ) -> Iterator[tuple[Identity, bool]]:
+        """Explore the events and groups of some violations. Yield each that this decides, and whether it is inherited."""
+        by_event: dict[str, list[Counterexample]] = {}
+        for example in doubtful:
+            by_event.setdefault(example.event, []).append(example)
+        events: dict[tuple[frozenset[Ref], bool], list[str]] = {}
+        for event, examples in by_event.items():
+            refs = frozenset(ref for example in examples for ref in self.find_predecessors(example))
+            # A change may add an invariant and repair its offender. Its rollout still starts with the offence.
+            events.setdefault((refs, self._problem.former_invariants is None or applies_change(event)), []).append(event)
+        for (refs, is_current), names in events.items():
+            deployed = self._deployed if is_current else replace(self._deployed, invariants=self._problem.former_invariants or ())
+            deployed = replace(deployed, tells_causes=True, sought=tuple([example.identity for example in doubtful]))
+            for outcome in explorer.explore(deployed, names, limits, only=refs, effort=effort).outcomes:
+                for example in by_event[outcome.event]:
+                    codes = [found.identity[3] for found in outcome.counterexamples if found.identity[:3] == example.identity[:3]]
+                    is_inherited = is_no_worse(example.identity[3], codes)
+                    repaired = [code for code in codes if (*example.identity[:3], code) not in self._found]
+                    is_inherited |= any(is_relaxed(example.violation.code, code) for code in repaired)
+                    if is_inherited or _is_decided(outcome, example.violation.property):
+                        yield example.identity, is_inherited
+
+
+def _is_decided(outcome: Outcome, name: str) -> bool:
+    """Whether an outcome has all violations of a property. The wiring needs no search, nor does an event that cannot happen."""
+    is_finished = not outcome.gaps or not outcome.checked
+    return is_finished or name in WIRING or outcome.properties.get(name) is Verdict.HOLDS
+
+
+def _describe_search(cluster: Cluster, counterexample: Counterexample) -> object:
+    """Return all that the search for a counterexample has read of a version."""
+    inventory = cluster.inventory
+    stages = parse_event(counterexample.event)
+    groups = [
+        group for group in cluster.relations.partition(stages) if any(member.ref in counterexample.group for member in group)
+    ]
+    workloads = [workload for group in groups for workload in group]
+    group = cluster.relations.build_group(workloads, stages)
+    claims = [inventory.storage.claims[number].object for workload in workloads for number in list_claims(inventory, workload)]
+    refs = {*[workload.ref for workload in workloads], *map(make_ref, (*group.services, *group.budgets, *claims))}
+    own = {make_ref(value): value.get("spec") for value in inventory.objects if make_ref(value) in refs}
+    scaling = {workload.ref: (workload.limits, workload.reset, len(workload.pods), workload.order) for workload in workloads}
+    annotations = {workload.ref: _get_own_annotations(workload.versions[0]) for workload in workloads}
+    environment = _select_environment(inventory.objects, {workload.ref.namespace for workload in workloads})
+    return own, scaling, annotations, group.limited, group.shared, environment
+
+
+def _get_own_annotations(value: Json) -> Json:
+    return {name: text for name, text in (value["metadata"].get("annotations") or {}).items() if name.startswith("kubeproof.io/")}
+
+
+def _select_environment(objects: Iterable[Json], namespaces: Collection[str]) -> dict[Ref, Json]:
+    """Return the objects that may matter to any pod of some namespaces, without the labels that charts change in each release."""
+    selected = {}
+    for value in objects:
+        ref = make_ref(value)
+        if ref.kind not in OF_GROUPS and ref.namespace in ("", *namespaces):
+            selected[ref] = value if not ref.namespace else {name: part for name, part in value.items() if name != "metadata"}
+    return selected

@@ -1,0 +1,258 @@
+"""Saves a counterexample of `kubeproof manifests` as a Run file, and replays such a file (docs/run-format.md).
+
+The file is self-contained: after the header come all input objects, with confidential values redacted, then the steps, then the
+violation. Each object is an event of its own, because the dump of a cluster would be too long for the header.
+
+`retrace` takes the recorded steps again without a search, and compares their effects with the file. All wording is in
+`args.sentence`, which is never compared, so stored files survive a change of the narration.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from itertools import zip_longest
+from typing import Literal, NamedTuple, TypeVar
+
+import msgspec
+from msgspec import UNSET, Struct, UnsetType, structs
+
+from kubeproof.conformance.manifests.counterexamples import Diverged, walk
+from kubeproof.conformance.manifests.incidents import SYSTEM
+from kubeproof.conformance.manifests.incidents.narratives import (
+    describe_ending,
+    describe_step,
+    format_ref,
+    narrate_step,
+)
+from kubeproof.conformance.manifests.outcomes import Counterexample, Placement, Write
+from kubeproof.conformance.manifests.problem import Change, Problem, Scores
+from kubeproof.conformance.run.details.manifests import Place
+from kubeproof.conformance.run.difference import ReplayMismatch
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.ndjson import explain_validation_error
+from kubeproof.conformance.run.run import Event, Header, LineSink, RunReader, write_run
+from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.systems.kubernetes.inputs.deployers import Deployer
+from kubeproof.conformance.systems.kubernetes.invariants import Invariant
+from kubeproof.conformance.systems.kubernetes.objects.confidential import Concealer, collect_values
+from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, make_ref
+from kubeproof.impl.apiserver.selectors import Selector
+from kubeproof.impl.release import MIXED, Release
+
+OBJECT = "object"
+WRITTEN_OBJECT = "written_object"
+OLD_OBJECT = "old_object"
+START = "start"
+STEP = "step"
+VIOLATION = "violation"
+SENTENCE = "sentence"
+T = TypeVar("T")
+
+
+class _Invariant(Struct, forbid_unknown_fields=True, omit_defaults=True):
+    name: str
+    when: Literal["always", "eventually"]
+    expression: str
+    resources: tuple[str, ...] = ()
+    namespaces: tuple[str, ...] = ()
+    selector: Selector | None = None
+    events: tuple[str, ...] = ()
+    message: str = ""
+
+
+class _StoredPlace(Place, frozen=True, array_like=True):
+    """A place in the header, where it is an array."""
+
+
+class _Options(Struct, forbid_unknown_fields=True):
+    """The options in the header. `places` only tell people where the objects came from."""
+
+    event: str
+    property: str
+    subject: Ref | None
+    group: tuple[Ref, ...]
+    single_replicas: bool
+    scores: Scores
+    invariants: tuple[_Invariant, ...] = ()
+    places: tuple[_StoredPlace, ...] = ()
+    change: Change = Change()
+    release: Release = MIXED
+    deployer: Deployer | None = None
+    digests: dict[str, str] | UnsetType = UNSET
+
+
+class _Metadata(Struct):
+    name: str
+    namespace: str = ""
+
+
+class _Object(Struct, rename="camel"):
+    api_version: str
+    kind: str
+    metadata: _Metadata
+
+
+class _ObjectArguments(Struct):
+    object: _Object
+
+
+class _StepArguments(Struct):
+    key: str
+
+
+class Retraced(NamedTuple):
+    """A replayed Run: its counterexample, the source locations of its objects, and the number of its events."""
+
+    counterexample: Counterexample
+    places: tuple[Place, ...]
+    events: int
+
+
+def write(file: LineSink, source: str, problem: Problem, counterexample: Counterexample, places: Sequence[Place]) -> None:
+    """Write the Run of a counterexample. It has confidential values only if an invariant may read them."""
+    violation = counterexample.violation
+    options = _Options(
+        counterexample.event,
+        violation.property,
+        counterexample.subject,
+        counterexample.group,
+        problem.single_replicas,
+        problem.scores,
+        tuple(
+            _Invariant(when="eventually" if invariant.is_eventual else "always", **_select_stored(invariant))
+            for invariant in problem.invariants
+        ),
+        tuple(_StoredPlace(*structs.astuple(place)) for place in places),
+        problem.change,
+        problem.release,
+        problem.deployer,
+    )
+    concealer = Concealer(
+        lambda field: any(invariant.may_read(*field) for invariant in problem.invariants),
+        known=collect_values([*(problem.old or ()), *problem.objects, *problem.written]),
+        shows_annotations=True,
+    )
+    objects = [
+        Event(action=action, actor="input", args={"object": concealer.conceal(value), SENTENCE: format_ref(make_ref(value))})
+        for action, values in ((OLD_OBJECT, problem.old or ()), (OBJECT, problem.objects), (WRITTEN_OBJECT, problem.written))
+        for value in values
+        if value["kind"] != "Secret"
+    ]
+    if concealer.placeholders:
+        options.digests = dict(counterexample.digests)
+    header = Header(system=SYSTEM, source=source, options=msgspec.to_builtins(options))
+    write_run(file, header, [*objects, *_generate_events(counterexample)])
+
+
+def retrace(path: str, run: RunReader[Event], limits: Limits) -> Retraced:
+    """Take the steps of a Run again. Raises ReplayMismatch if one is impossible or has another effect, and InvalidInput."""
+    options = _convert(path, 1, run.header.options, _Options, "options")
+    objects: dict[str, list[Json]] = {OBJECT: [], OLD_OBJECT: [], WRITTEN_OBJECT: []}
+    recorded: list[tuple[int, Event]] = []
+    for line, event in run.numbered():
+        limits.check()
+        if event.action in objects and not recorded:
+            _convert(path, line, event.args, _ObjectArguments, "args")
+            objects[event.action].append((event.args or {})["object"])
+        else:
+            recorded.append((line, event))
+    if not recorded or not objects[OBJECT]:
+        raise InvalidInput(path, 1, "expected objects and steps after the header")
+    steps = [
+        (line, _convert(path, line, event.args, _StepArguments, "args").key) for line, event in recorded if event.action == STEP
+    ]
+    known = {make_ref(value) for values in objects.values() for value in values}
+    if not (options.group or options.invariants) or not known.issuperset(options.group):
+        raise InvalidInput(path, 1, "options: group: expected workloads that are among the objects of the Run")
+    last = recorded[-1][0]
+    try:
+        problem = _rebuild_problem(options, objects[OBJECT], objects[OLD_OBJECT], objects[WRITTEN_OBJECT])
+        found = walk(problem, options.event, options.group, [key for _, key in steps], options.property, options.subject, limits)
+    except Diverged as diverged:
+        line, key = steps[diverged.index] if steps else (last, "")
+        raise ReplayMismatch(line, "args.key", key, "no such step in this state") from None
+    except InvalidInput as error:
+        raise InvalidInput(path, None, str(error)) from error
+    if found is None:
+        raise ReplayMismatch(last, "property", f"a violation of {options.property} after the last step", "none")
+    for numbered, actual in zip_longest(recorded, _generate_events(found)):
+        line, expected = numbered or (last + 1, None)
+        if _strip_sentence(expected) != _strip_sentence(actual):
+            raise ReplayMismatch.of(line, _strip_sentence(expected), _strip_sentence(actual))
+    places = tuple(Place(*structs.astuple(place)) for place in options.places)
+    return Retraced(found, places, len(recorded) + sum(map(len, objects.values())))
+
+
+def _select_stored(invariant: Invariant | _Invariant) -> Json:
+    return {name: getattr(invariant, name) for name in _Invariant.__struct_fields__ if name != "when"}
+
+
+def _rebuild_problem(options: _Options, objects: list[Json], old: list[Json], written: list[Json]) -> Problem:
+    invariants = [
+        Invariant(is_eventual=stored.when == "eventually", file="options", **_select_stored(stored))
+        for stored in options.invariants
+    ]
+    resolved = tuple(invariant.resolve() for invariant in invariants)
+    # Every violation is one of the strict problem, too.
+    return Problem(
+        tuple(objects),
+        tuple(old) or None,
+        resolved,
+        options.single_replicas,
+        options.scores,
+        change=options.change,
+        strict=True,
+        release=options.release,
+        deployer=options.deployer,
+        written=tuple(written),
+        digests=tuple((options.digests or {}).items()),
+    )
+
+
+def _generate_events(counterexample: Counterexample) -> Iterator[Event]:
+    """Yield the start, the steps and the violation. A state has the nodes and pods that have changed."""
+    before = counterexample.start
+    first = {SENTENCE: f"{len(before.nodes)} nodes, {len(before.pods)} pods"}
+    yield Event(action=START, actor="input", args=first, state=_encode_changes(Placement((), ()), before))
+    for step in counterexample.steps:
+        arguments: Json = {
+            "stage": step.stage,
+            "key": step.key,
+            "writes": [*map(_encode_write, step.writes)],
+            SENTENCE: narrate_step(step),
+        }
+        yield Event(action=STEP, actor=step.actor, args=arguments, state=_encode_changes(before, step.placement))
+        before = step.placement
+    violation = counterexample.violation
+    text = "; ".join([f"{violation.property}: {violation.message}", *describe_ending(counterexample)])
+    blocked = [*map(_encode_write, counterexample.blocked)]
+    arguments = {"property": violation.property, "steps": len(counterexample.steps), "blocked": blocked, SENTENCE: text}
+    yield Event(action=VIOLATION, actor="kubeproof", args=arguments)
+
+
+def _encode_write(write: Write) -> Json:
+    fields = {"verb": write.verb, "object": [*write.target], "node": write.node, "before": write.before, "after": write.after}
+    return {name: value for name, value in fields.items() if value not in ("", None)}
+
+
+def _encode_changes(before: Placement, after: Placement) -> Json:
+    def strip_messages(placement: Placement) -> Placement:
+        return placement._replace(pods=tuple(pod._replace(message="") for pod in placement.pods))
+
+    step = describe_step("", strip_messages(before), strip_messages(after))
+    nodes = {name: {"zone": node.zone, "phase": node.phase} for name, node in step.nodes.items()}
+    pods = {name: pod and {"node": pod.node, "phase": pod.phase, "revision": pod.revision} for name, pod in step.pods.items()}
+    return {"nodes": nodes, "pods": pods}
+
+
+def _strip_sentence(event: Event | None) -> Event | None:
+    if event is None:
+        return None
+    return msgspec.structs.replace(event, args={name: value for name, value in (event.args or {}).items() if name != SENTENCE})
+
+
+def _convert(path: str, line: int, value: object, type_: type[T], field: str) -> T:
+    try:
+        return msgspec.convert(value, type_)
+    except msgspec.ValidationError as error:
+        raise InvalidInput(path, line, f"{field}: {explain_validation_error(str(error), type_)}") from error

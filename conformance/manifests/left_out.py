@@ -1,0 +1,95 @@
+"""Reports the owners of pods that could not be explored, and the applications that are not rendered.
+
+A custom resource may create pods through an operator that kubeproof does not know, or that a built-in workload (its *stand-in*)
+imitates only roughly. A pass would then be a false guarantee. So each event that depends on it gets a gap, which
+tells the user how to accept the omission (`accepted`). In a pull request, it is only named as not checked.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Sequence
+
+from kubeproof.conformance.manifests.accepted import (
+    ANNOTATION,
+    FILE,
+    LEFT_OUT,
+    Acceptance,
+    advise_acceptance,
+    read_annotations,
+)
+from kubeproof.conformance.manifests.events import parse_event
+from kubeproof.conformance.run.gaps import Gap, GapKind
+from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.systems.kubernetes.inputs.applications import Application
+from kubeproof.conformance.systems.kubernetes.inputs.custom import LeftOut
+from kubeproof.conformance.systems.kubernetes.inputs.gitops.builds import refer_to
+from kubeproof.conformance.systems.kubernetes.objects.references import Ref
+from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count, format_object_name, join_with_and
+
+NAMED_MAX = 3
+
+
+def find_unaccepted(left_out: Sequence[LeftOut], accepted: Sequence[Acceptance], event: str) -> list[LeftOut]:
+    """Return the omissions from an event that the user has not accepted."""
+    return [owner for owner in left_out if not any(acceptance.covers(LEFT_OUT, event, [owner.ref]) for acceptance in accepted)]
+
+
+def report_left_out(left_out: Sequence[LeftOut]) -> Gap:
+    """Return the gap for what was not explored, with the lines that accept it."""
+    by_ref = {owner.ref: owner for owner in reversed(left_out)}
+    owners = [by_ref[ref] for ref in dict.fromkeys(owner.ref for owner in left_out)]
+    texts = [describe(owner) for owner in owners[:NAMED_MAX]]
+    if len(owners) > NAMED_MAX:
+        texts.append(format_count(len(owners) - NAMED_MAX, "other"))
+    names: dict[str, list[str]] = {}
+    for omitted in owners:
+        names.setdefault(omitted.ref.kind.lower(), []).append(omitted.ref.name)
+    objects = [f"{kind}/{own[0] if len(own) == 1 and own[0] else '*'}" for kind, own in names.items()]
+    entries = ", ".join(f'{{ property = "{LEFT_OUT}", object = "{pattern}", reason = "REASON" }}' for pattern in objects)
+    reason = (
+        f"not explored: {join_with_and(texts)}. To accept that, annotate {'it' if len(owners) == 1 else 'each'} with "
+        f'`{ANNOTATION}: "{LEFT_OUT}: REASON"`, or add to kubeproof.toml `accept = [{entries}]`'
+    )
+    places = [(owner.origin.file, owner.origin.line) for owner in owners if owner.origin]
+    return Gap(GapKind.UNREAD, reason, place=next(iter(places), None))
+
+
+def is_accepted(application: Application, name: str, accepted: Sequence[Acceptance]) -> bool:
+    """Whether the user accepts a pseudo property for a whole application. Raises InvalidInput."""
+    ref = refer_to_application(application)
+    if owner := application.owner:
+        accepted = [*accepted, *read_annotations(ref, owner.origin, owner.metadata.get("annotations"))]
+    return any(acceptance.covers(name, "", [ref]) for acceptance in accepted)
+
+
+def refer_to_application(application: Application) -> Ref:
+    """Return the object that stands for a whole application: its owner, or else its path."""
+    return refer_to(application.owner) if application.owner else Ref(FILE, "", application.name)
+
+
+def report_application(application: Application, error: InvalidInput, accepted: Sequence[Acceptance]) -> Iterator[Gap]:
+    """Yield the gap for an error of a whole application, unless the user accepts that for it. Raises InvalidInput."""
+    if not is_accepted(application, LEFT_OUT, [entry for entry in accepted if application.owner or entry.name]):
+        reason = f"{error}. {advise_acceptance(LEFT_OUT, refer_to_application(application))}"
+        yield Gap(GapKind.UNREAD, reason, place=(error.args[0], error.line))
+
+
+def describe(left_out: LeftOut) -> str:
+    """Describe an omitted owner: its name, where it is defined, and why it is omitted."""
+    ref = left_out.ref
+    location = f"{left_out.origin}: " if left_out.origin else ""
+    return f"{format_object_name(ref.kind, ref.name, ref.namespace)} ({location}{left_out.reason})"
+
+
+def list_event_names(event: str) -> set[str]:
+    """Return the single events of which an event consists."""
+    names = {name.strip() for name in re.split("[+,]", event)}
+    if any(stage.versions for stage in parse_event(event)):
+        names.add("rollout")  # also a bad one, one that is undone, and that of a failover
+    return names
+
+
+def depends_on(event: str, left_out: LeftOut) -> bool:
+    """Return whether an omission matters in an event."""
+    return not left_out.events or "install" in left_out.events or not list_event_names(event).isdisjoint(left_out.events)

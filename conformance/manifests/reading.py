@@ -1,0 +1,449 @@
+"""Turns the files given to `kubeproof manifests` into a complete, validated set of objects to explore.
+
+Manifests rarely describe a whole cluster. `read_inputs` drives the modules of `inputs/` to fill the gaps: it decodes the
+objects, replaces known custom resources by built-in stand-ins, adds the objects that they refer to but lack, and generates
+nodes if there are none. With `--from` it does the same for the deployed version, and compares the two (`changing`).
+
+Everything that it assumes or omits on the way becomes a sentence in `Inputs`, so that the report can say what a verdict rests
+on. A *saved* object is one from a dump of a live cluster.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Collection, Hashable, Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, field, replace
+
+from kubeproof.conformance.manifests.accepted import (
+    EXTERNAL,
+    LEFT_OUT,
+    Acceptance,
+    parse_annotated,
+    read_annotations,
+)
+from kubeproof.conformance.manifests.app_version import AppVersion
+from kubeproof.conformance.manifests.changing import (
+    find_demanding,
+    find_rejected_updates,
+    find_strategy_conflicts,
+    is_pruned,
+    keeps_replicas,
+    merge_workloads,
+)
+from kubeproof.conformance.manifests.cluster.needs import validate_needs
+from kubeproof.conformance.manifests.left_out import describe, find_unaccepted, report_left_out
+from kubeproof.conformance.manifests.problem import Change
+from kubeproof.conformance.manifests.replacements import replace_by_hand, require_accepted
+from kubeproof.conformance.manifests.review import review
+from kubeproof.conformance.manifests.risks import Risk
+from kubeproof.conformance.manifests.settings import Settings
+from kubeproof.conformance.run.gaps import Gap
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.releases import is_real, read_release
+from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.systems.kubernetes.inputs import admission, dumps, environment
+from kubeproof.conformance.systems.kubernetes.inputs.applications import Application
+from kubeproof.conformance.systems.kubernetes.inputs.custom import Expansion, LeftOut, StandIn, expand
+from kubeproof.conformance.systems.kubernetes.inputs.decoding import DECISIVE, WEBHOOKS, Decoder, Found, find_pod_template
+from kubeproof.conformance.systems.kubernetes.inputs.deployers import Deployer
+from kubeproof.conformance.systems.kubernetes.inputs.descriptions import Description
+from kubeproof.conformance.systems.kubernetes.inputs.documents import Origin
+from kubeproof.conformance.systems.kubernetes.inputs.files import Manifest, Readable, get_mapping, read_manifests
+from kubeproof.conformance.systems.kubernetes.inputs.hooks import guess_deployer, is_applied, is_hook
+from kubeproof.conformance.systems.kubernetes.inputs.jobs import add_hooks, revive_finished_jobs
+from kubeproof.conformance.systems.kubernetes.inputs.merging import read_written
+from kubeproof.conformance.systems.kubernetes.inputs.nodes import Nodes, complete_node, generate_nodes
+from kubeproof.conformance.systems.kubernetes.inputs.replicas import collect_replicas, resolve_replicas
+from kubeproof.conformance.systems.kubernetes.invariants import Invariant
+from kubeproof.conformance.systems.kubernetes.invariants.kinds import is_modelled
+from kubeproof.conformance.systems.kubernetes.invariants.static import (
+    Assessment,
+    assess,
+    list_handed_over,
+    list_resources,
+    read_as_written,
+)
+from kubeproof.conformance.systems.kubernetes.manifests.releases import find_unmodelled, validate_unread
+from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, make_ref
+from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count, join_with_and
+from kubeproof.impl.apiserver.label_selectors import selector_of
+from kubeproof.impl.release import DEFAULT_RELEASE, Release
+
+NAMED_MAX = 5
+DUMP_AS_DEPLOYED = ": to change a cluster, give its dump with --from, or as `from` in kubeproof.toml"
+PLACEMENT_KINDS = ("Pod", "ReplicaSet", "ControllerRevision", "PersistentVolume", "CSINode", "VolumeAttachment")
+"""The kinds whose objects in a dump record where pods run."""
+POLICY_KINDS = ("PodDisruptionBudget", "HorizontalPodAutoscaler", "ResourceQuota", "LimitRange")
+
+
+class NoWorkload(InvalidInput):
+    """The manifests have nothing to explore."""
+
+
+class OnlyPolicies(NoWorkload):
+    """The manifests have no workload, but budgets, autoscalers or quotas, which may change the verdict of other manifests."""
+
+
+class OnlyLeftOut(NoWorkload):
+    """All pods of the manifests belong to objects that cannot be explored."""
+
+    def __init__(self, where: str, gap: Gap) -> None:
+        super().__init__(where, None, gap.reason)
+        self.gap = gap
+
+    def __reduce__(self) -> tuple[type[OnlyLeftOut], tuple[str, Gap]]:
+        return OnlyLeftOut, (self.args[0], self.gap)
+
+
+@dataclass(frozen=True, slots=True)
+class Inputs:
+    """The objects of a Problem, and what a report says about them."""
+
+    objects: tuple[Json, ...]
+    old: tuple[Json, ...] | None = None
+    origins: Mapping[Ref, Origin] = field(default_factory=dict)
+    assumptions: tuple[str, ...] = ()
+    not_modelled: tuple[str, ...] = ()
+    accepted: tuple[Acceptance, ...] = ()
+    application: Application | None = None
+    """What the objects were read or rendered from."""
+    change: Change = field(default_factory=Change)
+    former_change: Change = field(default_factory=Change)
+    """What applying the deployed version once more would do."""
+    stand_ins: tuple[StandIn, ...] = ()
+    left_out: tuple[LeftOut, ...] = ()
+    notes: tuple[str, ...] = ()
+    deployer: Deployer | None = None
+    risks: tuple[Risk, ...] = ()
+    inherited: Collection[Hashable] = ()
+    """The keys of the risks, and the owners that are left out, which the deployed version has equally."""
+    has_invented_nodes: bool = False
+    has_workloads: bool = True
+    changed: Collection[Ref] = ()
+    """The objects that are written otherwise than in the deployed version."""
+    lost: Collection[Ref] = ()
+    """The owners that are left out, although their pods are explored in the deployed version."""
+    guessed: Mapping[Ref, str] = field(default_factory=dict)
+    """The objects that are explored with a guess, each with the field that has no usable value."""
+    gaps: tuple[Gap, ...] = ()
+    """The gaps that all events have."""
+    forbidden: Collection[str] = (LEFT_OUT,)
+    """The pseudo properties whose risks and omissions are gaps."""
+    assessment: Assessment = field(default_factory=Assessment)
+    given: Sequence[tuple[Ref, Manifest]] = ()
+    """All objects as they are written, of any kind."""
+    formerly_given: Sequence[tuple[Ref, Manifest]] = ()
+
+    def assess(self, invariants: Sequence[Invariant], former: Sequence[Invariant], events: Sequence[str]) -> Inputs:
+        """Add what the invariants say of the objects that are written, and not merely assumed. Raises InvalidInput."""
+        new, old = [
+            [value for value in filter(is_modelled, side) if make_ref(value) in self.origins]
+            for side in (self.objects, self.old or ())
+        ]
+        written = [*read_as_written(self.given, invariants)]
+        new += [manifest.value for manifest in written]
+        old += [manifest.value for manifest in read_as_written(self.formerly_given, [*invariants, *former])]
+        origins = dict(self.origins)
+        accepted = [*self.accepted]
+        for manifest in written:
+            origins.setdefault(make_ref(manifest.value), manifest.origin)
+            accepted += read_annotations(make_ref(manifest.value), manifest.origin, manifest.metadata.get("annotations"))
+        return replace(self, origins=origins, accepted=tuple(accepted), assessment=assess(invariants, former, new, old, events))
+
+    def find_acceptance_reason(self, property_: str, event: str, refs: Iterable[Ref]) -> str | None:
+        """Return the user's reason for accepting a violation that concerns these objects, or None if it is not accepted."""
+        concerned = [*refs]
+        concerned += [stand_in.owner for stand_in in self.stand_ins if stand_in.ref in concerned]
+        return next((entry.reason for entry in self.accepted if entry.covers(property_, event, concerned)), None)
+
+
+def read_inputs(
+    paths: Sequence[Readable],
+    limits: Limits,
+    *,
+    deployed: Sequence[Readable] = (),
+    nodes: Nodes = Nodes(),  # noqa: B008 (it is immutable)
+    namespace: str | None = None,
+    accepted: Iterable[Acceptance] = (),
+    resources: Collection[str] = (),
+    is_strict: bool = True,
+    kinds: Sequence[Description] = (),
+    release: Release | None = None,
+    deployer: Deployer | None = None,
+    unscaled: Collection[Ref] = (),
+    formerly_unscaled: Collection[Ref] = (),
+    needs_workload: bool = True,
+    is_release_guessed: bool = False,
+) -> Inputs:
+    """Read manifests or a dump, and the `deployed` version if there is one. Raises InvalidInput and LimitReached.
+
+    `resources` are read in addition to those that decide where pods run. Without a `deployer`, the annotations suggest one.
+    It leaves the replicas of `unscaled` workloads to their autoscalers.
+    """
+    if [*paths, *deployed].count("-") > 1:
+        raise InvalidInput("-", None, "expected standard input only once")
+    is_release_known = is_real(release)
+    release = release or DEFAULT_RELEASE
+    decoder = Decoder((*DECISIVE, *WEBHOOKS.values(), *resources), is_strict, release, is_release_known)
+    old_decoder = Decoder(decoder.resources, is_strict=False, release=release)
+    before = expand(old_decoder.decode_all(read_manifests(deployed, limits), namespace), old_decoder, kinds)
+    expansion = expand(decoder.decode_all(read_manifests(paths, limits), namespace), decoder, kinds)
+    deployer = deployer or _assume_deployer(decoder)
+    old = _assemble_version(add_hooks(before.objects, old_decoder, deployer, namespace))
+    given = add_hooks(expansion.objects, decoder, deployer, namespace)
+    new = _assemble_version(merge_workloads(old, given), filter(keeps_replicas, old))
+    accepted = [*accepted]
+    for ref, manifest in (*decoder.custom, *decoder.unread.items()):
+        accepted += read_annotations(ref, manifest.origin, manifest.metadata.get("annotations"))
+    has_workloads = any(find_pod_template(found.value) for found in new)
+    if needs_workload and not has_workloads:
+        raise _explain_no_workload(str(paths[0]), new, decoder, expansion.left_out, accepted)
+    assumptions = [*decoder.remarks.values(), *[f"{found.owner} is explored as {found.ref}" for found in expansion.stand_ins]]
+    has_nodes = any(found.kind.name == "Node" for found in (*new, *old))
+    if has_nodes and any(nodes):
+        if nodes.number:
+            option = "--nodes"
+        elif nodes.zones:
+            option = "--zones"
+        else:
+            option = "--node-size"
+        raise InvalidInput(option, None, "expected either this option or Nodes in the input, got both")
+    if not has_nodes:
+        if any(map(_is_placed, (*new, *old))):
+            assumptions.append("the input has no Nodes, so its pods are placed anew")
+        new = _strip_placement(new)
+        old = _strip_placement(old)
+    _require_predecessors(old, new)
+    refs = {found.ref for found in new}
+    # What a cluster has stays when new manifests are applied to it. Its pods are only where the exploration starts.
+    kept = [found for found in old if found.ref not in refs and not is_pruned(found)]
+    validate_needs(old, new)
+    validate_needs(new, kept)
+    added = environment.assume_missing([*old, *new])
+    shared = [found for found, _ in added]
+    versions = (
+        AppVersion(old, old_decoder.unread, old_decoder.given, is_release_guessed),
+        AppVersion(new, decoder.unread, decoder.given, is_release_guessed),
+    )
+    admission.validate([*shared, *old], release)
+    accepted += [acceptance for found in (*kept, *new) for acceptance in parse_annotated(found)]
+    replaced = [
+        require_accepted(ref, error, accepted) for ref, error in find_rejected_updates(*versions, shared, limits, release)
+    ]
+    old = replace_by_hand(*versions, [fact.ref for fact in replaced])
+    admission.validate([*shared, *kept, *new], release)
+    left_out = [*expansion.left_out]
+    if not has_workloads:
+        policies = [found for found in new if found.kind.name in POLICY_KINDS]
+        left_out += [LeftOut(found.ref, found.origin, "its workloads are not in this application") for found in policies]
+    if is_release_known:
+        validate_unread(decoder, limits)
+    left_out += find_unmodelled(decoder)
+    left_out += find_unmodelled(old_decoder)
+    limits.check()
+    if has_workloads and not has_nodes:
+        machines, sentences = generate_nodes(nodes, [*find_demanding(old, new)])
+        shared = [*machines, *shared]
+        assumptions = [*sentences, *assumptions]
+    objects = [
+        *shared,
+        # Pods, ReplicaSets and ControllerRevisions that a controller has made belong only to the deployed version.
+        *[found for found in kept if not (found.kind.name in PLACEMENT_KINDS[:3] and dumps.find_controller_ref(found.value))],
+        *new,
+    ]
+    owners = {stand_in.ref: stand_in.owner for stand_in in expansion.stand_ins}
+
+    def is_external(target: Ref, user: Ref) -> bool:
+        return any(entry.covers(EXTERNAL, "", [target, owners.get(user, user)]) for entry in accepted)
+
+    current = review(versions[0] if deployed else None, versions[1], deployer, decoder, is_external, unscaled)
+    former = review(versions[0], versions[0], deployer, decoder, is_external, formerly_unscaled)
+    assumptions += current.assumptions
+    written = {ref: manifest.value for ref, manifest in decoder.given}
+    deployed_as = {ref: manifest.value for ref, manifest in old_decoder.given}
+    changed = {ref for ref in written | deployed_as if written.get(ref) != deployed_as.get(ref)}
+    return Inputs(
+        tuple(admission.strip_addresses(found.value) for found in objects),
+        tuple(admission.strip_addresses(found.value) for found in (*shared, *old)) if deployed else None,
+        {found.ref: found.origin for found in (*old, *new) if found.origin},
+        (*assumptions, *_summarize_assumed(added), *_note_missing_kinds([*old, *new]), *_note_empty_selectors(objects)),
+        (*_list_omitted(decoder), *map(describe, left_out)),
+        tuple(accepted),
+        change=current.change,
+        former_change=former.change,
+        stand_ins=tuple(expansion.stand_ins),
+        left_out=tuple(left_out),
+        notes=tuple(f"{found.ref} {text}" for found, text in find_strategy_conflicts(*versions)),
+        deployer=deployer,
+        risks=(*current.risks, *replaced),
+        inherited={*[risk.key for risk in former.risks], *(written.keys() - changed)},
+        has_invented_nodes=not has_nodes,
+        has_workloads=has_workloads,
+        changed=changed,
+        given=decoder.given,
+        formerly_given=old_decoder.given,
+        lost=_find_lost(before, old_decoder, left_out, refs),
+    )
+
+
+def _explain_no_workload(
+    where: str, objects: Sequence[Found], decoder: Decoder, left_out: Sequence[LeftOut], accepted: Sequence[Acceptance]
+) -> NoWorkload:
+    if unaccepted := find_unaccepted(left_out, accepted, ""):
+        return OnlyLeftOut(where, report_left_out(unaccepted))
+    if left_out:
+        return NoWorkload(where, None, "all its owners of pods are accepted as left_out: omit it from the check")
+    problem = f"expected a Deployment, StatefulSet or DaemonSet, got {_describe_contents(objects, decoder)}"
+    if any(found.kind.name in POLICY_KINDS for found in objects):
+        return OnlyPolicies(where, None, problem)
+    return NoWorkload(where, None, f"{problem}; to check pods, add the manifests of your workloads")
+
+
+def _find_lost(before: Expansion, old_decoder: Decoder, left_out: Sequence[LeftOut], present: Collection[Ref]) -> set[Ref]:
+    """Return the owners that a change leaves out, and that were explored, or replace a workload of their name."""
+    known = {(owner.ref, owner.events) for owner in (*before.left_out, *find_unmodelled(old_decoder))}
+    workloads = {found.ref for found in before.objects if find_pod_template(found.value)}
+    explored = workloads | {stand_in.owner for stand_in in before.stand_ins}
+    replaced = {(ref.namespace, ref.name) for ref in workloads if ref not in present}
+    added = [owner.ref for owner in left_out if (owner.ref, owner.events) not in known and owner.ref.kind not in POLICY_KINDS]
+    return {ref for ref in added if ref in explored or (ref.namespace, ref.name) in replaced}
+
+
+def decode_rendered(application: Application, settings: Settings, invariants: Sequence[Invariant]) -> Inputs:
+    """Return the objects of a rendered application without validating them, which is far cheaper. Raises InvalidInput."""
+    if application.error:
+        raise application.error
+    namespace = application.namespace or settings.namespace
+    decoder = Decoder((*DECISIVE, *list_resources(invariants)), is_strict=False, release=read_release(settings.release))
+    manifests = [*(application.manifests or ()), *list_handed_over(application, invariants)]
+    expansion = expand(decoder.decode_all(manifests, namespace), decoder, settings.kinds)
+    objects = _assemble_version(
+        add_hooks(expansion.objects, decoder, application.deployer or _assume_deployer(decoder), namespace)
+    )
+    accepted = [acceptance for found in objects for acceptance in parse_annotated(found)]
+    for ref, manifest in decoder.custom:
+        accepted += read_annotations(ref, manifest.origin, manifest.metadata.get("annotations"))
+    origins = {found.ref: found.origin for found in objects if found.origin}
+    return Inputs(
+        tuple(found.value for found in objects),
+        None,
+        origins,
+        accepted=tuple(accepted),
+        stand_ins=tuple(expansion.stand_ins),
+        given=decoder.given,
+    )
+
+
+def _assume_deployer(decoder: Decoder) -> Deployer:
+    """Return the deployer that the annotations suggest, and remark on it if it orders anything."""
+    values = [manifest.value for _, manifest in decoder.given]
+    deployer = guess_deployer(values)
+    if deployer.tool == "argocd":
+        decoder.remarks["deployer"] = "Argo CD applies the manifests, and waits for each phase and sync wave"
+    elif any(is_hook(value, deployer) and is_applied(value, deployer) for value in values):
+        decoder.remarks["deployer"] = "Helm applies the manifests and runs their hooks, without --wait"
+    return deployer
+
+
+def _strip_default_metric(found: Found) -> Found:
+    """Remove the metric of an autoscaler that names none, so that nothing is required for it. A stand-in has other metrics."""
+    if found.kind.name != "HorizontalPodAutoscaler":
+        return found
+    written = get_mapping(read_written(found), "spec")
+    if written.get("metrics") or written.get("targetCPUUtilizationPercentage"):
+        return found
+    spec = {name: part for name, part in found.value["spec"].items() if name != "metrics"}
+    return found._replace(value=found.value | {"spec": spec})
+
+
+def _assemble_version(objects: Iterable[Found], before: Iterable[Found] = ()) -> list[Found]:
+    """Return the objects of one version without duplicates, as they are shortly after being applied."""
+    by_ref: dict[Ref, Found] = {}
+    for entry in objects:
+        earlier = by_ref.setdefault(entry.ref, entry)
+        if earlier.value != entry.value and not (earlier.is_saved and entry.is_saved):
+            hint = DUMP_AS_DEPLOYED if earlier.is_saved or entry.is_saved else ""
+            raise admission.make_object_error(
+                entry, f"expected this object once, but {earlier.origin} has another version of it{hint}"
+            )
+    by_ref |= {entry.ref: entry for entry in revive_finished_jobs([*by_ref.values()])}
+    running = [
+        complete_node(entry) if entry.kind.name == "Node" else entry for entry in by_ref.values() if not dumps.is_finished(entry)
+    ]
+    running = [*resolve_replicas([*map(_strip_default_metric, running)], collect_replicas(before))]
+    return [*running, *dumps.infer_replica_sets(running)]
+
+
+def _require_predecessors(old: Sequence[Found], new: Sequence[Found]) -> None:
+    """Raise InvalidInput if a dump has the pods of a workload, but not the deployed version from which its rollout starts."""
+    deployed = {found.ref for found in old}
+    owners = {dumps.find_controller_ref(found.value) for found in (*old, *dumps.infer_replica_sets([*old, *new]))}
+    for found in new:
+        if found.ref in owners and found.ref not in deployed:
+            raise admission.make_object_error(
+                found, f"the dump of the deployed version has its pods, but not the object itself: add {found.kind.plural}"
+            )
+
+
+def _is_placed(found: Found) -> bool:
+    return found.is_saved and found.kind.name == "Pod"
+
+
+def _strip_placement(objects: Iterable[Found]) -> list[Found]:
+    """Remove everything that ties the objects of a dump to the nodes of their cluster."""
+    kept = []
+    for entry in objects:
+        is_bare_replica_set = entry.kind.name == "ReplicaSet" and not dumps.find_controller_ref(entry.value)
+        if entry.is_saved and entry.kind.name == "PersistentVolumeClaim":
+            spec = {name: value for name, value in entry.value["spec"].items() if name != "volumeName"}
+            metadata = {"name": entry.ref.name, "namespace": entry.ref.namespace}
+            kept.append(entry._replace(value=entry.value | {"metadata": metadata, "spec": spec, "status": {}}, is_saved=False))
+        elif not entry.is_saved or entry.kind.name not in PLACEMENT_KINDS or is_bare_replica_set:
+            kept.append(entry)
+    return kept
+
+
+def _summarize_assumed(added: Sequence[environment.Assumed]) -> Iterator[str]:
+    """Yield the assumptions about the first few objects of each kind. A dump without claims may lack hundreds of them."""
+    for kind, count in Counter(found.kind.name for found, _ in added).items():
+        yield from [sentence for found, sentence in added if found.kind.name == kind][:NAMED_MAX]
+        if count > NAMED_MAX:
+            yield f"the same is assumed of {count - NAMED_MAX} more objects of the kind {kind}"
+
+
+def _note_missing_kinds(objects: Sequence[Found]) -> Iterator[str]:
+    """Yield a note if a dump lacks an important kind. The cluster may have none, or the dump may not have requested it."""
+    if any(found.is_saved and found.kind.name == "Node" for found in objects):
+        present = {found.kind.plural for found in objects}
+        if missing := [plural for plural in ("pods", "services", "poddisruptionbudgets") if plural not in present]:
+            yield f"the cluster has no {' and no '.join(missing)}, since the dump has none"
+
+
+def _note_empty_selectors(objects: Sequence[Found]) -> Iterator[str]:
+    """Yield a note for each Service or budget that selects no pod. With a misspelt selector, nothing could violate it."""
+    labels: dict[str, list[Mapping[str, str]]] = {}
+    for found in objects:
+        if template := find_pod_template(found.value):
+            labels.setdefault(found.ref.namespace, []).append(template.get("metadata", {}).get("labels", {}))
+    for found in objects:
+        selector = found.value.get("spec", {}).get("selector")
+        if found.is_saved or not (found.kind.name == "PodDisruptionBudget" or (found.kind.name == "Service" and selector)):
+            continue
+        if found.kind.name == "Service":  # Controllers add labels to pods, such as the name of a pod of a StatefulSet.
+            selector = {"matchLabels": {key: value for key, value in selector.items() if "statefulset.kubernetes.io/" not in key}}
+        if not any(map(selector_of(selector).matches, labels.get(found.ref.namespace, ()))):
+            yield f"{found.origin}: {found.ref} selects no pod in the namespace {found.ref.namespace} of these manifests"
+
+
+def _list_omitted(decoder: Decoder) -> Iterator[str]:
+    yield from (f"{format_count(count, 'object')} of the kind {kind}" for kind, count in sorted(decoder.ignored.items()))
+    kinds_with_pods = ("Pod", "Job", "Deployment", "StatefulSet", "DaemonSet")
+    hooks = [str(hook) for hook in decoder.hooks if hook.value["kind"] in kinds_with_pods]
+    if hooks:
+        more = [format_count(len(hooks) - NAMED_MAX, "other")] if len(hooks) > NAMED_MAX else []
+        yield f"hooks and tests of Helm: {join_with_and([*hooks[:NAMED_MAX], *more])}"
+
+
+def _describe_contents(objects: Iterable[Found], decoder: Decoder) -> str:
+    kinds = Counter(found.kind.name for found in objects) + decoder.ignored
+    return f"only {join_with_and(sorted(kinds)[:NAMED_MAX])}" if kinds else "none"

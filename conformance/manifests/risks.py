@@ -1,0 +1,137 @@
+"""Defines the Risk: what the review of manifests finds without a search.
+
+Its `Effect` is its class in the contract of docs/pull-requests.md. A certain fact becomes a finding, and a field that bears on
+the search becomes a gap. The others fail nothing, unless the user forbids them.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Hashable, Iterable, Iterator, Sequence
+from enum import Enum, auto
+from typing import NamedTuple
+
+from kubeproof.conformance.manifests.accepted import ANNOTATION, UNMODELLED, WITHDRAWN, format_entry
+from kubeproof.conformance.manifests.left_out import NAMED_MAX, list_event_names
+from kubeproof.conformance.manifests.outcomes import Outcome
+from kubeproof.conformance.manifests.properties import PROPERTIES
+from kubeproof.conformance.manifests.traffic import HAZARDS
+from kubeproof.conformance.manifests.wiring import WIRING
+from kubeproof.conformance.run.details.manifests import Place
+from kubeproof.conformance.run.gaps import Gap, GapKind
+from kubeproof.conformance.systems.kubernetes.inputs.documents import Key, Location, Origin
+from kubeproof.conformance.systems.kubernetes.objects.references import Ref
+from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
+
+READINESS = ("available", "budget_kept", "rollout_ends", "drain_ends", "pods_ready")
+"""The properties that depend on whether pods become ready."""
+START = (*READINESS, "pods_placed", "spread_kept")
+"""Those that depend on where pods go, and whether they start."""
+RENDERED = "rendered"
+OBJECTS_ACCEPTED = "objects_accepted"
+CONTAINERS_CREATED = "containers_created"
+NAMES_RESOLVE = "names_resolve"
+CLAIMS_KEPT = "claims_kept"
+FACTS = (RENDERED, OBJECTS_ACCEPTED, CONTAINERS_CREATED, NAMES_RESOLVE, CLAIMS_KEPT)
+"""The properties that the review decides."""
+
+
+class Effect(Enum):
+    """What a risk does to a result."""
+
+    FACT = auto()
+    """It violates its one property."""
+    GAP = auto()
+    """It makes its properties unknown."""
+    WARNING = auto()
+    """It gets a line and an annotation."""
+    REMARK = auto()
+    """It is only listed as not modelled."""
+
+
+class Risk(NamedTuple):
+    """Something in the object `ref` on which some properties depend in the given `events`, or in all if there are none."""
+
+    ref: Ref
+    location: Location | None
+    text: str
+    code: Hashable
+    """Tells it from the other risks of its objects."""
+    effect: Effect
+    properties: tuple[str, ...] = START
+    events: tuple[str, ...] = ()
+    target: Ref | None = None
+    """The other object that it is about, such as one that may not exist."""
+    accepted_as: str = UNMODELLED
+    is_of_guess: bool = False
+    """Whether the explored objects may not be the deployed ones. Then nothing holds, even if the base has this risk, too."""
+    fix: str = ""
+    """What removes a fact, unless its text says so."""
+
+    @property
+    def key(self) -> Hashable:
+        """What is equal for the same risk in another version."""
+        return self.ref, self.code, self.target
+
+    @property
+    def objects(self) -> tuple[Ref, ...]:
+        """The objects for which a user can accept it."""
+        return (self.ref, self.target) if self.target else (self.ref,)
+
+    def make_place(self, what: str) -> Place:
+        """Return its location, with a title."""
+        if self.location is None:
+            return Place(what, "", None)
+        return Place(what, *self.location)
+
+    def __str__(self) -> str:
+        where = f"{self.location.file}:{self.location.line}: " if self.location else ""
+        return f"{where}{self.ref}: {self.text}"
+
+
+def locate(origin: Origin | None, *keys: Key) -> Location | None:
+    """Return the file and line of a field."""
+    return Location(origin.file, origin.find_line(*keys)) if origin else None
+
+
+def make_fact(
+    property_: str, ref: Ref, location: Location | None, text: str, code: Hashable, target: Ref | None = None, *, fix: str = ""
+) -> Risk:
+    """Return a certain fact that violates a property."""
+    return Risk(ref, location, text, code, Effect.FACT, (property_,), target=target, fix=fix)
+
+
+def make_withdrawal(ref: Ref, location: Location | None, action: str, code: Hashable, target: Ref | None = None) -> Risk:
+    """Return the warning for what a change takes away. The `action` starts with a verb."""
+    return Risk(ref, location, f"the change {action}", code, Effect.WARNING, target=target, accepted_as=WITHDRAWN)
+
+
+def report_risks(outcome: Outcome, risks: Iterable[Risk], forbidden: Collection[str]) -> Iterator[Gap]:
+    """Yield the gap for the risks that are forbidden, or on which an outcome depends. A user's invariant may depend on each."""
+    events = list_event_names(outcome.event)
+    invariants = [name for name in outcome.checked if name not in (*PROPERTIES, *WIRING, *HAZARDS, *FACTS)]
+    relevant = []
+    names = [*invariants]
+    for risk in risks:
+        if risk.effect is Effect.FACT or (risk.events and events.isdisjoint(risk.events)):
+            continue
+        affected = [name for name in risk.properties if name in outcome.checked]
+        if risk.accepted_as in forbidden or (risk.effect is Effect.GAP and (affected or invariants)):
+            relevant.append(risk)
+            names += affected
+    if relevant:
+        yield Gap(GapKind.UNREAD, _explain(relevant), tuple(dict.fromkeys(names)), relevant[0].location)
+
+
+def _explain(risks: Sequence[Risk]) -> str:
+    texts = [*map(str, risks[:NAMED_MAX])]
+    if len(risks) > NAMED_MAX:
+        texts.append(f"and {format_count(len(risks) - NAMED_MAX, 'other')}")
+    first = risks[0]
+    name = first.accepted_as
+    ref = first.target or first.ref
+    how = f"add to kubeproof.toml `accept = [{format_entry(name, ref)}]`"
+    if name != WITHDRAWN:  # What a change removes may have no manifest left.
+        how = f'annotate {first.ref} with `{ANNOTATION}: "{name}: REASON"`, or {how}'
+    if first.effect is Effect.GAP:
+        return f"{'; '.join(texts)}. To pass without checking that, {how}"
+    return f"{'; '.join(texts)}. This does not pass, since you forbid `{name}`. If it is intended, {how}"

@@ -1,0 +1,306 @@
+"""The soundness conditions for the state-space reductions of `kubeproof manifests`.
+
+Each reduction (`Reductions`) ignores something: which of two equal nodes a pod is on, the order of independent steps, or pods
+that are terminating. That is sound only if nothing in the searched group can tell the difference. Pod anti-affinity, for
+example, counts terminating pods, so they cannot be dropped early.
+
+`Traits` inspects the group's pod specs, volumes, webhooks and the users' invariants, and has a predicate for each such
+condition. When the model gains a feature, these are the predicates to revisit. A *hard* rule is a scheduling filter, as opposed
+to a score.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Sequence
+from typing import NamedTuple
+
+from kubeproof.conformance.manifests.cluster.capacity import ZONE, Capacity
+from kubeproof.conformance.manifests.cluster.groups import DISKS, Group, list_claims
+from kubeproof.conformance.manifests.cluster.inventory import Inventory
+from kubeproof.conformance.manifests.cluster.obstacles import find_obstacles
+from kubeproof.conformance.manifests.cluster.stoppages import is_down
+from kubeproof.conformance.manifests.cluster.webhooks import DELETE_POD
+from kubeproof.conformance.manifests.events import DEFAULT_EVENTS, FAULTS, Stage
+from kubeproof.conformance.manifests.world.topology import iter_strings
+from kubeproof.conformance.systems.kubernetes.invariants import Invariant
+from kubeproof.conformance.systems.kubernetes.objects.references import Json, make_ref
+from kubeproof.impl.apiserver.registry.persistent_volume_claim import storage_class
+from kubeproof.impl.client.view import key_of
+from kubeproof.impl.controllers.daemon_pods import REQUIRED
+from kubeproof.impl.controllers.node_taints import taints_of
+from kubeproof.impl.controllers.stateful_set import NAME_LABEL, ORDINAL_LABEL
+from kubeproof.impl.scheduler.framework import PodInfo
+from kubeproof.impl.scheduler.plugins.affinity_terms import affinity_of
+from kubeproof.impl.scheduler.plugins.claims import claim_names
+from kubeproof.impl.scheduler.plugins.node_ports import host_ports
+from kubeproof.impl.scheduler.plugins.node_selectors import node_affinity
+from kubeproof.impl.scheduler.plugins.spread_constraints import HOSTNAME, constraints_of
+
+MENTIONS_NODES = re.compile(r"(?i)node|topology|[\"']no[\"']")
+"""An invariant that has none of these words cannot tell nodes apart. `no` is short for nodes."""
+
+
+class Reductions(NamedTuple):
+    """The reductions that the search may use. Tests switch each one off, and compare the results."""
+
+    groups: bool = True
+    """Independent workloads are explored apart."""
+    symmetry: bool = True
+    """Equal nodes and zones are not told apart."""
+    merging: bool = True
+    """Where no hard rule is about single nodes, equal ones are first explored as one."""
+    order: bool = True
+    """Partial-order reduction: a step whose timing cannot matter is taken immediately."""
+    termination: bool = True
+    """A deleted pod that nothing reads is removed immediately."""
+    bounds: bool = True
+    """Properties of one workload with many equal pods are proven by counting."""
+    sharing: bool = True
+    """Workloads that share only budgets are searched apart, and their ready pods are added up."""
+    twins: bool = True
+    """Of such workloads that differ only by name, one is searched."""
+
+
+ALL = Reductions()
+
+
+class Traits:
+    """The features that the pods of a group use in any version, and the reductions that these allow."""
+
+    def __init__(
+        self, inventory: Inventory, group: Group, stages: tuple[Stage, ...], capacity: Capacity, invariants: Sequence[Invariant]
+    ) -> None:
+        self._inventory = inventory
+        self._group = group
+        self._stages = stages
+        self._capacity = capacity
+        self._pods = [pod for workload in group.workloads for pod in inventory.samples[workload]]
+        self._kinds = {workload.ref.kind for workload in group.workloads}
+        self._events = {event for stage in stages for event in stage.events}
+        self._claims = sorted({number for workload in group.workloads for number in list_claims(inventory, workload)})
+        self._invariants = invariants
+        self.preempts = len({pod.priority for pod in self._pods}) > 1
+        self.peak = sum(workload.count_peak_pods(stages) for workload in group.workloads)
+        self._names_nodes = any(
+            pod.node_name
+            for workload in group.workloads
+            if not (workload.ref.kind == "Pod" and workload.pods)
+            for pod in inventory.samples[workload]
+        )
+        self._has_expiring_taints = any(taints_of(node, "NoExecute") or is_down(node) for node in inventory.nodes)
+        self._hard_keys = {key for pod in self._pods for key in _list_hard_topology_keys(pod)}
+        self.relates_pods = bool(self._hard_keys)
+        """Whether a hard rule counts other pods."""
+        self._excludes_on_node = any(host_ports(pod) or _has_disks(pod) for pod in self._pods)
+
+    def collect_node_words(self, *, is_hard_only: bool) -> set[str] | None:
+        """Return the label keys, values and names by which the group may tell nodes apart, or None if it may use anything."""
+        if any(MENTIONS_NODES.search(f"{invariant.expression} {invariant.resources}") for invariant in self._invariants):
+            return None
+        rules: list[object] = [[*_list_node_rules(pod, is_hard_only=is_hard_only)] for pod in self._pods]
+        rules += [pod.node_name for pod in self._pods if self._names_nodes]
+        storage = self._inventory.storage
+        for claim in [storage.claims[number] for number in self._claims]:
+            volume = storage.volumes.get(claim.object["spec"].get("volumeName", ""))
+            candidates = [volume] if volume else storage.find_free_volumes(claim)
+            for candidate in candidates:
+                labels = candidate["metadata"].get("labels") or {}
+                zones = [part for text in labels.values() for part in text.split("__")]  # A zone label may list several.
+                rules += [candidate["spec"].get("nodeAffinity"), labels, zones]
+            rules.append(storage.classes.get(storage_class(claim.object), {}).get("allowedTopologies"))
+        return {*iter_strings(rules)}
+
+    def has_zones(self, words: set[str] | None, *, is_scored: bool) -> bool:
+        """Whether it matters which nodes share a zone. Scores spread all pods but those of DaemonSets over zones."""
+        is_spread = is_scored and self._kinds != {"DaemonSet"}
+        return words is None or ZONE in words or is_spread or bool(self._claims) or "zone_loss" in self._events
+
+    def reads_terminating(self, *, is_hard_only: bool) -> bool:
+        """Whether anything other than capacity can depend on a terminating pod of a ReplicaSet."""
+        affinities = [affinity_of(pod) for pod in self._pods]
+        has_affinity = any(own.required or own.required_anti or (own.preferred and not is_hard_only) for own in affinities)
+        versions = [version for workload in self._group.workloads for version in workload.versions]
+        recreates = any(version["spec"].get("strategy", {}).get("type") == "Recreate" for version in versions)
+        may_stay = any(DELETE_POD in operations for operations in self._group.webhooks.values())
+        is_counted = bool(self._group.limited or self._invariants or "failover" in self._events or may_stay)
+        return has_affinity or recreates or is_counted or self._excludes_on_node or self.preempts or bool(self._claims)
+
+    @property
+    def terminating_takes_capacity(self) -> bool:
+        """Whether a terminating pod may keep another one off a usable node."""
+        is_replaced = any(stage.versions or "scale" in stage.events for stage in self._stages)
+        if not is_replaced or self._capacity.is_ample:
+            return False
+        return self._capacity.has_rivals or any(self._capacity.count_slots(name) < self.peak for name in self._capacity.free)
+
+    @property
+    def can_merge(self) -> bool:
+        """Whether only capacity and scores depend on which of two equal nodes a pod is on."""
+        is_placed_freely = not (self._excludes_on_node or self._claims or self._names_nodes or HOSTNAME in self._hard_keys)
+        is_quiet = not (self._events & {*FAULTS, "failover"} or self._has_expiring_taints or self.preempts)
+        words = self.collect_node_words(is_hard_only=True)
+        return is_placed_freely and is_quiet and not self._kinds & {"DaemonSet", "Pod"} and words is not None
+
+    @property
+    def keeps_pods_apart(self) -> bool:
+        """Whether a pod may keep others off its node, whatever the capacity."""
+        return self._excludes_on_node or any(affinity_of(pod).required_anti for pod in self._pods)
+
+    @property
+    def ignores_pods_per_node(self) -> bool:
+        """Whether no filter and no score depends on how the pods of a block are divided among its nodes.
+
+        The default spreading does, but any constraint of the pod replaces it.
+        """
+        words = self.collect_node_words(is_hard_only=False)
+        if words is None or HOSTNAME in words or self.keeps_pods_apart or not self._capacity.is_ample:
+            return False
+        return all(pod.spec.get("topologySpreadConstraints") for pod in self._pods)
+
+    @property
+    def is_uniform(self) -> bool:
+        """Whether the group is one Deployment or StatefulSet of interchangeable pods, under one default event.
+
+        The arguments of search/bounds.py rest on this. They also assume that every pod is created, and becomes ready once it is
+        bound, whatever the other pods do. A mechanism that changes this has to be excluded here.
+        """
+        workload, *others = self._group.workloads
+        if others or workload.ref.kind not in ("Deployment", "StatefulSet") or workload.pods or self._group.dependents:
+            return False
+        is_paused = any(version["spec"].get("paused") for version in workload.versions)
+        if workload.installed is None or workload.updated is None or is_paused:
+            return False
+        if len(self._stages) > 2 or self._stages[-1].name not in DEFAULT_EVENTS or self._invariants or self._group.limited:
+            return False
+        if self._is_upset_by_change():
+            return False
+        return self._has_plain_nodes() and self._has_plain_claims() and all(map(_has_plain_rules, self._pods))
+
+    @property
+    def is_separable(self) -> bool:
+        """Whether only evictions read the budgets, and nothing else observes several workloads, under one default event.
+
+        The arguments of search/sharing.py rest on this.
+        """
+        group = self._group
+        if len(self._stages) > 2 or self._stages[-1].name not in DEFAULT_EVENTS or self._invariants or group.dependents:
+            return False
+        if self._inventory.is_dump or "Pod" in self._kinds or self._has_expiring_taints or not self._capacity.is_ample:
+            return False
+        return not any(make_ref(budget) in self._inventory.former_selectors for budget in group.budgets)
+
+    def _is_upset_by_change(self) -> bool:
+        """Whether a change resets replicas, gives a budget another selector, or removes what the pods require."""
+        inventory = self._inventory
+        if any(workload.reset is not None for workload in self._group.workloads):
+            return True
+        if any(make_ref(budget) in inventory.former_selectors for budget in self._group.budgets):
+            return True
+        missing = inventory.problem.change.missing
+        if self._claims and any(removed.reference.target.kind == "PersistentVolumeClaim" for removed in missing):
+            return True  # The samples lack the claims of a StatefulSet.
+        return any(any(find_obstacles(missing, self._group.workloads[0].ref, dict(pod.spec))) for pod in self._pods)
+
+    def _has_plain_nodes(self) -> bool:
+        """Whether all nodes are in service, and what they can take depends on no other workload."""
+        nodes = self._inventory.nodes
+        capacity = self._capacity
+        if self._names_nodes or self._has_expiring_taints or any(node["spec"].get("unschedulable") for node in nodes):
+            return False
+        if len({node["metadata"]["labels"][HOSTNAME] for node in nodes}) < len(nodes):
+            return False
+        may_preempt = capacity.outranks_others(self._pods[0].priority)
+        return not capacity.has_rivals and not self.preempts and (capacity.is_ample or not may_preempt)
+
+    def _has_plain_claims(self) -> bool:
+        """Whether each volume is provisioned where its only pod is, or can be used by all pods concurrently."""
+        storage = self._inventory.storage
+        shared = {storage.number_claim(pod.namespace, name) for pod in self._pods for name in claim_names(pod)}
+        for number in self._claims:
+            claim = storage.claims[number]
+            if claim.is_immediate or claim.reach == "two zones" or storage.find_free_volumes(claim):
+                return False
+            if number in shared and (claim.is_attached or claim.reach != "anywhere"):
+                return False
+            if number not in shared and claim.object["spec"].get("volumeName"):
+                return False
+        # Claims that are given may differ from those that the StatefulSet would create.
+        given = {storage.number_claim(*key_of(value)) for value in self._inventory.list_kind("PersistentVolumeClaim")}
+        return given.intersection(self._claims) <= shared
+
+    def can_create_immediately(self, stage: Stage) -> bool:
+        """Whether the moment at which a ReplicaSet creates a pod cannot matter: the pod may just as well stay pending.
+
+        Only quotas count pending pods, and budgets that add up the replicas of several workloads.
+        """
+        shares_budget = len(self._group.workloads) > 1 and self._group.budgets and (self.preempts or {*stage.events} & {*FAULTS})
+        return self._is_unobserved(stage) and not self._group.limited and not shares_budget
+
+    def is_calm(self, stage: Stage) -> bool:
+        """Whether pods are only added during a stage, except for those that a single fault removes.
+
+        Then a pod that becomes ready, and a controller that creates one, only enable steps that could be postponed anyway.
+        """
+        is_settled = not any(len({*_list_revisions(workload.pods)}) > 1 for workload in self._group.workloads)
+        if not stage.events:
+            is_simple = not any(workload.pods for workload in self._group.workloads)
+        else:
+            faults = ["node_loss", "zone_loss"]
+            if len(self._group.workloads) == 1:
+                faults += ["drain", "upgrade"]
+            is_simple = len(stage.events) == 1 and stage.events[0] in faults and not any(other.versions for other in self._stages)
+        shares_claims = any(claim_names(pod) for pod in self._pods)
+        is_free = not (self.preempts or shares_claims or self._names_nodes or self._has_expiring_taints)
+        return is_settled and is_simple and is_free and self._is_unobserved(stage)
+
+    def can_bind_immediately(self, stage: Stage, *, is_merged: bool) -> bool:
+        """Whether no pod can influence where another one goes, and nothing else depends on its node."""
+        if not self._is_unobserved(stage) or self._hard_keys:
+            return False
+        is_lone_daemon = self._kinds == {"DaemonSet"} and len(self._group.workloads) == 1 and not self._claims
+        is_undisturbed = not ({*stage.events} & {*FAULTS} or self._has_expiring_taints or self.preempts or self._group.limited)
+        return is_merged or (is_lone_daemon and is_undisturbed)
+
+    def _is_unobserved(self, stage: Stage) -> bool:
+        """Whether nothing observes the intermediate states that a fixed order of steps would skip.
+
+        Invariants observe every state after the installation, and a failover may come between any two steps. A step that
+        depends on other pods may become impossible while it waits, except in an empty cluster, where pods are only added.
+        """
+        if self._group.dependents and (stage.events or self._inventory.is_dump):
+            return False
+        return not stage.events or not (self._invariants or "failover" in stage.events)
+
+
+def _list_revisions(pods: tuple[Json, ...]) -> Iterator[object]:
+    for pod in pods:
+        labels = pod["metadata"].get("labels") or {}
+        yield labels.get("pod-template-hash"), labels.get("controller-revision-hash")
+
+
+def _has_plain_rules(pod: PodInfo) -> bool:
+    """Whether no rule names single pods, and no hard one relates pods but by spreading them or by keeping them off a node."""
+    affinity = affinity_of(pod)
+    words = {*iter_strings([pod.spec.get("affinity"), pod.spec.get("topologySpreadConstraints")])}
+    is_apart = all(term.key == HOSTNAME for term in affinity.required_anti)
+    return is_apart and not affinity.required and words.isdisjoint((NAME_LABEL, ORDINAL_LABEL))
+
+
+def _has_disks(pod: PodInfo) -> bool:
+    return any(kind in volume for volume in pod.spec.get("volumes") or () for kind in DISKS)
+
+
+def _list_hard_topology_keys(pod: PodInfo) -> Iterator[str]:
+    affinity = affinity_of(pod)
+    yield from [term.key for term in (*affinity.required, *affinity.required_anti)]
+    yield from [constraint.key for constraint in constraints_of(pod, "DoNotSchedule")]
+
+
+def _list_node_rules(pod: PodInfo, *, is_hard_only: bool) -> Iterator[object]:
+    yield pod.spec.get("nodeSelector")
+    yield [*_list_hard_topology_keys(pod)]
+    yield node_affinity(pod).get(REQUIRED) if is_hard_only else node_affinity(pod)
+    if not is_hard_only:
+        yield [term.key for term, _ in affinity_of(pod).preferred]
+        yield [constraint.key for constraint in constraints_of(pod, "ScheduleAnyway")]

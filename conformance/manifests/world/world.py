@@ -1,0 +1,190 @@
+"""The context objects of a search of `kubeproof manifests`, from the widest to the narrowest.
+
+- A `Cluster` is the static analysis of the whole input, which is done once.
+- A `Scope` is one group of workloads under one event.
+- A `World` is a scope with a choice of reductions. It owns the interning tables and the memoized calls of `impl/`, so the
+  numbers in a state have a meaning only within their world. Every step and every property takes it as an argument.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Sequence
+from functools import cached_property
+
+from kubeproof.conformance.manifests.cluster.capacity import Capacity, Demand
+from kubeproof.conformance.manifests.cluster.groups import Relations
+from kubeproof.conformance.manifests.cluster.inventory import Inventory
+from kubeproof.conformance.manifests.cluster.stoppages import Stoppages
+from kubeproof.conformance.manifests.cluster.workloads import Workload
+from kubeproof.conformance.manifests.effort import Effort
+from kubeproof.conformance.manifests.events import Stage, includes_any, parse_event
+from kubeproof.conformance.manifests.outcomes import Verb
+from kubeproof.conformance.manifests.problem import Problem
+from kubeproof.conformance.manifests.state import (
+    COMPLETED,
+    DEAD,
+    NO_POD,
+    PHASE,
+    STARTING,
+    TERMINATING,
+    Hosts,
+    Memo,
+    PodChange,
+    State,
+    change_phase,
+)
+from kubeproof.conformance.manifests.world.budgets import Budgets
+from kubeproof.conformance.manifests.world.controllers import Controllers
+from kubeproof.conformance.manifests.world.crowding import Crowding, Mode
+from kubeproof.conformance.manifests.world.endpoints import Endpoints, WebhookGates
+from kubeproof.conformance.manifests.world.scheduling import Scheduling
+from kubeproof.conformance.manifests.world.templates import Templates
+from kubeproof.conformance.manifests.world.topology import Likeness, Topology
+from kubeproof.conformance.manifests.world.traits import ALL, Reductions, Traits
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.systems.kubernetes.invariants import Invariant
+from kubeproof.conformance.systems.kubernetes.objects.references import make_ref
+from kubeproof.conformance.systems.kubernetes.outages import is_removed_without_kubelet
+from kubeproof.impl.client.requests import PODS
+from kubeproof.impl.controllers.taint_eviction import tolerance_s
+
+SPARE_DEPTH = 3
+"""At first, nodes count as equal in capacity if they fit this many more of the group's pods than any node has in a dump."""
+
+
+class Cluster:
+    """What is derived from a problem once, for all groups and events."""
+
+    def __init__(self, problem: Problem, limits: Limits | None = None) -> None:
+        self.inventory = Inventory(problem, limits)
+        self.relations = Relations(self.inventory)
+        self.demand = Demand(self.inventory)
+        self.stoppages = Stoppages(self.inventory)
+
+    def find_observed(self, invariant: Invariant, stages: Sequence[Stage]) -> set[Workload]:
+        """Return the workloads whose search must evaluate an invariant in an event."""
+        if invariant.events and not includes_any(stages, invariant.events):
+            return set()
+        workloads = {workload for workload in self.inventory.workloads if workload.takes_part(stages)}
+        observed = {workload for workload in workloads if any(map(invariant.may_observe, workload.versions))}
+        return observed if observed or invariant.is_per_workload else workloads
+
+
+class Scope:
+    """Some workloads during an event."""
+
+    def __init__(self, cluster: Cluster, workloads: Sequence[Workload], event: str) -> None:
+        stages = parse_event(event)
+        self.event = event
+        self.cluster = cluster
+        self.inventory = cluster.inventory
+        self.stages = stages
+        may_stop = cluster.inventory.problem.failing is None and cluster.stoppages.can_happen(stages)
+        self.stoppages = cluster.stoppages if may_stop else None
+        self.group = cluster.relations.build_group(workloads, stages)
+        self.capacity = Capacity(cluster.demand, workloads, stages)
+        invariants = cluster.inventory.problem.invariants
+        self.invariants = [invariant for invariant in invariants if cluster.find_observed(invariant, stages) & {*workloads}]
+        self.traits = Traits(cluster.inventory, self.group, stages, self.capacity, self.invariants)
+        pods_per_node = Counter([node for workload in workloads for node, _ in cluster.demand.placed[workload]])
+        self.first_depth = SPARE_DEPTH + max(pods_per_node.values(), default=0)
+
+
+class World:
+    """A scope under some reductions."""
+
+    def __init__(self, scope: Scope, effort: Effort, mode: Mode = "alone", reductions: Reductions = ALL, depth: int = 0) -> None:
+        self.scope = scope
+        self.effort = effort
+        self.reductions = reductions
+        self.inventory = inventory = scope.inventory
+        self.group = group = scope.group
+        self.traits = traits = scope.traits
+        self.is_merged = is_merged = mode == "merged"
+        words = traits.collect_node_words(is_hard_only=is_merged) if reductions.symmetry or is_merged else None
+        has_zones = traits.has_zones(words, is_scored=not is_merged and inventory.problem.scores != "any")
+        likeness = Likeness(
+            words,
+            has_zones or bool(scope.stoppages),
+            depth or scope.first_depth,
+            is_merged,
+            scope.stoppages,
+            inventory.problem.failing,
+        )
+        self.topology = Topology(inventory.nodes, scope.capacity, likeness)
+        self.hosts = Hosts()
+        self.templates = Templates(inventory, group)
+        self.endpoints = Endpoints(group, self.templates, self.hosts)
+        self.gates = WebhookGates(inventory, group, self.endpoints, is_only_installed=len(scope.stages) == 1)
+        self.controllers = Controllers(group.workloads, self.templates, effort, inventory.problem.release)
+        self.budgets = Budgets(group.budgets, inventory.api, self.templates, self.controllers, self.hosts, effort)
+        self.crowding = Crowding(scope.capacity, self.topology, self.hosts, mode, traits.peak)
+        self.scheduling = Scheduling(inventory, group, self.templates, self.hosts, self.topology, self.crowding, effort)
+        takes_capacity = not is_merged and traits.terminating_takes_capacity
+        self._lingers = not reductions.termination or takes_capacity or traits.reads_terminating(is_hard_only=is_merged)
+        """Whether the deleted pods of ReplicaSets go through a terminating phase."""
+        self.expires = Memo(self._expires)
+        """Whether a taint eventually evicts a pod, given the pod, its node and the node's phase."""
+        self.quota_rejections = Memo(self._find_quota_rejection)
+        """Why quotas reject a new pod, or "", given that pod and those that are present."""
+
+    @cached_property
+    def terminating_max(self) -> int:
+        """The number of terminating pods above which no pod is created. Otherwise they could pile up without bound."""
+        nodes = len(self.topology.nodes)
+        stages = self.scope.stages
+        return sum(
+            (member.count_peak_pods(stages) + 1) * (nodes if member.ref.kind == "DaemonSet" else 1)
+            for member in self.group.workloads
+        )
+
+    @cached_property
+    def former_budgets(self) -> Budgets:
+        """The budgets with the selectors that they had before the change."""
+        selectors = self.inventory.former_selectors
+        budgets = []
+        for budget in self.group.budgets:
+            selector = selectors.get(make_ref(budget), budget["spec"].get("selector"))
+            budgets.append(budget | {"spec": budget["spec"] | {"selector": selector}})
+        return Budgets(budgets, self.inventory.api, self.templates, self.controllers, self.hosts, self.effort)
+
+    def list_dead(self, state: State) -> set[str]:
+        """Return the names of the nodes that have failed."""
+        return {name for node, name in enumerate(self.topology.names) if self.hosts.get_phase(state, node) >= DEAD}
+
+    def explain_outage(self, state: State) -> str:
+        """Return why the control plane has stopped, or ""."""
+        stoppages = self.scope.stoppages
+        return stoppages.explain_outage(self.list_dead(state)) if stoppages else ""
+
+    def explain_no_eviction(self, state: State, node: int) -> str:
+        """Return why no pod is evicted from a dead node, or ""."""
+        stoppages = self.scope.stoppages
+        return stoppages.explain_no_eviction(self.list_dead(state), self.topology.names[node]) if stoppages else ""
+
+    def make_deletion(self, verb: Verb, state: State, slot: int, pod: int, phase: int = TERMINATING) -> PodChange:
+        """Return the change that deletes a pod. One without a node or without a grace period is removed immediately."""
+        if pod & PHASE >= TERMINATING:
+            return PodChange(verb, slot, pod, slot, NO_POD if pod & PHASE == COMPLETED else pod)
+        workload = self.group.workloads[self.templates.get(pod).workload]
+        stays = pod & PHASE >= STARTING and (self._lingers or workload.ref.kind not in ("Deployment", "ReplicaSet"))
+        if stays and is_removed_without_kubelet(self.templates.get(pod).pod["spec"]):
+            stays = False
+        if stays and self.hosts.get_phase(state, slot) >= DEAD:
+            # Pods never finish terminating on a dead node. Keeping more of them than there are replicas would change nothing.
+            stays = self.hosts.all[state.nodes[slot]].pods.count(change_phase(pod, phase)) < workload.count_replicas(
+                self.scope.stages
+            )
+        return PodChange(verb, slot, pod, slot, change_phase(pod, phase) if stays else NO_POD)
+
+    def _expires(self, key: tuple[int, int, int]) -> bool:
+        pod, node, phase = key
+        return tolerance_s(self.templates.get(pod).pod, dict(self.topology.infos[node, phase].object)) is not None
+
+    def _find_quota_rejection(self, key: tuple[int, tuple[int, ...]]) -> str:
+        pod, present = key
+        self.effort.spend(200 + 10 * len(present))
+        template = self.templates.get(pod)
+        others = [self.templates.object(other, "n", index) for index, other in enumerate(present)]
+        return self.inventory.api.find_quota_rejection(PODS, template.pod["metadata"]["namespace"], template.body, others)
