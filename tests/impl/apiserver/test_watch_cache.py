@@ -20,8 +20,6 @@ from kubeproof.impl.store.records import Event
 from kubeproof.impl.store.requests import RangeRequest
 from tests.impl.apiserver.client import MAPS, NOW, Client, events, names
 
-pytestmark = pytest.mark.long
-
 
 def change(store: Server, random: Random) -> tuple[Event, ...]:
     """Write or delete one of a few pods."""

@@ -8,8 +8,6 @@ from kubeproof.impl.control_plane.names import SCHEDULER
 from kubeproof.impl.election.coordinator import Coordinator
 from tests.impl.control_plane.test_timeouts import find_leader, read, start, wait
 
-pytestmark = pytest.mark.long
-
 
 def start_coordinated(**settings):
     return start(SCHEDULER, flags=Flags(coordinator=Coordinator(**settings)))

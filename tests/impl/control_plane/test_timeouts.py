@@ -13,8 +13,6 @@ from kubeproof.impl.control_plane.operations import set_clock, turn_off, turn_on
 from kubeproof.impl.release import Release
 from kubeproof.impl.sim.world import World
 
-pytestmark = pytest.mark.long
-
 
 def start(component=None, masters=3, nodes=0, seed=1, **options):
     without = tuple({CONTROLLER_MANAGER, SCHEDULER, "cloud-controller-manager"} - {component})

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
@@ -14,9 +13,6 @@ from kubeproof.impl.controllers.garbage_collector import garbage_collector
 from tests.impl.apiserver.client import MAPS, names
 from tests.impl.controllers.test_endpoint_slice import SELECTOR, SERVICES, SLICES
 from tests.impl.controllers.world import World
-
-pytestmark = pytest.mark.long
-
 
 POLICIES = ("Background", "Foreground", "Orphan")
 NUMBERS = st.integers(0, 4)

@@ -14,8 +14,6 @@ from kubeproof.impl.controllers.options import DEFAULT
 from kubeproof.impl.controllers.replica_set import replica_set
 from tests.impl.controllers.bench import MINUTE, Bench, conditions, names, workload
 
-pytestmark = pytest.mark.long
-
 HPA, TARGET = "HorizontalPodAutoscaler", {"apiVersion": "apps/v1", "kind": "ReplicaSet", "name": "web"}
 HALF, TEN = {"type": "Utilization", "averageUtilization": 50}, {"type": "AverageValue", "averageValue": "10"}
 CPU = {"type": "Resource", "resource": {"name": "cpu", "target": HALF}}

@@ -45,8 +45,6 @@ from tests.impl.apiserver.client import MAPS, MERGE, in_default, names
 from tests.impl.apiserver.servers import Servers
 from tests.impl.controllers.world import World
 
-pytestmark = pytest.mark.long
-
 POD = {"spec": {"containers": [{"name": "c", "image": "i"}]}}
 LABELS = {"app": "web"}
 TEMPLATE = {"metadata": {"labels": LABELS}, **POD}

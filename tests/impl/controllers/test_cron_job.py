@@ -13,8 +13,6 @@ from kubeproof.impl.controllers.job import JOB
 from kubeproof.impl.controllers.options import TimeZones, no_time_zones
 from tests.impl.controllers.bench import MINUTE, Bench, names, template
 
-pytestmark = pytest.mark.long
-
 
 def ticking(image: str = "app", zones: TimeZones = ZoneInfo, fixes: Fixes = NO_FIXES, **spec: Any) -> Bench:
     bench, job = Bench(cron_job(zones, fixes), JOB), {"template": template(image, restartPolicy="Never"), "backoffLimit": 0}

@@ -9,8 +9,6 @@ import pytest
 from kubeproof.impl.controllers.daemon_set import DAEMON_SET
 from tests.impl.controllers.bench import Bench, new_image, workload
 
-pytestmark = pytest.mark.long
-
 TAINT = "example.com/full"
 
 

@@ -13,8 +13,6 @@ from kubeproof.impl.controllers.replica_set import replica_set
 from kubeproof.impl.controllers.rollout import Rollout
 from tests.impl.controllers.bench import Bench, conditions, names, new_image, workload
 
-pytestmark = pytest.mark.long
-
 REVISION, HISTORY = "deployment.kubernetes.io/revision", "deployment.kubernetes.io/revision-history"
 
 

@@ -17,8 +17,6 @@ from kubeproof.impl.controllers.resource_quota import resource_quota
 from tests.impl.apiserver.client import MAPS, names
 from tests.impl.controllers.world import World
 
-pytestmark = pytest.mark.long
-
 GHOST = {"apiVersion": "v1", "kind": "ConfigMap", "name": "ghost", "uid": "0"}
 
 

@@ -12,8 +12,6 @@ from kubeproof.impl.controllers.job_pods import Backoff
 from kubeproof.impl.controllers.ttl_after_finished import TTL_AFTER_FINISHED
 from tests.impl.controllers.bench import Bench, conditions, names
 
-pytestmark = pytest.mark.long
-
 INDEX = "batch.kubernetes.io/job-completion-index"
 COMPLETE = {"SuccessCriteriaMet": "True CompletionsReached", "Complete": "True CompletionsReached"}
 FAIL_AT_42 = {"rules": [{"action": "FailJob", "onExitCodes": {"operator": "In", "values": [42]}}]}

@@ -18,8 +18,6 @@ from kubeproof.impl.controllers.stateful_set import stateful_set
 from tests.impl.controllers.bench import MINUTE, Bench, names, new_image, template, workload
 from tests.impl.controllers.test_stateful_set import CLAIM
 
-pytestmark = pytest.mark.long
-
 REPLICA_SET = replica_set(AS_RELEASED)
 STATEFUL_SET = stateful_set(AS_RELEASED)
 TOUCH = {"metadata": {"annotations": {"touched": "yes"}}}

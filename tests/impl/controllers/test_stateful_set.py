@@ -11,8 +11,6 @@ from kubeproof.impl.controllers.fixes import NO_FIXES, Fixes
 from kubeproof.impl.controllers.stateful_set import stateful_set
 from tests.impl.controllers.bench import Bench, names, new_image, workload
 
-pytestmark = pytest.mark.long
-
 CLAIM = {
     "metadata": {"name": "data"},
     "spec": {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}, "storageClassName": "manual"},

@@ -13,8 +13,6 @@ from kubeproof.impl.client.times import seconds, timestamp
 from kubeproof.impl.node.bugs import KNOWN_BUGS, Bugs
 from tests.impl.node.world import LEASES, NODES, PODS, World
 
-pytestmark = pytest.mark.long
-
 # ---- heartbeats
 
 

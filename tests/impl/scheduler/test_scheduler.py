@@ -15,8 +15,6 @@ from tests.impl.apiserver.client import in_default
 from tests.impl.scheduler.world import CLASSES as STORAGE_CLASSES
 from tests.impl.scheduler.world import PODS, World
 
-pytestmark = pytest.mark.long
-
 CLASSES = "/apis/scheduling.k8s.io/v1/priorityclasses"
 
 

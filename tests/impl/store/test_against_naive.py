@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import pytest
 from hypothesis import HealthCheck, settings
 from hypothesis.stateful import RuleBasedStateMachine, invariant, precondition, rule
 
@@ -12,8 +11,6 @@ from kubeproof.impl.store.compaction import remove_batch
 from kubeproof.impl.store.requests import RangeRequest, Request, Response
 from kubeproof.impl.store.server import needs_consensus
 from tests.impl.store.naive import NaiveStore
-
-pytestmark = pytest.mark.long
 
 OPTIONS = Options(compaction_batch_limit=2)
 

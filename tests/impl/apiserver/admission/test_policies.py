@@ -13,8 +13,6 @@ from kubeproof.impl.apiserver.alone import Alone
 from tests.impl.apiserver.admission.hooks import REGISTRATION, Hooked, rule, webhook
 from tests.impl.apiserver.client import MAPS, NOW, Client, causes, rejections
 
-pytestmark = pytest.mark.long
-
 DEPLOYMENTS = "/apis/apps/v1/namespaces/default/deployments"
 TEMPLATE = {"metadata": {"labels": {"a": "b"}}, "spec": {"containers": [{"name": "a", "image": "a"}]}}
 DEPLOYMENT = {"metadata": {"name": "a"}, "spec": {"selector": {"matchLabels": {"a": "b"}}, "template": TEMPLATE}}

@@ -12,8 +12,6 @@ from kubeproof.impl.apiserver.bugs import AS_RELEASED
 from kubeproof.impl.apiserver.messages import Request
 from tests.impl.apiserver.client import MAPS, Client, in_default
 
-pytestmark = pytest.mark.long
-
 GROUP = "rbac.authorization.k8s.io"
 RBAC = f"/apis/{GROUP}/v1"
 ROLES, BINDINGS = f"{RBAC}/namespaces/default/roles", f"{RBAC}/namespaces/default/rolebindings"
