@@ -21,8 +21,22 @@ _FOLDERS_OF_LOGS = {
     "readers": "audit clients etcd exports gke heartbeats lines runs watches servers parallel pieces sources components",
     "history": "notices decoding gaps writes tallies sequence",
 }
+_FAILOVER = "conformance.failover"
+_FOLDERS_OF_FAILOVER = {
+    "inputs": "reading description discovery readers merging flags versions layout expansion records plane spec failures faults "
+    "steps procedures growth membership revisions periods workloads spare_nodes",
+    "bounds": "servers routing coordinated slowness replacement reconfiguration outcomes outages",
+    "simulation": "addresses idling",
+    "advice": "fixes changes walkthrough caveats overlaps hazards election_hazards",
+}
 
 MOVED = {
+    **{
+        f"{_FAILOVER}.{name}": f"{_FAILOVER}.{folder}.{name}"
+        for folder, names in _FOLDERS_OF_FAILOVER.items()
+        for name in names.split()
+    },
+    **{f"{_FAILOVER}.simulated_{name}": f"{_FAILOVER}.simulation.{name}" for name in ("plane", "steps", "members")},
     **{f"{_LOGS}.{name}": f"{_LOGS}.{folder}.{name}" for folder, names in _FOLDERS_OF_LOGS.items() for name in names.split()},
     **{
         f"conformance.conform.specifications.{name}": f"conformance.systems.kubernetes.oracles.{name}"
@@ -32,8 +46,8 @@ MOVED = {
     "conformance.conform.generated.openings": "conformance.conform.excuses.bugs.openings",
     "conformance.systems.kubernetes.manifests": "conformance.manifests",
     "conformance.systems.kubernetes.manifests.gaps": "conformance.manifests.risks",
-    "conformance.failover.measures": "conformance.failover.outages",
-    "conformance.failover.stories": "conformance.failover.faults",
+    "conformance.failover.measures": "conformance.failover.bounds.outages",
+    "conformance.failover.stories": "conformance.failover.inputs.faults",
     "conformance.schedule.table": "conformance.commands.schedule.presenter",
     "testing": "conformance.library.testing",
     "conformance.scenarios.own_file": "conformance.explore.own_file",
@@ -215,8 +229,13 @@ RENAMED = {
         **{f"{name}Entry": f"{name}Options" for name in ("ApiServer", "Component", "Elector", "Failover", "Store")},
         **{name: f"conformance.commands.configuration:{name}" for name in ("FILE", "OWN_FILE", "TABLE", "read_project")},
     },
-    "conformance.failover.faults": {"Story": "Schedule"},
-    "conformance.failover.outages": {"Measure": "OutageBound", "bound_story": "bound_schedule", "list_blinded": "list_bimodal"},
+    "conformance.failover.inputs.faults": {"Story": "Schedule"},
+    "conformance.failover.bounds.outages": {
+        "Measure": "OutageBound",
+        "bound_story": "bound_schedule",
+        "list_blinded": "list_bimodal",
+        **{name: f"{_FAILOVER}.observing:{name}" for name in ("choose_goal", "observe")},
+    },
     "conformance.nodes.random_walks": {
         "Ways": "RandomWalks",
         "Wandering": "WalkingCluster",

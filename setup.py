@@ -22,7 +22,7 @@ setup(
         **{f"kubeproof.{name}": ["*.html"] for name in folders if name.startswith("conformance.commands.")},
         "kubeproof.conformance.conform": ["plans/*/*.yaml"],
         "kubeproof.conformance.conform.generated": ["families/*.yaml"],
-        "kubeproof.conformance.failover": ["procedures.yaml"],
+        "kubeproof.conformance.failover.inputs": ["procedures.yaml"],
         "kubeproof.conformance.systems.kubernetes.inputs": ["kinds.toml"],
         "kubeproof.conformance.interactive.page": ["*.html", "*.css", "*.js"],
         "kubeproof.conformance.nodes": ["*.schema.json"],

@@ -16,7 +16,7 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 
 from benchmarks.against_baseline import measure_both
-from kubeproof.conformance.failover.reading import read_spec
+from kubeproof.conformance.failover.inputs.reading import read_spec
 from kubeproof.conformance.failover.result import SEEDS, Checker
 from kubeproof.conformance.run.collector import throttle_collector
 from kubeproof.conformance.run.limits import Limits

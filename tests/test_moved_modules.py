@@ -65,9 +65,17 @@ def test_a_module_that_has_moved_twice():
     assert find_spec(f"{old}.logs.nothing") is None
 
 
-@pytest.mark.parametrize(("module", "name"), [("facts", "ADDED"), ("history", "Version")])
-def test_a_module_that_has_become_a_package_keeps_its_names(module, name):
-    package = f"kubeproof.conformance.systems.kubernetes.logs.{module}"
+@pytest.mark.parametrize(
+    ("parent", "module", "name"),
+    [
+        ("systems.kubernetes.logs", "facts", "ADDED"),
+        ("systems.kubernetes.logs", "history", "Version"),
+        ("failover", "bounds", "Bounds"),
+        ("failover", "simulation", "simulate"),
+    ],
+)
+def test_a_module_that_has_become_a_package_keeps_its_names(parent, module, name):
+    package = f"kubeproof.conformance.{parent}.{module}"
     assert getattr(import_module(package), name) is getattr(import_module(f"{package}.{module}"), name)
 
 

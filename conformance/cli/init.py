@@ -124,7 +124,7 @@ def _find_applications(root: Path) -> list[Application]:
 def _find_inputs(root: Path) -> dict[str, list[str]]:
     """Return the patterns of control planes, plans and traces, by their keys. Say why a file that resembles one is omitted."""
     from kubeproof.conformance.cli import wrong_files
-    from kubeproof.conformance.failover.reading import read_spec
+    from kubeproof.conformance.failover.inputs.reading import read_spec
     from kubeproof.conformance.operators.plan import read_plan
     from kubeproof.conformance.systems.kubernetes.inputs.applications import read_tree
 

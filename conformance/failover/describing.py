@@ -8,10 +8,10 @@ from collections import Counter
 from collections.abc import Iterator
 from typing import Any
 
-from kubeproof.conformance.failover.caveats import list_assumptions
-from kubeproof.conformance.failover.readers.facts import Tree, Value
-from kubeproof.conformance.failover.records import KUBELET, Process
-from kubeproof.conformance.failover.spec import ClusterSpec
+from kubeproof.conformance.failover.advice.caveats import list_assumptions
+from kubeproof.conformance.failover.inputs.readers.facts import Tree, Value
+from kubeproof.conformance.failover.inputs.records import KUBELET, Process
+from kubeproof.conformance.failover.inputs.spec import ClusterSpec
 from kubeproof.conformance.run.details.failover import PlaneLayout, ProcessLayout
 
 HEAD = "# Your cluster as kubeproof reads it, with the origin of each value. To check it, run the command without --describe."

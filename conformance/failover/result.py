@@ -16,8 +16,7 @@ from typing import NamedTuple
 
 from msgspec import structs
 
-from kubeproof.conformance.failover.bounds import Bounds
-from kubeproof.conformance.failover.caveats import (
+from kubeproof.conformance.failover.advice.caveats import (
     doubt_times,
     list_assumptions,
     list_defects,
@@ -25,33 +24,27 @@ from kubeproof.conformance.failover.caveats import (
     list_split_elections,
     name_some,
 )
+from kubeproof.conformance.failover.advice.election_hazards import list_election_hazards
+from kubeproof.conformance.failover.advice.fixes import exceeds, find_fix, find_lower_latency
+from kubeproof.conformance.failover.advice.overlaps import list_unsafe_timers
+from kubeproof.conformance.failover.advice.walkthrough import find_blockade, list_outliving, unblock, walk_through
+from kubeproof.conformance.failover.bounds.bounds import Bounds
+from kubeproof.conformance.failover.bounds.outages import OutageBound, bound_failure, bound_schedule, find_loss, list_bimodal
+from kubeproof.conformance.failover.bounds.outcomes import list_outcomes, may_fail
+from kubeproof.conformance.failover.bounds.slowness import find_slowness
 from kubeproof.conformance.failover.describing import summarize_plane
-from kubeproof.conformance.failover.election_hazards import list_election_hazards
-from kubeproof.conformance.failover.failures import Failure
-from kubeproof.conformance.failover.faults import Manner, Schedule
-from kubeproof.conformance.failover.fixes import exceeds, find_fix, find_lower_latency
-from kubeproof.conformance.failover.outages import (
-    OutageBound,
-    bound_failure,
-    bound_schedule,
-    choose_goal,
-    find_loss,
-    list_bimodal,
-    observe,
-)
-from kubeproof.conformance.failover.outcomes import list_outcomes, may_fail
-from kubeproof.conformance.failover.overlaps import list_unsafe_timers
-from kubeproof.conformance.failover.periods import Period, find_longest, format_seconds
-from kubeproof.conformance.failover.plane import Plane
-from kubeproof.conformance.failover.reading import read_spec
-from kubeproof.conformance.failover.records import ELECTED, KUBELET
-from kubeproof.conformance.failover.simulated_plane import Goal
-from kubeproof.conformance.failover.simulation import Observation, compute_read_chance, simulate
+from kubeproof.conformance.failover.inputs.failures import Failure
+from kubeproof.conformance.failover.inputs.faults import Manner, Schedule
+from kubeproof.conformance.failover.inputs.periods import Period, find_longest, format_seconds
+from kubeproof.conformance.failover.inputs.plane import Plane
+from kubeproof.conformance.failover.inputs.reading import read_spec
+from kubeproof.conformance.failover.inputs.records import ELECTED, KUBELET
+from kubeproof.conformance.failover.inputs.spec import API_WRITES, LEADER, PODS_REPLACED, SERVICE_WRITES, ClusterSpec
+from kubeproof.conformance.failover.inputs.workloads import Loss
+from kubeproof.conformance.failover.observing import choose_goal, observe
+from kubeproof.conformance.failover.simulation.plane import Goal
+from kubeproof.conformance.failover.simulation.simulation import Observation, compute_read_chance, simulate
 from kubeproof.conformance.failover.skew import VERSION_SKEW, account_for_skew, check_upgrade, list_minors
-from kubeproof.conformance.failover.slowness import find_slowness
-from kubeproof.conformance.failover.spec import API_WRITES, LEADER, PODS_REPLACED, SERVICE_WRITES, ClusterSpec
-from kubeproof.conformance.failover.walkthrough import find_blockade, list_outliving, unblock, walk_through
-from kubeproof.conformance.failover.workloads import Loss
 from kubeproof.conformance.run.collector import throttle_collector
 from kubeproof.conformance.run.decision import Account, Decision, decide, report_gap
 from kubeproof.conformance.run.details.failover import STEPS_ACCEPTED, Excess, FailoverDetails, MissingPods, Outage, OutageTimes
@@ -139,7 +132,7 @@ def _add_hazards(
 ) -> list[Result]:
     """Add the hazards to each row. They change no verdict, so they get only the time that is left."""
     # The model of failover takes a while to import.
-    from kubeproof.conformance.failover.hazards import select_hazards, survey_workloads
+    from kubeproof.conformance.failover.advice.hazards import select_hazards, survey_workloads
 
     show_progress("hazards of the workloads")
     survey = survey_workloads(spec, failures, limits)

@@ -8,12 +8,12 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import NamedTuple
 
-from kubeproof.conformance.failover.caveats import name_some
-from kubeproof.conformance.failover.faults import Schedule
-from kubeproof.conformance.failover.plane import Plane
-from kubeproof.conformance.failover.records import ELECTED, KUBELET, Health, Process
+from kubeproof.conformance.failover.advice.caveats import name_some
+from kubeproof.conformance.failover.inputs.faults import Schedule
+from kubeproof.conformance.failover.inputs.plane import Plane
+from kubeproof.conformance.failover.inputs.records import ELECTED, KUBELET, Health, Process
+from kubeproof.conformance.failover.inputs.versions import VERSIONED
 from kubeproof.conformance.failover.upgrades import changes_versions, list_stages
-from kubeproof.conformance.failover.versions import VERSIONED
 from kubeproof.conformance.run.decision import Account
 from kubeproof.conformance.run.findings import Finding
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count

@@ -6,13 +6,13 @@ from collections.abc import Iterator
 from dataclasses import replace
 from math import inf
 
-from kubeproof.conformance.failover.bounds import Bounds
-from kubeproof.conformance.failover.faults import Schedule, list_steps
-from kubeproof.conformance.failover.outcomes import list_outcomes
-from kubeproof.conformance.failover.plane import Plane
-from kubeproof.conformance.failover.records import Health, Process
-from kubeproof.conformance.failover.steps import Action, Step
-from kubeproof.conformance.failover.versions import parse_minor
+from kubeproof.conformance.failover.bounds.bounds import Bounds
+from kubeproof.conformance.failover.bounds.outcomes import list_outcomes
+from kubeproof.conformance.failover.inputs.faults import Schedule, list_steps
+from kubeproof.conformance.failover.inputs.plane import Plane
+from kubeproof.conformance.failover.inputs.records import Health, Process
+from kubeproof.conformance.failover.inputs.steps import Action, Step
+from kubeproof.conformance.failover.inputs.versions import parse_minor
 
 
 def changes_versions(schedule: Schedule) -> bool:

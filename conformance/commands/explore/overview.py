@@ -16,7 +16,7 @@ from kubeproof.conformance.commands.explore.failover_table import describe_hazar
 from kubeproof.conformance.commands.explore.hazards import list_forbidden_hazards, list_reachable_hazards
 from kubeproof.conformance.commands.explore.inputs import FAILOVER
 from kubeproof.conformance.commands.table import present
-from kubeproof.conformance.failover.caveats import name_some
+from kubeproof.conformance.failover.advice.caveats import name_some
 from kubeproof.conformance.report.hazards import tabulate_hazards
 from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.lines import abridge, indent

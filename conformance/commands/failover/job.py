@@ -23,7 +23,7 @@ def list_clusters(
     options: FailoverOptions, preview: Callable[[list[FailoverDetails]], None] | None = None
 ) -> Iterator[tuple[str, Callable[[Limits], list[Result]]]]:
     """Yield the name of each control plane, and the function that returns a result for each of its failures."""
-    from kubeproof.conformance.failover.reading import group_paths
+    from kubeproof.conformance.failover.inputs.reading import group_paths
     from kubeproof.conformance.failover.result import check_failover
 
     if not options.files:
@@ -37,6 +37,6 @@ def list_clusters(
 def describe_cluster(options: FailoverOptions, limits: Limits) -> list[str]:
     """Return the lines of a description of one control plane. Raises InvalidInput and LimitReached."""
     from kubeproof.conformance.failover.describing import format_description
-    from kubeproof.conformance.failover.reading import read_spec
+    from kubeproof.conformance.failover.inputs.reading import read_spec
 
     return format_description(read_spec(options.files, limits, options.release))

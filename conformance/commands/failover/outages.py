@@ -8,7 +8,7 @@ from functools import partial
 from math import ceil, inf
 
 from kubeproof.conformance.commands.failover.procedures import format_procedures, omit_repeated_risks
-from kubeproof.conformance.failover.periods import format_seconds
+from kubeproof.conformance.failover.inputs.periods import format_seconds
 from kubeproof.conformance.report.lines import abridge, detail, indent, keep_first, keep_whole, label_advice
 from kubeproof.conformance.report.presenter import Presenter
 from kubeproof.conformance.report.results import format_verdict, make_printable

@@ -9,10 +9,10 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 
-from kubeproof.conformance.failover.flags import GATES_FLAG, is_decisive
-from kubeproof.conformance.failover.plane import Plane
-from kubeproof.conformance.failover.readers.facts import ENDPOINT_TIMERS, TRACK_SCRIPT
-from kubeproof.conformance.failover.records import ELECTED, ENDPOINT, ETCD
+from kubeproof.conformance.failover.inputs.flags import GATES_FLAG, is_decisive
+from kubeproof.conformance.failover.inputs.plane import Plane
+from kubeproof.conformance.failover.inputs.readers.facts import ENDPOINT_TIMERS, TRACK_SCRIPT
+from kubeproof.conformance.failover.inputs.records import ELECTED, ENDPOINT, ETCD
 from kubeproof.conformance.failover.search.reading import ClusterFiles
 from kubeproof.conformance.failover.skew import list_minors
 from kubeproof.conformance.systems.election.coordinated_time import GATE

@@ -9,9 +9,9 @@ from collections.abc import Collection, Iterator
 
 from msgspec.structs import replace
 
-from kubeproof.conformance.failover.flags import split_gates
-from kubeproof.conformance.failover.plane import Plane
-from kubeproof.conformance.failover.records import ELECTED
+from kubeproof.conformance.failover.inputs.flags import split_gates
+from kubeproof.conformance.failover.inputs.plane import Plane
+from kubeproof.conformance.failover.inputs.records import ELECTED
 from kubeproof.conformance.scenarios.scenario import Scenario, validate_scenario
 from kubeproof.conformance.systems.coordinated.model import FIXES, SYSTEM
 from kubeproof.conformance.systems.election.coordinated_time import GATE

@@ -7,11 +7,11 @@ from collections.abc import Collection, Sequence
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 
-from kubeproof.conformance.failover.description import Description
-from kubeproof.conformance.failover.layout import build_plane, list_unmodelled
-from kubeproof.conformance.failover.plane import Plane
-from kubeproof.conformance.failover.readers.facts import Facts, Tree, strip_sources
-from kubeproof.conformance.failover.reading import (
+from kubeproof.conformance.failover.inputs.description import Description
+from kubeproof.conformance.failover.inputs.layout import build_plane, list_unmodelled
+from kubeproof.conformance.failover.inputs.plane import Plane
+from kubeproof.conformance.failover.inputs.readers.facts import Facts, Tree, strip_sources
+from kubeproof.conformance.failover.inputs.reading import (
     Files,
     load_workloads,
     merge_files,
@@ -20,7 +20,7 @@ from kubeproof.conformance.failover.reading import (
     read_workloads,
     replace_nodes,
 )
-from kubeproof.conformance.failover.records import SERVING, Setting
+from kubeproof.conformance.failover.inputs.records import SERVING, Setting
 from kubeproof.conformance.manifests.accepted import Acceptance
 from kubeproof.conformance.manifests.incidents.accounts import list_open_risks
 from kubeproof.conformance.manifests.left_out import find_unaccepted

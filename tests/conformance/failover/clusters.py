@@ -3,7 +3,7 @@
 import json
 from dataclasses import replace
 
-from kubeproof.conformance.failover.reading import read_spec
+from kubeproof.conformance.failover.inputs.reading import read_spec
 from kubeproof.conformance.failover.result import check_failover
 from kubeproof.conformance.run.limits import Limits
 

@@ -4,11 +4,11 @@ from math import inf
 
 import pytest
 
-from kubeproof.conformance.failover.outages import bound_failure
-from kubeproof.conformance.failover.outcomes import list_outcomes
-from kubeproof.conformance.failover.periods import find_longest
-from kubeproof.conformance.failover.simulated_plane import Goal
-from kubeproof.conformance.failover.simulation import simulate
+from kubeproof.conformance.failover.bounds.outages import bound_failure
+from kubeproof.conformance.failover.bounds.outcomes import list_outcomes
+from kubeproof.conformance.failover.inputs.periods import find_longest
+from kubeproof.conformance.failover.simulation.plane import Goal
+from kubeproof.conformance.failover.simulation.simulation import simulate
 from kubeproof.conformance.run.limits import Limits
 from tests.conformance.failover.clusters import make_zones, read
 

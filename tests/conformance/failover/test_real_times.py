@@ -10,9 +10,9 @@ from statistics import mean
 import pytest
 import yaml
 
-from kubeproof.conformance.failover.records import ELECTED, KUBELET
+from kubeproof.conformance.failover.inputs.records import ELECTED, KUBELET
 from kubeproof.conformance.failover.result import SEEDS, Checker
-from kubeproof.conformance.failover.simulation import compute_read_chance
+from kubeproof.conformance.failover.simulation.simulation import compute_read_chance
 from kubeproof.conformance.run.limits import Limits
 from tests.conformance.failover.clusters import make_workload, read
 from tests.sampling import sample

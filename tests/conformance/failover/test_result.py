@@ -6,8 +6,8 @@ from itertools import product
 import pytest
 
 from kubeproof.conformance.commands.failover.outages import format_cluster
-from kubeproof.conformance.failover import workloads
-from kubeproof.conformance.failover.records import ELECTED
+from kubeproof.conformance.failover.inputs import workloads
+from kubeproof.conformance.failover.inputs.records import ELECTED
 from kubeproof.conformance.failover.result import check_failover
 from kubeproof.conformance.report.lines import list_brief
 from kubeproof.conformance.run.limits import Limits

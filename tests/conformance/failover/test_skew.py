@@ -5,7 +5,7 @@ import json
 import pytest
 
 from kubeproof.conformance.failover.describing import format_description
-from kubeproof.conformance.failover.reading import read_spec
+from kubeproof.conformance.failover.inputs.reading import read_spec
 from kubeproof.conformance.failover.result import check_failover
 from kubeproof.conformance.failover.skew import VERSION_SKEW, account_for_skew
 from kubeproof.conformance.run.limits import Limits

@@ -7,9 +7,9 @@ import pytest
 
 import kubeproof
 from kubeproof.conformance.conform.real.counterexample import read_counterexample
-from kubeproof.conformance.failover.bounds import Bounds
-from kubeproof.conformance.failover.outcomes import list_outcomes
-from kubeproof.conformance.failover.steps import Action as Verb
+from kubeproof.conformance.failover.bounds.bounds import Bounds
+from kubeproof.conformance.failover.bounds.outcomes import list_outcomes
+from kubeproof.conformance.failover.inputs.steps import Action as Verb
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.model.failover.roster import Action, Machine, Roster

@@ -1,0 +1,243 @@
+"""The sentences around the table: what is wrong already, what else a failure does, and what all times rest on."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from math import inf
+
+from kubeproof.conformance.failover.bounds.bounds import Bounds
+from kubeproof.conformance.failover.bounds.outages import OutageBound
+from kubeproof.conformance.failover.bounds.replacement import Replacements
+from kubeproof.conformance.failover.bounds.servers import DEAD_CONNECTION_S
+from kubeproof.conformance.failover.inputs.failures import Failure
+from kubeproof.conformance.failover.inputs.faults import Manner
+from kubeproof.conformance.failover.inputs.periods import format_seconds
+from kubeproof.conformance.failover.inputs.plane import Plane
+from kubeproof.conformance.failover.inputs.records import DATASTORE, ELECTED, ENDPOINT, ETCD, KUBELET, Endpoint, Health
+from kubeproof.conformance.failover.inputs.spec import API_WRITES, ClusterSpec
+from kubeproof.conformance.run.details.failover import REDUNDANT_BALANCER
+from kubeproof.conformance.systems.election.coordinated_time import GATE
+from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count, join_with_and
+from kubeproof.impl.control_plane.cluster import API_SERVER
+from kubeproof.impl.control_plane.endpoint import Endpoint as Balancing
+from kubeproof.impl.control_plane.names import CONTROLLER_MANAGER
+from kubeproof.impl.release import Older
+
+NAMED_MAX = 3
+DURATIONS = {
+    "restart": "a crashed process restarts after {}",
+    "apiserver_start": "an API server starts in {}",
+    "pod_start": "a pod starts in {}",
+    "member_join": "a member joins etcd in {}",
+    "machine_stop": "the machine of a removed member stops after {}",
+}
+ENDPOINTS = {"balancer": "a load balancer", "vip": "a virtual IP address", "local": "a proxy on each node"}
+
+
+def list_notes(spec: ClusterSpec, failure: Failure, outages: Mapping[str, OutageBound]) -> Iterator[str]:
+    """Yield the effects of a failure that the table has no column for."""
+    plane = spec.plane
+    writes = outages[API_WRITES]
+    bounds = Bounds(plane, writes.schedule)
+    if outages[CONTROLLER_MANAGER].worst.end == inf:
+        yield "pods on healthy nodes keep running and serving, but none is scaled or replaced"
+    if exiting := [name for name in (*ELECTED, *plane.operators) if Bounds(plane, outages[name].schedule).may_exit(name)]:
+        yield f"a healthy leader of {' or '.join(exiting)} may miss its renew deadline, exit and restart"
+    if plane.endpoint.is_elected and bounds.may_exit(ENDPOINT):
+        yield "the machine with the address may fail to renew its claim, and remove the address although it is healthy"
+    if bounds.loses_majority and DATASTORE not in plane.by_name:
+        yield "etcd recovers when a majority returns; otherwise restore a snapshot, or start a survivor with --force-new-cluster"
+    elif any(Replacements(bounds, timers, (), {}, 0.0).list_false_alarms(plane.by_name) for timers in plane.eviction_timers):
+        yield "healthy nodes can become NotReady, and their pods leave their Services, while kubelets reach no API server"
+        yield "if that hits all nodes, their containers run on and evictions stop, although a race can leave one node tainted"
+    is_silent = any(fault.manner.drops_packets for fault in writes.schedule)
+    if is_silent and plane.endpoint.idle_timeout_s < DEAD_CONNECTION_S <= writes.worst.length < inf:
+        idle = format_seconds(plane.endpoint.idle_timeout_s)
+        yield f"the endpoint's idle timeout frees a client that only waits or watches after {idle}, but none that keeps sending"
+    if doubt := doubt_times(spec, writes):
+        yield doubt
+    shortages = [shortage for outage in outages.values() for shortage in outage.shortages]
+    if any(shortage.fault.end == inf for shortage in shortages) and not outages[CONTROLLER_MANAGER].periods:
+        options = [timers.controllers for timers in plane.eviction_timers]
+        noticed = format_seconds(max(own.node_monitor_grace_period + 2 * own.node_monitor_period for own in options))
+        yield f"Services send traffic to the pods of a dead node until it is NotReady, which takes up to {noticed}"
+    for fault in failure.schedule:
+        has_pods = any(shortage.fault == fault for shortage in shortages)
+        if has_pods and (fault.manner is Manner.ISOLATED or fault.component == KUBELET):
+            yield "the pods of unreachable nodes count as missing, but keep running, also after their replacements have started"
+            break
+
+
+def doubt_times(spec: ClusterSpec, outage: OutageBound) -> str | None:
+    """Return why a recovery may take longer than its bound, if so."""
+    if outage.delay and outage.worst.end < inf:
+        return outage.delay
+    version = spec.plane.version
+    if version.has(Older.NO_PINGS):
+        hosts = {host for fault in outage.schedule if fault.manner.drops_packets for host in fault.hosts}
+        returns = any(fault.manner.drops_packets and fault.end < inf for fault in outage.schedule)
+        if returns or not hosts <= spec.plane.workers:
+            return f"in Kubernetes {version.label}, {Older.NO_PINGS.sentence}"
+    if version.is_one_process:
+        bounds = Bounds(spec.plane, outage.schedule)
+        if any(fault.component for fault in outage.schedule) or any(map(bounds.list_certain_vacancies, ELECTED)):
+            return "k3s exits with all its components if one ends or loses its Lease, which is not modelled"
+    return None
+
+
+def list_assumptions(spec: ClusterSpec) -> Iterator[str]:
+    """Yield what was read or assumed, so that users can correct it."""
+    plane = spec.plane
+    members = plane.list_hosts(ETCD)
+    spare = (len(members) - 1) // 2
+    if plane.version.label != plane.release:
+        grace_period = format_seconds(plane.eviction_timers[0].controllers.node_monitor_grace_period)
+        yield f"Kubernetes {plane.version.label} behaves as {plane.release}, with a node-monitor-grace-period of {grace_period}"
+    if plane.version.distribution != "kubeadm":
+        yield f"{plane.version.distribution} and its proxies work as designed: the bugs of its releases are not modelled"
+    if plane.version.is_one_process:
+        yield "no k3s server exits because another machine fails, as long as etcd keeps its majority"
+    if members == [DATASTORE]:
+        yield "the datastore never fails by itself, and each zone reaches it"
+    else:
+        condition = " once all are up" if len(plane.list_running(ETCD)) < len(members) else ""
+        yield f"etcd has {format_count(len(members), 'member')}, and can lose {spare}{condition}; {_describe_members(plane)}"
+    for endpoint, clients in _group_clients(plane).items():
+        yield f"{join_with_and(clients)} reach the API through {_describe_endpoint(plane, endpoint)}"
+    if plane.endpoint.kind == "balancer" and not _list_endpoint_hosts(plane):
+        zone = next((host.zone for host in plane.hosts if host.zone), None)
+        place = f"zone: {zone}" if zone else "machines: [lb-1]"
+        yield f"{REDUNDANT_BALANCER}; if yours is one machine, write `endpoint: {{kind: balancer, {place}}}` to try its loss too"
+    if plane.coordinated:
+        yield f"the API servers have --runtime-config=coordination.k8s.io/v1beta1=true, which {GATE} needs"
+        yield f"the clocks agree: with {GATE}, one that is behind can cause two leaders of {' or '.join(plane.coordinated)}"
+    for name in plane.operators:
+        yield f"{name} runs on {join_with_and(plane.list_hosts(name))}, and a replacement of its pod finds a node"
+    liveness = max(server.timers.liveness for server in plane.list_processes(API_SERVER))
+    durations = [DURATIONS[name].format(format_seconds(value)) for name, value in plane.durations._asdict().items()]
+    probe = "no liveness probe restarts an API server"
+    if liveness < inf:
+        probe = f"a liveness probe restarts an API server after {format_seconds(liveness)} without etcd"
+    yield f"{join_with_and(durations)} (the key `durations` changes these)"
+    yield probe
+    yield "flags that are not set have their defaults; no server is overloaded; etcd elects a leader in two rounds at most"
+    if spec.workloads and plane.fencing is None:
+        yield "no administrator or cloud deletes a dead Node or its pods; if one does, set the key `fencing`"
+    yield from _describe_maintenance(spec)
+    yield from spec.assumptions
+
+
+def _describe_maintenance(spec: ClusterSpec) -> Iterator[str]:
+    maintenance = spec.maintenance
+    is_replaced = any(kind.name == "member-replacement" for kind in spec.kinds)
+    if is_replaced and not set(spec.plane.list_hosts(ETCD)).isdisjoint(spec.plane.list_hosts(API_SERVER)):
+        where = "inside" if maintenance.is_self_hosted else "outside"
+        yield (
+            f"control-plane nodes are replaced with the steps of {maintenance.replacement}, by a tool that runs {where} the "
+            "cluster (the keys `replacement` and `self-hosted` change that)"
+        )
+    if is_replaced or maintenance.own:
+        yield "during maintenance, a new machine is added to the load balancers, and a node is drained before it is removed"
+        yield "the tool for maintenance waits only for etcd and the API; its own checks, timeouts and bugs are not modelled"
+
+
+def list_defects(plane: Plane) -> Iterator[str]:
+    """Yield what is wrong with a cluster before any failure."""
+    down = [process for process in plane.processes if process.health is not Health.UP]
+    lost = [*dict.fromkeys(process.host for process in down if process.health is Health.UNREACHABLE)]
+    if lost:
+        yield f"{name_some(lost)} {'is' if len(lost) == 1 else 'are'} not ready"
+    for process in down:
+        if process.host not in lost:
+            symptom = f" ({process.symptom})" if process.symptom else ""
+            yield f"{process.component} on {process.host} is down{symptom}"
+    size = len(plane.list_hosts(ETCD))
+    working = len(plane.list_running(ETCD))
+    if working < size:
+        spare = working - size // 2 - 1
+        margin = "has no majority" if spare < 0 else f"can lose {spare or 'no'} more"
+        yield f"etcd has {working} of {format_count(size, 'member')}, and {margin}"
+    for component in ELECTED:
+        hosts = plane.list_hosts(component)
+        if not hosts:
+            yield f"no {component} runs"
+        elif len(hosts) == 1 < len(plane.list_hosts(API_SERVER)):
+            yield f"{component} runs only on {hosts[0]}"
+    if plane.coordinated and not any(server.timers.is_coordinated for server in plane.list_processes(API_SERVER)):
+        yield f"no API server has the feature gate {GATE}, so none elects {' or '.join(plane.coordinated)}"
+    yield from list_split_elections(plane)
+
+
+def list_split_elections(plane: Plane) -> Iterator[str]:
+    """Yield a sentence for each component whose replicas do not exclude each other."""
+    for component in ELECTED:
+        leases = {process.lease for process in plane.list_running(component)}
+        if len(leases) > 1:
+            yield f"the replicas of {component} use different Leases, so {len(leases)} leaders act at once"
+
+
+def name_some(names: Sequence[str]) -> str:
+    """Return the first few of some names, and count the others."""
+    if len(names) > NAMED_MAX:
+        names = [*names[:NAMED_MAX], format_count(len(names) - NAMED_MAX, "other")]
+    return join_with_and(names)
+
+
+def _describe_members(plane: Plane) -> str:
+    servers = plane.list_processes(API_SERVER)
+    if all(server.is_local for server in servers):
+        return "each API server uses the member on its node"
+    if all({*server.members} == {*plane.list_hosts(ETCD)} for server in servers):
+        return "each API server uses all of them"
+    return "; ".join(f"the API server on {server.host} uses etcd on {join_with_and(server.members)}" for server in servers)
+
+
+def _group_clients(plane: Plane) -> dict[Endpoint, list[str]]:
+    """Return the clients of each endpoint, except the processes that use the API server beside them."""
+    clients = {plane.endpoint: {"users": None}}
+    if plane.service:
+        clients[plane.service] = {"pods": None}
+    for component in (KUBELET, *ELECTED, *plane.operators):
+        for process in plane.list_running(component):
+            if not process.is_local:
+                name = "kubelets" if component == KUBELET else f"replicas of {component}"
+                clients.setdefault(plane.get_endpoint(process), {})[name] = None
+    return {endpoint: [*names] for endpoint, names in clients.items()}
+
+
+def _list_endpoint_hosts(plane: Plane) -> list[str]:
+    """Return the machines of the endpoint that can fail."""
+    return [host for host in plane.list_hosts(ENDPOINT) if not plane.by_name[host].is_reliable]
+
+
+def _describe_endpoint(plane: Plane, endpoint: Endpoint) -> str:
+    if endpoint.kind == "single":
+        return f"the one API server on {endpoint.backends[0]}"
+    if endpoint.kind == "dns":
+        return "a DNS name with all addresses; each new connection may first wait for a silent one"
+    if endpoint.kind == "service":
+        return "the Service `kubernetes`, whose changes kube-proxy learns through the endpoint of the kubelets"
+    if endpoint.is_elected:
+        duration = max(holder.timers.election.lease_duration for holder in plane.list_processes(ENDPOINT))
+        claim = "Lease" if endpoint.kind == "lease" else "session of etcd"
+        return f"an address that follows a {claim} of {format_seconds(float(duration))}"
+    hosts = _list_endpoint_hosts(plane)
+    traits = [f"runs on {join_with_and(hosts)}" if endpoint.is_hosted and hosts else "never fails by itself"]
+    if endpoint.vrrp:
+        traits.append(f"leaves a lost machine within {format_seconds(endpoint.vrrp.machine_s)}")
+    if {*endpoint.backends} != {*plane.list_hosts(API_SERVER)}:
+        traits.append(f"leads only to {join_with_and(endpoint.backends)}")
+    return f"{ENDPOINTS.get(endpoint.kind, 'an endpoint')} that {', '.join([*traits, *_describe_balancing(endpoint.balancing)])}"
+
+
+def _describe_balancing(balancing: Balancing) -> Iterator[str]:
+    if not balancing.has_check:
+        yield "and has no health check"
+        return
+    checked = "the port" if balancing.checks_port else "only the machine"
+    if balancing.checks_readiness:
+        checked = "health"
+    every = format_seconds(balancing.check_every_s)
+    yield f"checks {checked} every {every} with a timeout of {format_seconds(balancing.check_timeout_s)}"
+    yield f"takes a server out after {format_count(balancing.check_failures, 'failure')}"
+    yield f"and {'closes' if balancing.closes_connections else 'keeps'} the connections to such a server"

@@ -1,0 +1,458 @@
+"""The changes to a cluster that fixes.py tries, each with the sentence that tells users how to make it."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Callable, Collection, Iterator, Sequence
+from copy import deepcopy
+from dataclasses import replace
+from fractions import Fraction
+from functools import partial
+from itertools import chain, count
+from math import inf
+from typing import Any
+
+from kubeproof.conformance.failover.advice.caveats import name_some
+from kubeproof.conformance.failover.advice.overlaps import compare_overlaps
+from kubeproof.conformance.failover.inputs.expansion import spread_over_zones
+from kubeproof.conformance.failover.inputs.plane import Plane
+from kubeproof.conformance.failover.inputs.reading import copy_node
+from kubeproof.conformance.failover.inputs.records import (
+    DATASTORE,
+    ELECTED,
+    ENDPOINT,
+    ETCD,
+    KUBELET,
+    SERVING,
+    Endpoint,
+    Health,
+    Host,
+    Process,
+    point_to,
+)
+from kubeproof.conformance.failover.inputs.spec import API_WRITES, LEADER, LIMITS, PODS_REPLACED, ClusterSpec
+from kubeproof.conformance.systems.election.coordinated_time import GATE
+from kubeproof.conformance.systems.election.failover_time import Timing
+from kubeproof.conformance.systems.kubernetes.inputs.decoding import find_pod_template
+from kubeproof.conformance.systems.kubernetes.objects import fields
+from kubeproof.conformance.systems.kubernetes.objects.references import Json
+from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count, join_with_and
+from kubeproof.impl.control_plane.cluster import API_SERVER
+from kubeproof.impl.control_plane.endpoint import Endpoint as Balancing
+from kubeproof.impl.control_plane.names import CONTROLLER_MANAGER
+
+Changed = tuple[str, ClusterSpec] | None
+"""A change in words, and the changed cluster. None if there is nothing to change."""
+Change = Callable[[ClusterSpec], Changed]
+QUICK_CHECK = Balancing(2.0, 2, check_timeout_s=1.0)
+TRACKING_S = 4.0
+FENCING_S = 60.0
+TOLERATION_S = 30.0
+
+
+def list_changes(limit: str, faults: int) -> Iterator[Change]:
+    """Yield the changes that may help a limit to hold under so many faults at once, the mildest first."""
+    yield from (_repair, _add_candidates, _connect_members, _add_backends, _track_balancer, _enable_pre_vote)
+    yield from (_coordinate_servers, _stop_coordinating)
+    yield from (_add_balancer, _close_connections, _check_readiness, _delay_shutdown, _check_sooner, _use_local_server)
+    yield from (_elect_sooner, partial(_add_members, 2 * faults + 1), _add_tiebreaker, _spread_members)
+    yield partial(_add_servers, faults + 1)
+    yield partial(_shorten_leases, (ENDPOINT,), 5, 3, 1)
+    if limit not in LIMITS:
+        yield partial(_add_replica, limit)
+    if limit == LEADER or limit not in LIMITS:
+        components = ELECTED if limit == LEADER else (limit,)
+        yield from (partial(_shorten_leases, components, 15, 10, 2), partial(_shorten_leases, components, 8, 4, 1))
+    yield from (_stack_etcd, partial(_add_members, 5))
+    if limit == API_WRITES:
+        yield _keep_connections
+    if limit == PODS_REPLACED:
+        yield from (_tolerate_less, _keep_evicting, _taint_faster, _notice_sooner, _fence, _relax_spread, _add_workers)
+
+
+def _change_plane(spec: ClusterSpec, sentence: str, **changes: Any) -> Changed:
+    plane = replace(spec.plane, **changes)
+    return None if plane == spec.plane else (sentence, replace(spec, plane=plane))
+
+
+def _change_processes(
+    spec: ClusterSpec, sentence: str, components: Collection[str], change: Callable[[Process], Process]
+) -> Changed:
+    processes = tuple(change(process) if process.component in components else process for process in spec.plane.processes)
+    return _change_plane(spec, sentence, processes=processes)
+
+
+def _swap_endpoint(spec: ClusterSpec, sentence: str, endpoint: Endpoint) -> Changed:
+    if endpoint == spec.plane.endpoint:
+        return None
+    return sentence, replace(spec, plane=spec.plane.swap_endpoint(spec.plane.endpoint, endpoint))
+
+
+def _change_endpoint(spec: ClusterSpec, sentence: str, **changes: Any) -> Changed:
+    endpoint = spec.plane.endpoint
+    if endpoint.kind not in ("balancer", "vip", "local"):  # The others have no such settings.
+        return None
+    return _swap_endpoint(spec, sentence, replace(endpoint, balancing=endpoint.balancing._replace(**changes)))
+
+
+def _change_timers(spec: ClusterSpec, sentence: str, component: str, **changes: Any) -> Changed:
+    return _change_processes(
+        spec, sentence, (component,), lambda process: replace(process, timers=process.timers._replace(**changes))
+    )
+
+
+def _change_controllers(spec: ClusterSpec, name: str, value: float, unit: str = "") -> Changed:
+    changes: dict[str, Any] = {name.replace("-", "_"): value}
+
+    def change(process: Process) -> Process:
+        return replace(process, timers=process.timers._replace(controllers=process.timers.controllers._replace(**changes)))
+
+    return _change_processes(spec, f"give kube-controller-manager --{name}={value:g}{unit}", (CONTROLLER_MANAGER,), change)
+
+
+# ---- degraded and uneven clusters
+
+
+def _repair(spec: ClusterSpec) -> Changed:
+    down = [process for process in spec.plane.processes if process.health is not Health.UP]
+    if not down:
+        return None
+    names = dict.fromkeys(f"{own.component} on {own.host}" if own.health is Health.DOWN else own.host for own in down)
+    processes = tuple(replace(process, health=Health.UP) for process in spec.plane.processes)
+    return _change_plane(spec, f"repair {name_some([*names])}", processes=processes)
+
+
+def _copy_process(plane: Plane, component: str, host: str) -> Process:
+    """Return a further replica that is set up like the first one."""
+    model = next(iter(plane.list_processes(component)), Process(component, host, endpoint=point_to(host)))
+    process = replace(model, host=host, health=Health.UP)
+    if component == KUBELET:
+        return replace(process, endpoint=plane.node_endpoint)
+    if not model.is_local:
+        return process
+    return replace(process, members=(host,)) if model.members else replace(process, endpoint=point_to(host))
+
+
+def _add_candidates(spec: ClusterSpec) -> Changed:
+    plane = spec.plane
+    lacking = [(name, host) for name in ELECTED for host in plane.list_hosts(API_SERVER) if not plane.get(host, name)]
+    added = [_copy_process(plane, name, host) for name, host in lacking]
+    names = " and ".join(dict.fromkeys(name for name, _ in lacking))
+    return _change_plane(spec, f"run {names} on each control-plane node", processes=(*plane.processes, *added))
+
+
+def _add_replica(operator: str, spec: ClusterSpec) -> Changed:
+    plane = spec.plane
+    zones = {plane.by_name[host].zone for host in plane.list_hosts(operator)}
+    free = [node for node in spread_over_zones(plane) if not plane.get(node, operator)]
+    if not free:
+        return None
+    node = min(free, key=lambda node: plane.by_name[node].zone in zones)
+    processes = (*plane.processes, _copy_process(plane, operator, node))
+    return _change_plane(spec, f"run a further replica of {operator}, as on {node}", processes=processes)
+
+
+def _is_stacked(plane: Plane) -> bool:
+    return all(server.is_local for server in plane.list_processes(API_SERVER))
+
+
+def _connect_members(spec: ClusterSpec) -> Changed:
+    members = tuple(spec.plane.list_hosts(ETCD))
+    if _is_stacked(spec.plane) or all(len(server.members) == len(members) for server in spec.plane.list_processes(API_SERVER)):
+        return None
+    sentence = "give each API server all members in --etcd-servers"
+    return _stack_etcd(spec) or _change_processes(spec, sentence, (API_SERVER,), lambda server: replace(server, members=members))
+
+
+# ---- the endpoint
+
+
+def _add_backends(spec: ClusterSpec) -> Changed:
+    endpoint = spec.plane.endpoint
+    if endpoint.kind == "single" or endpoint.is_elected:
+        return None
+    backends = tuple(spec.plane.list_hosts(API_SERVER))
+    return _swap_endpoint(spec, "let the endpoint lead to all API servers", replace(endpoint, backends=backends))
+
+
+def _track_balancer(spec: ClusterSpec) -> Changed:
+    endpoint = spec.plane.endpoint
+    if not endpoint.is_hosted or endpoint.vrrp is None or endpoint.vrrp.process_s < inf:
+        return None
+    vrrp = endpoint.vrrp._replace(process_s=endpoint.vrrp.machine_s + TRACKING_S)
+    sentence = f"give keepalived a track_script that notices a dead balancer within {TRACKING_S:g} s"
+    return _swap_endpoint(spec, sentence, replace(endpoint, vrrp=vrrp))
+
+
+def _add_balancer(spec: ClusterSpec) -> Changed:
+    endpoint = spec.plane.endpoint
+    if endpoint.kind in ("single", "dns"):
+        endpoint = replace(endpoint, kind="balancer", backends=tuple(spec.plane.list_hosts(API_SERVER)))
+    elif endpoint.is_elected or endpoint.vrrp:
+        return None
+    return _swap_endpoint(spec, "put a redundant load balancer in front of all API servers", replace(endpoint, is_hosted=False))
+
+
+def _close_connections(spec: ClusterSpec) -> Changed:
+    sentence = "let the endpoint close its connections to a failed server (HAProxy: on-marked-down shutdown-sessions)"
+    return _change_endpoint(spec, sentence, closes_connections=True)
+
+
+def _keep_connections(spec: ClusterSpec) -> Changed:
+    if spec.plane.endpoint.kind == "vip":  # They cannot move with the address.
+        return None
+    return _change_endpoint(spec, "let the endpoint keep the connections to a server that drains", closes_connections=False)
+
+
+def _check_readiness(spec: ClusterSpec) -> Changed:
+    return _change_endpoint(
+        spec, "let the endpoint check /readyz", has_check=True, checks_port=True, checks_readiness=True, notices_shutdown=True
+    )
+
+
+def _delay_shutdown(spec: ClusterSpec) -> Changed:
+    plane = spec.plane
+    removal_s = plane.endpoint.balancing.check_failures * plane.endpoint.balancing.check_every_s
+    delay = max(removal_s, *[server.timers.shutdown_delay for server in plane.list_processes(API_SERVER)])
+    return _change_timers(spec, f"give kube-apiserver --shutdown-delay-duration={delay:g}s", API_SERVER, shutdown_delay=delay)
+
+
+def _check_sooner(spec: ClusterSpec) -> Changed:
+    balancing = spec.plane.endpoint.balancing
+    every = min(balancing.check_every_s, QUICK_CHECK.check_every_s)
+    timeout = min(balancing.check_timeout_s, QUICK_CHECK.check_timeout_s)
+    failures = min(balancing.check_failures, QUICK_CHECK.check_failures)
+    sentence = f"let the endpoint check every {every:g} s, and take a server out after {failures} failures"
+    if timeout < balancing.check_timeout_s:
+        sentence += f", with a timeout of {timeout:g} s"
+    return _change_endpoint(spec, sentence, check_every_s=every, check_timeout_s=timeout, check_failures=failures)
+
+
+def _use_local_server(spec: ClusterSpec) -> Changed:
+    plane = spec.plane
+    remote = [name for name in ELECTED if not all(process.is_local for process in plane.list_processes(name))]
+
+    def localize(process: Process) -> Process:
+        return replace(process, endpoint=point_to(process.host)) if plane.get(process.host, API_SERVER) else process
+
+    return _change_processes(spec, f"point {' and '.join(remote)} to the API server of the same node", remote, localize)
+
+
+# ---- machines
+
+
+def _add_hosts(plane: Plane, component: str, wanted: int, components: tuple[str, ...]) -> Plane:
+    """Return the plane with further machines, each in the zone that has the fewest of a component. They run no workloads."""
+    while (zones := _count_by_zone(plane, component)).total() < wanted:
+        plane = _add_host(plane, Host(f"new-{len(plane.hosts)}", min(plane.zones, key=zones.__getitem__)), components)
+    return plane
+
+
+def _add_host(plane: Plane, host: Host, components: tuple[str, ...]) -> Plane:
+    """Add a machine, and tell the clients of etcd and the endpoints about it."""
+    if API_SERVER in components and plane.endpoint.is_elected:
+        components += (ENDPOINT,)
+    processes = [*plane.processes, *[_copy_process(plane, component, host.name) for component in components]]
+    if components == (ETCD,):
+        processes = [replace(own, members=(*own.members, host.name)) if own.component == API_SERVER else own for own in processes]
+    plane = replace(plane, hosts=(*plane.hosts, host), processes=tuple(processes))
+    if API_SERVER in components:
+        for endpoint in dict.fromkeys([plane.endpoint, plane.service, *[process.endpoint for process in processes]]):
+            if endpoint and endpoint.kind != "single":
+                plane = plane.swap_endpoint(endpoint, replace(endpoint, backends=(*endpoint.backends, host.name)))
+    return plane
+
+
+def _count_by_zone(plane: Plane, component: str) -> Counter[str]:
+    return Counter(plane.by_name[host].zone for host in plane.list_hosts(component))
+
+
+def _describe_zones(plane: Plane, component: str) -> str:
+    zones = _count_by_zone(plane, component)
+    return f" ({join_with_and(f'{number} in zone {zone}' for zone, number in zones.items())})" if len(zones) > 1 else ""
+
+
+def _add_members(wanted: int, spec: ClusterSpec) -> Changed:
+    if DATASTORE in spec.plane.by_name or len(spec.plane.list_hosts(ETCD)) >= wanted:
+        return None
+    is_stacked = _is_stacked(spec.plane)
+    plane = _add_hosts(spec.plane, ETCD, wanted, (ETCD, *SERVING) if is_stacked else (ETCD,))
+    return f"run {wanted} {'control-plane nodes' if is_stacked else 'members of etcd'}", replace(spec, plane=plane)
+
+
+def _add_tiebreaker(spec: ClusterSpec) -> Changed:
+    """Add one member if a zone has exactly half of them. The other zones then have a majority, and no machine has to move."""
+    plane = spec.plane
+    sizes = _count_by_zone(plane, ETCD)
+    most = max(sizes.values(), default=0)
+    if not most or 2 * most != sizes.total() or "" in sizes:
+        return None
+    zone = min((zone for zone in plane.zones if zone and sizes[zone] < most), key=sizes.__getitem__, default="new-1")
+    is_stacked = _is_stacked(plane)
+    sentence = f"add {'a control-plane node' if is_stacked else 'a member of etcd'} in {_name_zone(plane, zone)}"
+    plane = _add_host(plane, Host(f"new-{len(plane.hosts)}", zone), (ETCD, *SERVING) if is_stacked else (ETCD,))
+    return f"{sentence}, so that etcd keeps its quorum without any one zone", replace(spec, plane=plane)
+
+
+def _add_servers(wanted: int, spec: ClusterSpec) -> Changed:
+    zones = _count_by_zone(spec.plane, API_SERVER)
+    if len(zones) < min(wanted, len(spec.plane.zones)):
+        wanted = max(wanted, zones.total() + 1)
+    if any(server.is_local for server in spec.plane.list_processes(API_SERVER)) or zones.total() >= wanted:
+        return None
+    plane = _add_hosts(spec.plane, API_SERVER, wanted, SERVING)
+    return f"run {wanted} control-plane nodes{_describe_zones(plane, API_SERVER)}", replace(spec, plane=plane)
+
+
+def _spread_members(spec: ClusterSpec) -> Changed:
+    """Move the machines of members until no zone has half of them."""
+    plane = spec.plane
+    members = [plane.by_name[name] for name in plane.list_hosts(ETCD)]
+    most = max(1, (len(members) - 1) // 2)
+    sizes = Counter(member.zone for member in members)
+    moved = {}
+    for member in reversed(members):
+        if member.zone and sizes[member.zone] > most:
+            zone = next(zone for zone in chain(plane.zones, (f"new-{number}" for number in count(1))) if sizes[zone] < most)
+            sizes.update({member.zone: -1, zone: 1})
+            moved[member.name] = member._replace(zone=zone)
+    if not moved:
+        return None
+    routes = Counter((plane.by_name[name].zone, host.zone) for name, host in moved.items())
+    moves = [
+        f"{format_count(number, 'member')} from zone {old} to {_name_zone(plane, new)}" for (old, new), number in routes.items()
+    ]
+    if spec.workloads:
+        objects = tuple(
+            copy_node(value, moved[fields.name(value)]) if value["kind"] == "Node" and fields.name(value) in moved else value
+            for value in spec.workloads.problem.objects
+        )
+        spec = replace(spec, workloads=spec.workloads.change(objects))
+    hosts = tuple(moved.get(host.name, host) for host in plane.hosts)
+    return _change_plane(spec, f"spread etcd so that it keeps its quorum (move {join_with_and(moves)})", hosts=hosts)
+
+
+def _name_zone(plane: Plane, zone: str) -> str:
+    if zone in plane.zones:
+        return f"zone {zone}"
+    return "a new zone" if zone == "new-1" else "another new zone"
+
+
+def _stack_etcd(spec: ClusterSpec) -> Changed:
+    plane = spec.plane
+    if not set(plane.list_hosts(API_SERVER)) <= set(plane.list_hosts(ETCD)):
+        return None
+    sentence = "give each API server only its own member in --etcd-servers"
+    return _change_processes(spec, sentence, (API_SERVER,), lambda server: replace(server, members=(server.host,)))
+
+
+# ---- timers
+
+
+def _elect_sooner(spec: ClusterSpec) -> Changed:
+    sentence = "give etcd --election-timeout=1000 and --heartbeat-interval=100, if its network allows that"
+    if all(member.timers.etcd_election <= 1 for member in spec.plane.list_processes(ETCD)):
+        return None
+    return _change_timers(spec, sentence, ETCD, etcd_election=1.0, etcd_heartbeat=0.1)
+
+
+def _enable_pre_vote(spec: ClusterSpec) -> Changed:
+    return _change_timers(spec, "give etcd --pre-vote=true", ETCD, has_pre_vote=True)
+
+
+def _coordinate_servers(spec: ClusterSpec) -> Changed:
+    sentence = f"give kube-apiserver --feature-gates={GATE}=true and --runtime-config=coordination.k8s.io/v1beta1=true"
+    return _change_timers(spec, sentence, API_SERVER, is_coordinated=True) if spec.plane.coordinated else None
+
+
+def _stop_coordinating(spec: ClusterSpec) -> Changed:
+    def change(process: Process) -> Process:
+        return replace(process, timers=process.timers._replace(is_coordinated=False))
+
+    names = spec.plane.coordinated
+    return _change_processes(spec, f"turn off the feature gate {GATE} of {' and '.join(names)}", names, change)
+
+
+def _shorten_leases(components: Collection[str], lease: int, renew: int, retry: int, spec: ClusterSpec) -> Changed:
+    def shorten(process: Process) -> Process:
+        timing = process.timers.election
+        if timing.lease_duration <= lease or process.endpoint is None:
+            return process
+        timing = Timing(Fraction(lease), Fraction(renew), Fraction(retry), timing.release_on_cancel)
+        return replace(process, timers=process.timers._replace(election=timing))
+
+    flags = f"--leader-elect-lease-duration={lease}s --leader-elect-renew-deadline={renew}s --leader-elect-retry-period={retry}s"
+    if ENDPOINT in components:
+        flags = f"vip_leaseduration={lease}, vip_renewdeadline={renew} and vip_retryperiod={retry} of kube-vip"
+    elif components != ELECTED:
+        flags = f"its lease duration to {lease} s, renew deadline to {renew} s and retry period to {retry} s"
+    changed = _change_processes(spec, f"set {flags}, with which a leader exits after shorter outages", components, shorten)
+    if changed is None or ENDPOINT in components:  # The formulas assume a timeout of requests that kube-vip may not have.
+        return changed
+    sentence, after = changed
+    overlaps = "; ".join(compare_overlaps(spec.plane, after.plane, components))
+    return f"{sentence} ({overlaps})" if overlaps else sentence, after
+
+
+def _tolerate_less(spec: ClusterSpec) -> Changed:
+    default = spec.plane.eviction_timers[0].toleration
+    profiles = tuple(
+        profile._replace(toleration_s=min(TOLERATION_S, default if profile.toleration_s is None else profile.toleration_s))
+        for profile in spec.profiles
+    )
+    sentence = f"let the pods tolerate node.kubernetes.io/unreachable with tolerationSeconds: {TOLERATION_S:g}"
+    return sentence, replace(spec, profiles=profiles)
+
+
+def _keep_evicting(spec: ClusterSpec) -> Changed:
+    return _change_controllers(spec, "unhealthy-zone-threshold", 1)
+
+
+def _taint_faster(spec: ClusterSpec) -> Changed:
+    return _change_controllers(spec, "node-eviction-rate", max(2, spec.plane.eviction_timers[0].controllers.node_eviction_rate))
+
+
+def _notice_sooner(spec: ClusterSpec) -> Changed:
+    timers = spec.plane.eviction_timers[0]
+    three_heartbeats = 0.75 * timers.node_lease
+    return _change_controllers(
+        spec, "node-monitor-grace-period", min(three_heartbeats, timers.controllers.node_monitor_grace_period), "s"
+    )
+
+
+def _fence(spec: ClusterSpec) -> Changed:
+    sentence = f"within {FENCING_S:g} s, power a dead node off and taint it node.kubernetes.io/out-of-service (`fencing`)"
+    return _change_plane(spec, sentence, fencing=min(FENCING_S, spec.plane.fencing or inf))
+
+
+# ---- placement
+
+
+def _change_objects(spec: ClusterSpec, sentence: str, objects: Sequence[Json]) -> Changed:
+    assert spec.workloads
+    if tuple(objects) == spec.workloads.problem.objects:
+        return None
+    return sentence, replace(spec, workloads=spec.workloads.change(tuple(objects)))
+
+
+def _relax_spread(spec: ClusterSpec) -> Changed:
+    assert spec.workloads
+    objects = [deepcopy(value) if find_pod_template(value) else value for value in spec.workloads.problem.objects]
+    for value in objects:
+        for constraint in fields.items(find_pod_template(value), "spec", "topologySpreadConstraints"):
+            constraint["nodeTaintsPolicy"] = "Honor"
+    return _change_objects(spec, "give the topologySpreadConstraints nodeTaintsPolicy: Honor", objects)
+
+
+def _add_workers(spec: ClusterSpec) -> Changed:
+    assert spec.workloads
+    objects = spec.workloads.problem.objects
+    nodes = {fields.name(value): value for value in objects if value["kind"] == "Node"}
+    models = {host.zone: nodes[host.name] for host in spec.plane.hosts if host.name in spec.plane.workers}
+    if not models:
+        return None
+    added = [Host(f"new-worker-{number}", zone) for number, zone in enumerate(spec.plane.zones)]
+    copies = [copy_node(models.get(host.zone) or next(iter(models.values())), host) for host in added]
+    for host in added:
+        spec = replace(spec, plane=_add_host(spec.plane, host, (KUBELET,)))
+    return _change_objects(spec, "add a worker to each zone", [*objects, *copies])

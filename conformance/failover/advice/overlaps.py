@@ -1,0 +1,64 @@
+"""Says for how long the timers of a cluster's elections allow two leaders, by the formulas of `failover --lease`.
+
+Even the default timers allow two. So a cluster is compared with these, and a fix with the timers that it replaces.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from dataclasses import replace
+from fractions import Fraction
+
+from kubeproof.conformance.failover.inputs.periods import format_seconds
+from kubeproof.conformance.failover.inputs.plane import Plane
+from kubeproof.conformance.failover.inputs.records import ELECTED, Process
+from kubeproof.conformance.run.details.timing import UNAVOIDABLE, state_condition
+from kubeproof.conformance.systems.election.coordinated_time import analyze_coordinated
+from kubeproof.conformance.systems.election.failover_time import Timing, analyze_component
+
+
+def list_unsafe_timers(plane: Plane) -> Iterator[str]:
+    """Yield a sentence for each component whose timers allow two leaders for longer than the defaults, in some failure."""
+    for component in ELECTED:
+        for process in {own.timers.election: own for own in plane.list_processes(component)}.values():
+            timing = process.timers.election
+            defaults = Timing(release_on_cancel=timing.release_on_cancel)
+            usual = _find_overlaps([replace(process, timers=process.timers._replace(election=defaults))])
+            worse = {name: time for name, time in _find_overlaps([process]).items() if name not in usual or time > usual[name]}
+            if worse:
+                failure = max(worse, key=worse.__getitem__)
+                seconds = map(float, (timing.lease_duration, timing.renew_deadline, timing.retry_period))
+                command = "kubeproof failover --lease {:g}s --renew {:g}s --retry {:g}s".format(*seconds)
+                yield (
+                    f"the timers of {component} allow two leaders {_format_overlap(worse[failure])} {state_condition([failure])} "
+                    f"(default timers: {_format_overlap(usual.get(failure))}); `{command}` says how to prevent that"
+                )
+
+
+def compare_overlaps(before: Plane, after: Plane, components: Iterable[str]) -> Iterator[str]:
+    """Yield a sentence for each component that can have two leaders after a change of its timers."""
+    for component in components:
+        old, new = before.list_processes(component), after.list_processes(component)
+        if old != new and (overlaps := _find_overlaps(new)):
+            failure = max(overlaps, key=overlaps.__getitem__)
+            yield (
+                f"{state_condition([failure])}, {component} can then have two leaders {_format_overlap(overlaps[failure])}, "
+                f"and with its present timers {_format_overlap(_find_overlaps(old).get(failure))}"
+            )
+
+
+def _find_overlaps(processes: Iterable[Process]) -> dict[str, Fraction]:
+    """Return the longest time with two leaders for each failure in which other timers could prevent them."""
+    overlaps: dict[str, Fraction] = {}
+    for process in processes:
+        analyze = analyze_coordinated if process.timers.is_coordinated else analyze_component
+        for failure in analyze(process.timers.election, Fraction(1)):
+            if failure.together is not None and failure.name not in UNAVOIDABLE:
+                overlaps[failure.name] = max(failure.together, overlaps.get(failure.name, failure.together))
+    return overlaps
+
+
+def _format_overlap(seconds: Fraction | None) -> str:
+    if seconds is None:
+        return "never"
+    return f"for up to {format_seconds(float(seconds))}" if seconds else "for an instant"

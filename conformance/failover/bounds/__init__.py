@@ -1,0 +1,15 @@
+"""Computes the longest time of each outage, over all phases of timers and all placements of leaders and connections.
+
+    servers  routing  bounds    etcd, API servers, their clients, and leaders
+    coordinated                 leaders under coordinated leader election
+    slowness                    the timeouts that a slow disk or link may trip
+    replacement                 when pods are replaced
+    reconfiguration  outcomes   which steps etcd accepts, and what becomes of the rest
+    outages                     the entry point: each outage in the worst variant of a failure
+
+docs/reference/control-plane.md has the formulas.
+"""
+
+from kubeproof._moved import forward_names
+
+__getattr__ = forward_names(f"{__name__}.bounds")

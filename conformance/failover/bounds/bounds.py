@@ -1,0 +1,276 @@
+"""Upper bounds on the outages of a control plane under a schedule of faults.
+
+Each part gets the periods in which it *may* be unavailable, from those of the parts that it needs: a member of etcd needs a
+majority, an API server its members, a client the endpoint, and a leader an API server. The periods cover every phase of every
+timer, and every placement of leaders and connections. docs/reference/control-plane.md has the formulas.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import replace
+from functools import cache, cached_property
+from math import floor, inf
+from typing import NamedTuple
+
+from kubeproof.conformance.failover.bounds.coordinated import CoordinatedBounds
+from kubeproof.conformance.failover.bounds.routing import (
+    bound_empty_pool,
+    bound_empty_service,
+    bound_misrouting,
+    bound_removal,
+    bound_service_misrouting,
+    list_dead_backends,
+)
+from kubeproof.conformance.failover.bounds.servers import (
+    LATENCY_S,
+    STALL_NOTICED_S,
+    ServerBounds,
+    add_back_off,
+    bound_retransmission,
+)
+from kubeproof.conformance.failover.inputs.faults import PAST_S, Fault, Schedule
+from kubeproof.conformance.failover.inputs.periods import (
+    Period,
+    drop_past,
+    find_longest,
+    finish_work,
+    format_seconds,
+    intersect,
+    subtract,
+    unite,
+)
+from kubeproof.conformance.failover.inputs.plane import Plane
+from kubeproof.conformance.failover.inputs.records import ELECTED, ENDPOINT, ETCD, Endpoint, Process, point_to
+from kubeproof.conformance.systems.election.failover_time import Timing, compute_step_down_time, compute_takeover_time
+from kubeproof.impl.control_plane.cluster import API_SERVER
+
+
+class Route(NamedTuple):
+    """What the clients of one endpoint may meet."""
+
+    outages: list[Period]
+    """The periods in which a client may reach no working API server."""
+    misrouted: list[Period]
+    """The periods in which the endpoint may keep a client from the API servers that work."""
+    doubt: str = ""
+    """Why a client needs luck to recover within these."""
+
+
+class Bounds(ServerBounds):
+    """The periods of clients and leaders. These depend on each other, since an address may follow a Lease."""
+
+    def __init__(self, plane: Plane, schedule: Schedule) -> None:
+        super().__init__(plane, schedule)
+        self._routes: dict[Endpoint, Route] = {}
+
+    def list_recoveries(self) -> list[float]:
+        """Return the times by which API servers have etcd again, work, and are reached."""
+        clients = [process for name in (*ELECTED, *self.plane.operators) for process in self.plane.list_processes(name)]
+        endpoints = [self.plane.endpoint, self.plane.service, *self.plane.node_endpoints, *map(self.plane.get_endpoint, clients)]
+        misrouted = [self.bound_route(endpoint).misrouted for endpoint in endpoints if endpoint]
+        return [period.end for periods in (*self.storage.values(), *self.servers.values(), *misrouted) for period in periods]
+
+    # ---- clients
+
+    def bound_writes(self, endpoint: Endpoint) -> list[Period]:
+        """Return the periods in which a client may be unable to write, if it keeps its connection as client-go does."""
+        return self.blame_etcd(drop_past(period.extend(LATENCY_S) for period in self.bound_route(endpoint).outages))
+
+    def bound_route(self, endpoint: Endpoint) -> Route:
+        """Return what the clients of an endpoint may meet."""
+        if endpoint not in self._routes:
+            if endpoint.is_elected:
+                route = self._bound_elected_address()
+            elif endpoint.kind == "service":
+                route = self._bound_service(endpoint)
+            else:
+                misrouted = unite(bound_misrouting(self, endpoint))
+                doubt = find_longest(list_dead_backends(self, endpoint)).cause
+                route = Route(unite([*bound_empty_pool(self, endpoint), *misrouted]), misrouted, doubt)
+            self._routes[endpoint] = route
+        return self._routes[endpoint]
+
+    def _bound_elected_address(self) -> Route:
+        """Bound an address that is on the machine of a leader, and leads to the API server there."""
+        periods = [*self._bound_takeovers(ENDPOINT)]
+        for holder in self.plane.list_running(ENDPOINT):
+            if holder.endpoint == point_to(holder.host):
+                continue  # It cannot renew its Lease without that server, and then removes the address.
+            absences = self.list_absences(holder.host, ENDPOINT)
+            for member in holder.members:
+                absences += [*self.list_absences(member, ETCD), *self.membership.list_idle(member)]
+            for period in subtract(self.bound_server(holder.host), absences):
+                periods.append(period._replace(cause=f"{period.cause}, and the address can stay on {holder.host}"))
+        return Route(unite(periods), unite(periods), self.doubt_leader(ENDPOINT))
+
+    def _bound_service(self, endpoint: Endpoint) -> Route:
+        """Bound the Service `kubernetes`, whose changes each kube-proxy learns through the endpoint of its node."""
+        of_nodes = self.plane.node_endpoint
+        if of_nodes.is_elected and any(holder.endpoint == endpoint for holder in self.plane.list_processes(ENDPOINT)):
+            # Each waits for the other, until a candidate happens to connect to a server that works.
+            stale = [Period(0.0, inf)] if self._is_any_hit(endpoint) else []
+        else:
+            stale = [*map(add_back_off, self.bound_route(of_nodes).outages)]
+        passing = [period for period in stale if period.end < inf]
+        misrouted = unite(bound_service_misrouting(self, endpoint, passing))
+        doubt = ""
+        if passing != stale and drop_past(misrouted):
+            doubt = "kube-proxy may reach no API server, and then the Service `kubernetes` keeps leading to a failed one"
+        elif passing:
+            doubt = self.bound_route(of_nodes).doubt
+        return Route(unite([*bound_empty_service(self, endpoint, passing), *misrouted]), misrouted, doubt)
+
+    def _is_any_hit(self, endpoint: Endpoint) -> bool:
+        return any(fault.hits(server, API_SERVER) for fault in self.schedule for server in endpoint.backends)
+
+    # ---- leaders
+
+    @cached_property
+    def without_leader(self) -> dict[str, list[Period]]:
+        """For each elected component, the periods in which no leader may be able to renew its Lease."""
+        return {name: self.blame_etcd(drop_past(self._bound_takeovers(name))) for name in (*ELECTED, *self.plane.operators)}
+
+    @cached_property
+    def _coordinated(self) -> dict[str, CoordinatedBounds]:
+        def bound_route(process: Process) -> list[Period]:
+            return self.bound_route(self.plane.get_endpoint(process)).outages
+
+        return {name: CoordinatedBounds(self, name, bound_route) for name in self.plane.coordinated}
+
+    def doubt_leader(self, component: str) -> str:
+        """Return why the candidates need luck to reach the API within their bounds, if they do."""
+        doubts = [self.bound_route(process.endpoint).doubt for process in self.plane.list_running(component) if process.endpoint]
+        return next(filter(None, doubts), self.doubt_election(component))
+
+    def doubt_election(self, component: str) -> str:
+        """Return why a coordinated election may never end although its bound does, if so."""
+        return self._coordinated[component].doubt if component in self.plane.coordinated else ""
+
+    def list_certain_vacancies(self, component: str) -> list[Period]:
+        """Return the periods in which a component *must* lose its leader. Unlike all others, they have no allowances."""
+        plane = self.plane
+        processes = plane.list_processes(component)
+        if not processes:
+            return [Period(PAST_S, inf)]
+        candidates = []
+        for process in processes:
+            endpoint = plane.get_endpoint(process)
+            absences = self.list_absences(process.host, component)
+            absences += intersect([self._list_server_absences(server) for server in endpoint.backends])
+            if endpoint.is_hosted:
+                absences += intersect([self.list_absences(host, ENDPOINT) for host in plane.list_hosts(ENDPOINT)])
+            candidates.append(absences)
+        periods = self.list_certain_minorities()
+        step_down_s = max(compute_step_down_time(process.timers.election).last for process in processes)
+        return [period for period in unite([*periods, *intersect(candidates)]) if period.length > step_down_s]
+
+    def _list_server_absences(self, host: str) -> list[Period]:
+        server = self.plane.get(host, API_SERVER)
+        if server is None:
+            return [Period(PAST_S, inf)]
+        without_members = intersect([self.list_absences(member, ETCD) for member in server.members])
+        return [*self.list_absences(host, API_SERVER), *without_members]
+
+    def may_exit(self, component: str) -> bool:
+        """Whether a leader that is not hit itself may lack its API server until its last attempt to renew."""
+        for process in self.plane.list_running(component):
+            patience_s = process.timers.election.renew_deadline - process.timers.election.retry_period
+            for outage in self._bound_candidate(process):
+                if outage.start >= 0 and outage.length >= patience_s and not self._list_faults_during(process, outage):
+                    return True
+        return False
+
+    def may_miss_renewal(self, component: str) -> bool:
+        """Whether the candidates that outlive the leader may all be unable to read its Lease, for longer than an election."""
+        processes = self.plane.list_running(component)
+        if len(processes) == 1 or all(self.list_faults(process.host, component) for process in processes):
+            return False
+        cut_off = drop_past(intersect([*map(self._bound_candidate, processes)]))
+        return any(period.length > self.election_s + STALL_NOTICED_S for period in cut_off)
+
+    def _list_faults_during(self, process: Process, outage: Period) -> list[Fault]:
+        return [fault for fault in self.list_faults(process.host, process.component) if outage.start <= fault.start <= outage.end]
+
+    def _bound_takeovers(self, component: str) -> Iterator[Period]:
+        """Yield a period for each time that a candidate fails, since that one may be the leader."""
+        if component in self.plane.coordinated:
+            yield from self._coordinated[component].bound_vacancies()
+            return
+        candidates = [(process, self._bound_candidate(process)) for process in self.plane.list_running(component)]
+        if not candidates:
+            yield Period(PAST_S, inf, f"no {component} runs")
+        for leader, outages in candidates:
+            timing = leader.timers.election
+            retry_s = float(timing.request_timeout + timing.retry_period) + LATENCY_S
+            for outage in outages:
+                if not self._list_faults_during(leader, outage) and outage.length + retry_s < timing.renew_deadline:
+                    yield outage.extend(retry_s)
+                    continue
+                takeovers = [self._bound_takeover(leader, outage, successor, own) for successor, own in candidates]
+                if outage.end == inf and (restarted := self._reconnect(leader, outage)):
+                    takeovers.append(self._bound_takeover(leader, outage, leader, self._bound_candidate(restarted)))
+                takeover = min(takeovers, key=lambda period: period.end)
+                if takeover.end < inf:
+                    takeover = takeover._replace(cause="; then ".join(filter(None, (takeover.cause, _describe_wait(leader)))))
+                yield takeover
+
+    def _reconnect(self, leader: Process, outage: Period) -> Process | None:
+        """Return a leader as if its endpoint closed connections, if its exit has that effect in the last outage.
+
+        The endpoint must take the failed server out before the restart. A candidate that does not lead would stay on it.
+        """
+        endpoint = leader.endpoint
+        if endpoint is None or endpoint.kind not in ("balancer", "vip", "local"):
+            return None
+        if any(fault.start > outage.start or fault.hits(leader.host, leader.component) for fault in self.schedule):
+            return None
+        if bound_removal(endpoint, times_out=True) >= leader.timers.election.renew_deadline + self.plane.durations.restart:
+            return None
+        return replace(leader, endpoint=replace(endpoint, balancing=endpoint.balancing._replace(closes_connections=True)))
+
+    def _bound_takeover(self, leader: Process, outage: Period, successor: Process, obstacles: list[Period]) -> Period:
+        """Return the period from an outage of the leader until one candidate, with outages of its own, has the Lease."""
+        timing = successor.timers.election
+        # A candidate obeys the duration that the leader has written into the Lease.
+        takeover_s = bound_takeover_seconds(timing)
+        takeover_s += floor(leader.timers.election.lease_duration) - floor(timing.lease_duration)
+        # Whoever has been leader during an outage exits, and competes again only after its restart.
+        exit_s = float(compute_step_down_time(timing).last) + self.plane.durations.restart + LATENCY_S
+        earlier = [period for period in obstacles if period.start < outage.start]
+        if successor is leader and not any(fault.manner.ends_processes for fault in self._list_faults_during(leader, outage)):
+            earlier.append(outage)
+        exits = [Period(period.start, period.start + exit_s, period.cause) for period in earlier]
+        return finish_work(outage.start, takeover_s, [*obstacles, *exits, *self._list_late_renewals(leader)])
+
+    def _list_late_renewals(self, leader: Process) -> list[Period]:
+        """Return when a renewal that was held up may still be applied. The candidates then count the Lease anew."""
+        held = [fault for fault in self.schedule if not fault.manner.ends_processes and fault.start < fault.end < inf]
+        return [
+            Period(fault.end, fault.end + bound_retransmission(fault) + LATENCY_S, "a delayed renewal is applied")
+            for fault in held
+            if leader.host in fault.hosts or not self.plane.workers.issuperset(fault.hosts)
+        ]
+
+    def _bound_candidate(self, process: Process) -> list[Period]:
+        if process.members:
+            periods = [*self.bound_storage(process)]
+        else:
+            periods = [*self.bound_route(self.plane.get_endpoint(process)).outages]
+        for fault in self.list_faults(process.host, process.component):
+            end = fault.end + bound_retransmission(fault) + LATENCY_S
+            periods.append(Period(fault.start, end, f"no other {process.component} can take over"))
+        return unite(periods)
+
+
+@cache
+def bound_takeover_seconds(timing: Timing) -> float:
+    """Return the longest time in which a candidate that reaches the API takes a Lease that nobody renews."""
+    return float(compute_takeover_time(timing).last) + LATENCY_S
+
+
+def _describe_wait(leader: Process) -> str:
+    duration = format_seconds(float(leader.timers.election.lease_duration))
+    if leader.component != ENDPOINT:
+        return f"a candidate may have to wait until the Lease of {duration} has expired"
+    return f"the address may move only when its {'session' if leader.members else 'Lease'} of {duration} has expired"

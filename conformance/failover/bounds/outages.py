@@ -1,0 +1,247 @@
+"""Bounds the outages that one failure causes: of writes, of each leader and of each workload."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import dataclass, replace
+from itertools import permutations
+from math import inf
+
+from kubeproof.conformance.failover.bounds.bounds import Bounds, bound_takeover_seconds
+from kubeproof.conformance.failover.bounds.outcomes import list_outcomes
+from kubeproof.conformance.failover.bounds.replacement import Replacements, Shortage
+from kubeproof.conformance.failover.bounds.routing import list_dead_backends
+from kubeproof.conformance.failover.bounds.servers import LATENCY_S
+from kubeproof.conformance.failover.bounds.slowness import REQUESTS_OF_RECOVERY, Slowness, find_slowness
+from kubeproof.conformance.failover.inputs.failures import Failure
+from kubeproof.conformance.failover.inputs.faults import Fault, Schedule
+from kubeproof.conformance.failover.inputs.periods import Period, drop_past, find_longest, finish_work, unite
+from kubeproof.conformance.failover.inputs.plane import Plane
+from kubeproof.conformance.failover.inputs.records import ELECTED, KUBELET, Timers
+from kubeproof.conformance.failover.inputs.spec import API_WRITES, LEADER, PODS_REPLACED, SERVICE_WRITES, ClusterSpec
+from kubeproof.conformance.failover.inputs.steps import Action
+from kubeproof.conformance.failover.inputs.workloads import Loss, Profile
+from kubeproof.conformance.systems.kubernetes.objects.references import Ref
+from kubeproof.conformance.systems.kubernetes.objects.sentences import format_object_name
+
+MOMENT_S = 0.01
+APART_S = 1e9
+DISRUPTIVE = (Action.ADD_VOTER, Action.MOVE_LEADER, Action.REMOVE_MEMBER, Action.START, Action.ADD_BACKEND, Action.REMOVE_BACKEND)
+"""The steps with which an outage can start. A stop has a fault of its own."""
+OVERTIME_S = 30.0
+"""A simulation may run this much longer than its bounds, so that it would reveal a wrong one."""
+
+
+@dataclass(frozen=True)
+class OutageBound:
+    """The bound on one kind of outage."""
+
+    name: str
+    limit: str
+    """The limit that applies to it."""
+    periods: Sequence[Period]
+    schedule: Schedule
+    """The variant of the failure that has these periods."""
+    doubt: str = ""
+    """Why the outage may never end, although its periods do."""
+    profile: Profile | None = None
+    shortages: Sequence[Shortage] = ()
+    delay: str = ""
+    """Why the outage may end later than its periods."""
+    missing: int = 0
+    """The most pods that a workload may lack at once."""
+    is_missing_certain: bool = False
+    """Whether it lacks so many wherever its pods are, if it lacks any."""
+    may_recur: bool = False
+    """Whether its periods are only those of one attempt to recover. It then has a `doubt`."""
+
+    @property
+    def worst(self) -> Period:
+        """Its longest period."""
+        return find_longest(self.periods)
+
+
+def bound_failure(spec: ClusterSpec, failure: Failure) -> dict[str, OutageBound]:
+    """Return each outage in the variant of a failure that is worst for it."""
+    spec = spec.add_machines(failure.schedule)
+    return _choose_worst(spec, failure, _list_variants(spec, failure))
+
+
+def bound_schedule(spec: ClusterSpec, failure: Failure, schedule: Schedule) -> dict[str, OutageBound]:
+    """Return each outage of one variant, wherever its leaders are and whichever of its steps succeed."""
+    return _choose_worst(spec.add_machines(schedule), failure, [schedule])
+
+
+def _choose_worst(spec: ClusterSpec, failure: Failure, variants: Iterable[Schedule]) -> dict[str, OutageBound]:
+    worst: dict[str, OutageBound] = {}
+    for schedule in _list_distinct_outcomes(spec.plane, variants):
+        for outage in _bound_variant(spec, failure, schedule):
+            known = worst.get(outage.name, outage)
+            longer = outage if outage.worst.length > known.worst.length else known
+            worst[outage.name] = replace(
+                longer,
+                doubt=known.doubt or outage.doubt,
+                may_recur=known.may_recur or outage.may_recur,
+                delay=known.delay or outage.delay,
+                missing=max(known.missing, outage.missing),
+            )
+        if not spec.profiles and all(outage.worst.end == inf for outage in worst.values()):
+            break
+    return worst
+
+
+def _list_distinct_outcomes(plane: Plane, variants: Iterable[Schedule]) -> Iterator[Schedule]:
+    known = set()
+    for variant in variants:
+        for schedule, _ in list_outcomes(plane, variant):
+            if schedule not in known:
+                known.add(schedule)
+                yield schedule
+
+
+def _list_variants(spec: ClusterSpec, failure: Failure) -> Iterator[Schedule]:
+    """Yield a failure and, for a pair, the worst times of its second part.
+
+    A later fault prolongs an outage most if it comes just before a recovery, so only the ends of periods are tried.
+    """
+    yield failure.schedule
+    for first, second in permutations(failure.parts, 2):
+        bounds = Bounds(spec.plane, next(list_outcomes(spec.plane, first)).schedule)
+        ends = {time for fault in first for time in (fault.start, fault.end)} | set(bounds.list_recoveries())
+        # The nodes of the second failure count for the queue of taints, however late it comes.
+        apart = (*first, *[fault.delay(APART_S) for fault in second])
+        for outage in _bound_variant(spec, failure, next(list_outcomes(spec.plane, apart)).schedule):
+            ends.update(period.end for period in outage.periods)
+            ends.update(shortage.evicted for shortage in outage.shortages)
+        # A delay after all of these ends stands for two separate outages.
+        ends.add(max(end for end in ends if end < APART_S) + OVERTIME_S)
+        starts = {fault.start for fault in second if fault.step is None or fault.step.action in DISRUPTIVE}
+        for delay in sorted({end - start - MOMENT_S for end in ends if 0 <= end < APART_S / 2 for start in starts}):
+            if delay > 0:
+                yield (*first, *[fault.delay(delay) for fault in second])
+            elif failure.procedure and second is failure.parts[-1]:
+                yield (*second, *[fault.delay(-delay) for fault in first])
+
+
+def _bound_variant(spec: ClusterSpec, failure: Failure, schedule: Schedule) -> Iterator[OutageBound]:
+    slowness = find_slowness(spec.plane, schedule)
+    for outage in _bound_outages(spec, failure, schedule):
+        yield _add_latency(replace(outage, schedule=schedule), slowness) if slowness else outage
+
+
+def _add_latency(outage: OutageBound, slowness: Slowness) -> OutageBound:
+    """Add the time of slow requests to a bound. For a client, the wait for a single write is an outage too."""
+    is_of_writes = outage.limit in (API_WRITES, SERVICE_WRITES)
+    if slowness.is_stall:
+        # Unlike a stalled member, it still forwards a renewal after two syncs. The candidates then count the Lease anew.
+        late_s = 0.0 if is_of_writes else 2 * max(fault.latency for fault in slowness.faults)
+        return replace(outage, periods=unite(period.extend(late_s) for period in outage.periods))
+    requests = 2 if is_of_writes else REQUESTS_OF_RECOVERY + sum(REQUESTS_OF_RECOVERY * own.pods for own in outage.shortages)
+    periods = [period.extend(requests * slowness.request_s) for period in outage.periods]
+    if slowness.is_alone:
+        periods = [period if period.end == inf else period._replace(cause=slowness.cause) for period in periods]
+    if is_of_writes:
+        periods += [
+            Period(fault.start, fault.start + slowness.request_s + LATENCY_S, slowness.cause) for fault in slowness.faults
+        ]
+    return replace(outage, periods=unite(periods), doubt=slowness.doubt or outage.doubt, may_recur=bool(slowness.doubt))
+
+
+def _bound_outages(spec: ClusterSpec, failure: Failure, schedule: Schedule) -> Iterator[OutageBound]:
+    plane = spec.plane
+    bounds = Bounds(plane, schedule)
+    for name, endpoint in ((API_WRITES, plane.endpoint), (SERVICE_WRITES, plane.service)):
+        if endpoint:
+            periods = bounds.blame_etcd(drop_past([*list_dead_backends(bounds, endpoint), *bounds.bound_writes(endpoint)]))
+            yield OutageBound(name, name, periods, schedule, delay=bounds.bound_route(endpoint).doubt)
+    for name in ELECTED:
+        yield OutageBound(
+            name, LEADER, bounds.without_leader[name], schedule, bounds.doubt_election(name), delay=bounds.doubt_leader(name)
+        )
+    for timers in plane.eviction_timers:
+        for name in plane.operators:
+            yield _bound_operator(bounds, timers, name)
+        if spec.workloads:
+            replacements = Replacements(bounds, timers, spec.profiles, failure.equals, spec.workloads.preemption_s)
+            for profile in spec.profiles:
+                yield _bound_workload(spec, failure, bounds, replacements, profile)
+
+
+def _bound_operator(bounds: Bounds, timers: Timers, name: str) -> OutageBound:
+    """Bound the time without a leader of the user's operator. Unlike a static pod, a replica on a dead node is replaced."""
+    plane = bounds.plane
+    outage = OutageBound(name, name, bounds.without_leader[name], bounds.schedule, delay=bounds.doubt_leader(name))
+    replicas = plane.list_running(name)
+    hosts = [replica.host for replica in replicas]
+    spare = {kubelet.host for kubelet in plane.list_running(KUBELET)}
+    spare.difference_update(*[fault.hosts for fault in bounds.schedule if fault.component in (None, KUBELET) and not fault.step])
+    if plane.workers.issuperset(hosts):
+        spare &= plane.workers
+    if not replicas or not spare:
+        return outage
+    own = replicas[0].timers
+    profile = Profile(Ref("Deployment", "", name), len(hosts), dict.fromkeys(hosts, 1), own.toleration)
+    shortages = Replacements(bounds, timers, [profile], {}, 0.0).list_shortages(profile)
+    first = min((shortage for shortage in shortages if shortage.is_replaced), key=lambda found: found.period.end, default=None)
+    if first is None:
+        return outage
+    worst = outage.worst
+    takeover_s = bound_takeover_seconds(own.election)
+    end = finish_work(max(worst.start, first.period.end), takeover_s, bounds.bound_writes(plane.get_endpoint(replicas[0]))).end
+    if end >= worst.end:
+        return outage
+    replaced = Period(worst.start, end, f"no replica is left until a pod is replaced: {first.period.cause}")
+    periods = [replaced if period is worst else period for period in outage.periods]
+    # The new pod has never seen the Lease, and so waits for all of it.
+    shortage = first._replace(start_s=first.start_s + float(own.election.lease_duration))
+    return replace(outage, periods=periods, profile=profile, shortages=[shortage])
+
+
+def _bound_workload(
+    spec: ClusterSpec, failure: Failure, bounds: Bounds, replacements: Replacements, profile: Profile
+) -> OutageBound:
+    assert spec.workloads
+    shortages = [*replacements.list_shortages(profile)]
+    false_losses = [*replacements.list_false_losses(profile)]
+    periods = [*[shortage.period for shortage in shortages], *false_losses]
+    doubt = replacements.doubt_nodes(profile)
+    if any(shortage.may_be_evicted for shortage in shortages):
+        doubt = doubt or profile.doubt
+    replaced = [shortage.fault for shortage in shortages if shortage.is_replaced]
+    if replaced and find_longest(periods).end < inf:
+        loss = find_loss(spec, failure, replaced)
+        placement = spec.workloads.place(profile.ref, loss, is_fenced=spec.plane.fencing is not None)
+        if placement.stuck and all(fault.end == inf for fault in replaced):
+            periods.append(Period(replaced[0].start, inf, placement.stuck))
+        doubt = doubt or placement.stuck or placement.doubt
+    name = format_object_name(profile.ref.kind, profile.ref.name, profile.ref.namespace)
+    delay = bounds.bound_route(spec.plane.node_endpoint).doubt
+    outage = OutageBound(name, PODS_REPLACED, unite(periods), bounds.schedule, doubt, profile, shortages, delay)
+    missing = replacements.count_missing(profile, shortages)
+    # The count belongs to the longest cause. A note tells of a shorter time in which healthy nodes may look dead.
+    if missing < profile.replicas and false_losses and find_longest(periods) in false_losses:
+        return replace(outage, missing=profile.replicas)
+    hit = {host for shortage in shortages for host in shortage.fault.hosts}
+    return replace(outage, missing=missing, is_missing_certain=profile.is_placed or missing == 1 or hit >= profile.nodes.keys())
+
+
+def find_loss(spec: ClusterSpec, failure: Failure, faults: Sequence[Fault]) -> Loss:
+    """Return the event of `kubeproof manifests` in which the nodes of some faults die."""
+    plane = spec.plane
+    dead = {host for fault in faults for host in fault.hosts}
+    events = []
+    failing: set[str] = set()
+    for zone, hosts in plane.zones.items():
+        nodes = {host.name for host in hosts if plane.get(host.name, KUBELET)}
+        if zone and len(nodes) > 1 and nodes <= dead and not nodes <= failure.equals.keys():
+            events.append("zone_loss")
+        else:
+            events += ["node_loss"] * len(nodes & dead)
+        failing.update(equal for node in nodes & dead for equal in failure.equals.get(node, (node,)))
+    return Loss("+".join(sorted(events)), frozenset(failing), len(dead & failing))
+
+
+def list_bimodal(plane: Plane, outages: Iterable[OutageBound]) -> tuple[str, ...]:
+    """Return the components whose takeover has two outcomes, one Lease apart."""
+    takeovers = [outage for outage in outages if outage.name in (*ELECTED, *plane.operators) and outage.worst.end < inf]
+    return tuple(outage.name for outage in takeovers if Bounds(plane, outage.schedule).may_miss_renewal(outage.name))

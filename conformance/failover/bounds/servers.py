@@ -1,0 +1,254 @@
+"""Upper bounds on the outages of etcd and of each API server, from which bounds.py derives those of their clients."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from functools import cached_property
+from math import inf
+
+from kubeproof.conformance.failover.bounds.slowness import translate_slowness
+from kubeproof.conformance.failover.inputs.faults import PAST_S, Fault, Manner, Schedule, list_steps
+from kubeproof.conformance.failover.inputs.growth import add_machines
+from kubeproof.conformance.failover.inputs.membership import Members, Membership
+from kubeproof.conformance.failover.inputs.periods import (
+    Period,
+    find_longest,
+    find_overlaps,
+    finish_work,
+    intersect,
+    subtract,
+    unite,
+)
+from kubeproof.conformance.failover.inputs.plane import Plane
+from kubeproof.conformance.failover.inputs.records import DATASTORE, ETCD, Health, Process
+from kubeproof.conformance.failover.inputs.steps import ATTEMPT_S, Action
+from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
+from kubeproof.impl.control_plane.cluster import API_SERVER
+from kubeproof.impl.control_plane.connection import BACKOFF_MAX_S, HANDSHAKE_S
+from kubeproof.impl.control_plane.keepalive import DEAD_CONNECTION_MS
+
+DEAD_CONNECTION_S = DEAD_CONNECTION_MS / 1000
+LATENCY_S = 1.0
+"""The allowance for the requests of a recovery, on servers that work."""
+ELECTION_TIMEOUTS = 4
+"""A member campaigns after less than two election timeouts. This allows for one split vote."""
+STALL_NOTICED_S = 2.0
+"""A member sends heartbeats until its next write reaches the stalled disk."""
+STORAGE_WAIT_S = 20.0
+"""A starting API server exits if it cannot connect to etcd for this long (storagebackend/factory/etcd3.go, dialTimeout)."""
+CRASH_LOOP_MAX_S = 300.0
+
+
+class ServerBounds:
+    """The periods of one schedule, whose faults all name their machines, and whose steps all succeed (outcomes.py)."""
+
+    def __init__(self, plane: Plane, schedule: Schedule) -> None:
+        self.plane = plane = add_machines(plane, list_steps(schedule))
+        self.schedule = translate_slowness(plane, schedule)
+        self.membership = Membership(plane, schedule)
+        self._faults: dict[tuple[str, str], list[Fault]] = {}
+        self.election_s = ELECTION_TIMEOUTS * max(member.timers.etcd_election for member in plane.list_processes(ETCD))
+
+    @cached_property
+    def storage(self) -> dict[str, list[Period]]:
+        """The periods in which each API server may lack etcd."""
+        return {server.host: unite(self.bound_storage(server)) for server in self.plane.list_processes(API_SERVER)}
+
+    @cached_property
+    def servers(self) -> dict[str, list[Period]]:
+        """The periods in which each API server may not work."""
+        return {server.host: unite(self._bound_server(server)) for server in self.plane.list_processes(API_SERVER)}
+
+    def list_faults(self, host: str, component: str) -> list[Fault]:
+        """Return the faults of a process. One that is down already, or that the machine lacks, has a fault in the past."""
+        key = host, component
+        if key not in self._faults:
+            self._faults[key] = self._find_faults(host, component)
+        return self._faults[key]
+
+    def _find_faults(self, host: str, component: str) -> list[Fault]:
+        process = self.plane.get(host, component)
+        if process is None or process.health is Health.DOWN:
+            return [Fault(Manner.RESET, (host,), component, PAST_S)]
+        if process.health is Health.UNREACHABLE:
+            return [Fault(Manner.SILENT, (host,), None, PAST_S)]
+        return [*self.membership.list_faults(host, component), *[fault for fault in self.schedule if fault.hits(host, component)]]
+
+    def is_hidden(self, server: str, fault: Fault) -> bool:
+        """Whether an API server does not run before a fault, nor after it."""
+        others = [other for other in self.list_faults(server, API_SERVER) if other.manner.ends_processes]
+        return any(other.start <= fault.start and fault.end < other.end for other in others)
+
+    def list_absences(self, host: str, component: str) -> list[Period]:
+        """Return the periods in which a process certainly does not work."""
+        return [Period(fault.start, fault.end) for fault in self.list_faults(host, component)]
+
+    def find_loss(self, host: str) -> float:
+        """Return when a whole machine is lost for good."""
+        lasting = [fault for fault in self.schedule if fault.end == inf and fault.component is None]
+        return min((fault.start for fault in lasting if host in fault.hosts), default=inf)
+
+    # ---- etcd
+
+    @property
+    def loses_majority(self) -> bool:
+        """Whether etcd never recovers."""
+        return any(period.end == inf for period in self.without_etcd_leader)
+
+    def blame_etcd(self, periods: list[Period]) -> list[Period]:
+        """Name a lost majority as the cause of what never ends, even if another fault has begun that period."""
+        if not self.loses_majority:
+            return periods
+        cause = find_longest(self.without_etcd_leader).cause
+        return [period._replace(cause=cause) if period.end == inf else period for period in periods]
+
+    def list_certain_minorities(self) -> Iterator[Period]:
+        """Yield the periods in which etcd certainly has no majority."""
+        for members in self.membership.history:
+            yield from _list_minorities(members, [self.list_absences(voter, ETCD) for voter in members.voters])
+
+    @cached_property
+    def without_etcd_leader(self) -> list[Period]:
+        periods = [period for members in self.membership.history for period in self._bound_minorities(members)]
+        for fault in self.schedule:
+            if any(self._may_lead(host, fault) for host in fault.hosts if fault.hits(host, ETCD)):
+                lag = STALL_NOTICED_S if fault.manner is Manner.STALLED else 0.0
+                periods.append(Period(fault.start, fault.start + lag + self.election_s, "etcd elects a leader"))
+        return [*periods, *self._bound_handovers(), *self.list_disruptions()]
+
+    def _may_lead(self, host: str, fault: Fault) -> bool:
+        return host in self.membership.find_members(fault.start).voters and fault in self.list_faults(host, ETCD)
+
+    def _bound_minorities(self, members: Members) -> Iterator[Period]:
+        voters = members.voters
+        absences = []
+        for voter in voters:
+            own = [period.extend(LATENCY_S) for period in self.list_absences(voter, ETCD)]
+            absences.append([*own, *self.membership.list_idle(voter)])
+        for period in _list_minorities(members, absences):
+            kept = sum(not any(absence.start < period.end <= absence.end for absence in own) for own in absences)
+            cause = f"etcd keeps {kept} of {format_count(len(voters), 'member')}, which is no majority"
+            if voters == (DATASTORE,):
+                cause = "the datastore is down"
+            yield Period(period.start, period.end + self.election_s, cause)
+
+    def _bound_handovers(self) -> Iterator[Period]:
+        """Yield the changes of etcd's leader that steps cause. A leader that is removed hands over to no other."""
+        moved: tuple[str, float] | None = None
+        for time, step in self.membership.steps:
+            if step.action is Action.MOVE_LEADER:
+                moved = step.host, time
+                if self._is_calm(time, time + ATTEMPT_S):
+                    yield Period(time, time + ATTEMPT_S, "the leader of etcd hands over")
+                else:
+                    yield Period(time, time + self.election_s, "the leader of etcd may hand over to a member that is down")
+            elif step.action is Action.REMOVE_MEMBER:
+                was_voter = any(members.end == time and step.host in members.voters for members in self.membership.history)
+                is_down = any(own.start < time < own.end for own in self.list_absences(step.host, ETCD))
+                has_moved = moved and moved[0] == step.host and moved[1] + ATTEMPT_S <= time and self._is_calm(moved[1], time)
+                if was_voter and not is_down and not has_moved:
+                    moved = None
+                    cause = f"etcd elects a leader if the removed member {step.host} was its leader"
+                    yield Period(time, time + ATTEMPT_S + self.election_s, cause)
+
+    def _is_calm(self, start: float, end: float) -> bool:
+        """Whether all voters work throughout a period, and have done so for the time of an election."""
+        absences = [own for voter in self.membership.find_members(start).voters for own in self.list_absences(voter, ETCD)]
+        return not any(absence.start < end and start < absence.end + self.election_s for absence in absences)
+
+    def list_disruptions(self) -> Iterator[Period]:
+        """Yield the elections that members without PreVote may force: they campaign until they hear from the leader again."""
+        members = self.plane.list_processes(ETCD)
+        for member in members:
+            if member.timers.has_pre_vote or len(members) == 1:
+                continue
+            cause = f"etcd on {member.host} has no PreVote, so it may return with a higher term and depose the leader"
+            for fault in self.list_faults(member.host, ETCD):
+                if fault.end < inf and fault in self.schedule:
+                    # Its own campaign, which fails for its old log, comes on top of the election.
+                    yield Period(fault.end, fault.end + 2 * member.timers.etcd_election + self.election_s, cause)
+
+    def bound_storage(self, client: Process) -> Iterator[Period]:
+        """Yield the periods in which requests of a process to etcd may fail."""
+        yield from self.without_etcd_leader
+        members = client.members
+        yield from intersect([self._bound_member(client, member) for member in members])
+        if len(members) == 1:
+            return
+        # gRPC sends requests to all connected members in turn, and knows nothing of their health.
+        for member in members:
+            for fault in self.list_faults(member, ETCD):
+                if fault.manner.drops_packets:
+                    cause = f"the API servers send requests to etcd on {member} until their connections time out"
+                    yield Period(fault.start, fault.start + DEAD_CONNECTION_S, cause)
+                if fault.manner is Manner.STALLED:
+                    cause = f"the API servers keep sending requests to the stalled member on {member}"
+                    yield Period(fault.start, fault.end + self.election_s, cause)
+
+    def _bound_member(self, client: Process, member: str) -> Iterator[Period]:
+        for period in self.membership.list_idle(member):
+            lack = "outlives its member of etcd" if period.start >= 0 else "waits for its member of etcd to vote"
+            yield Period(period.start, period.end + self.election_s + LATENCY_S, f"the API server on {client.host} {lack}")
+        yield from (self._bound_absence(client, fault) for fault in self.list_faults(member, ETCD))
+
+    def _bound_absence(self, client: Process, fault: Fault) -> Period:
+        """Return the period in which an API server cannot use a member."""
+        lag = self.election_s
+        own = self.list_faults(client.host, client.component)
+        starts_later = any(other.manner.ends_processes and other.start <= fault.end <= other.end for other in own)
+        if fault.manner is not Manner.STALLED and not fault.hits(client.host, client.component) and not starts_later:
+            # gRPC waits 1 s before it connects again, then 1.6 times as long, up to 120 s, with a jitter of 20 %.
+            lag = max(lag, 1.2 * min(120.0, 1 + 0.75 * (fault.end - fault.start)))
+        return Period(fault.start, fault.end + lag + LATENCY_S, f"the API server on {client.host} has no working member of etcd")
+
+    # ---- API servers
+
+    def bound_server(self, host: str) -> list[Period]:
+        """Return the periods in which the API server on a machine may not work."""
+        return self.servers.get(host, [Period(PAST_S, inf, f"{host} has no API server")])
+
+    def _bound_server(self, process: Process) -> Iterator[Period]:
+        server = process.host
+        durations = self.plane.durations
+        storage = self.storage[server]
+        faults = self.list_faults(server, API_SERVER)
+        yield from self.without_etcd_leader  # It comes first, as the deepest of equally long causes.
+        for fault in faults:
+            end = fault.end + bound_retransmission(fault)
+            if fault.manner.ends_processes:
+                end = max(end, finish_work(fault.end, durations.apiserver_start, storage).end)
+            yield Period(fault.start, end, f"the API server on {server} is down")
+        for period in storage:
+            starts = [fault.end for fault in faults if fault.manner.ends_processes and fault.start <= period.start <= fault.end]
+            first_exit = min(starts) + STORAGE_WAIT_S if starts else period.start + process.timers.liveness
+            for fault in faults:
+                if fault.manner.ends_processes and period.start < fault.start and not self.is_hidden(server, fault):
+                    first_exit = min(first_exit, fault.end + STORAGE_WAIT_S)
+            if first_exit < period.end:
+                # The kubelet doubles its back-off, so the last one is at most as long as all before it, plus the first.
+                back_off = min(CRASH_LOOP_MAX_S, period.end - first_exit) + durations.restart
+                yield period.extend(back_off + durations.apiserver_start)
+            else:
+                yield period
+
+    def find_recovery(self, server: str, time: float) -> float:
+        """Return when an API server works again that does not at some time."""
+        return next(period.end for period in self.servers[server] if period.start <= time <= period.end)
+
+
+def _list_minorities(members: Members, absences: list[list[Period]]) -> list[Period]:
+    """Return when too many voters are absent, while these are the members."""
+    return subtract(find_overlaps(absences, members.fatal), [Period(-inf, members.start), Period(members.end, inf)])
+
+
+def bound_retransmission(fault: Fault) -> float:
+    """Return how long a connection may stay silent after a fault. TCP doubles its pauses, until the client connects again."""
+    if not fault.manner.drops_packets:
+        return 0.0
+    length = fault.end - fault.start
+    return min(length + LATENCY_S, max(DEAD_CONNECTION_S - length, HANDSHAKE_S))
+
+
+def add_back_off(period: Period) -> Period:
+    """Add the time until informers watch again. They double their pauses, and add up to as much again."""
+    return period.extend(2 * min(period.length + LATENCY_S, BACKOFF_MAX_S))

@@ -1,0 +1,12 @@
+"""Reads the user's files into a `ClusterSpec`: a control plane, its workloads, the failures to try, and the limits.
+
+    reading  description  discovery  readers/   the user's files
+    merging/  flags  versions                   what these say together
+    layout  expansion  records  plane  spec     one record for each process
+    workloads  spare_nodes                      the pods, and whether their replacements find a node at all
+    failures  faults  periods                   what is tried: each failure is a schedule of faults
+    steps  procedures  revisions                maintenance: its steps, their reader, and other orders of them
+    growth  membership                          the machines that steps create, and who votes when
+
+The other folders read only the records, whichever files these have come from.
+"""

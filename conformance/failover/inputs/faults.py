@@ -1,0 +1,210 @@
+"""Faults with their times, and the reader of those that users write in stories and procedures."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator, Sequence
+from enum import Enum
+from itertools import product
+from math import inf, prod
+from typing import NamedTuple
+
+from kubeproof.conformance.failover.inputs.description import Duration, GivenStep, read_seconds
+from kubeproof.conformance.failover.inputs.plane import Plane
+from kubeproof.conformance.failover.inputs.records import ELECTED, ENDPOINT, ETCD
+from kubeproof.conformance.failover.inputs.steps import Action, Step
+from kubeproof.conformance.run.configuration import Keys, reject_key
+from kubeproof.conformance.run.names import explain_unknown_value
+from kubeproof.conformance.systems.kubernetes.outages import has_majority
+
+VARIANTS_MAX = 1000
+PAST_S = -1e8
+"""A process that is down already counts as lost at this time, so that only the lasting effects remain."""
+LATENCY_MAX_S = 60.0
+
+
+class Manner(Enum):
+    """How a fault looks to others."""
+
+    RESET = "reset"
+    """Processes end, and their connections are reset."""
+    GRACEFUL = "graceful"
+    """The same after SIGTERM."""
+    SILENT = "silent"
+    """Processes end, and packets are dropped."""
+    ISOLATED = "isolated"
+    """Processes run on, and packets are dropped."""
+    STALLED = "stalled"
+    """The disk of etcd completes no write."""
+    SLOW_DISK = "slow disk"
+    """Each sync of etcd's disk takes the fault's latency."""
+    SLOW_LINK = "slow link"
+    """Each round trip between these machines and the others takes the fault's latency."""
+    PLANNED = "planned"
+    """It is a step of maintenance, which takes no time and hits no process."""
+
+    @property
+    def ends_processes(self) -> bool:
+        """Whether processes have to start again afterwards."""
+        return self in (Manner.RESET, Manner.GRACEFUL, Manner.SILENT)
+
+    @property
+    def is_slow(self) -> bool:
+        """Whether everything still works, with a latency."""
+        return self in (Manner.SLOW_DISK, Manner.SLOW_LINK)
+
+    @property
+    def drops_packets(self) -> bool:
+        """Whether peers notice it only by a timeout."""
+        return self in (Manner.SILENT, Manner.ISOLATED)
+
+
+class Fault(NamedTuple):
+    """What happens to some machines, or to one component on them. Without machines, it hits that component's leader."""
+
+    manner: Manner
+    hosts: tuple[str, ...]
+    component: str | None = None
+    start: float = 0.0
+    end: float = inf
+    step: Step | None = None
+    latency: float = 0.0
+    is_ordered: bool = False
+    """Whether it belongs to a procedure, and so waits for the steps of that before it."""
+
+    @property
+    def creates(self) -> bool:
+        """Whether it only declares a new machine, which is missing from the start whatever its time."""
+        return self.step is not None and self.step.action is Action.CREATE
+
+    @property
+    def is_drained(self) -> bool:
+        """Whether a procedure retires these machines, and so has moved their pods before."""
+        return self.is_ordered and self.manner is Manner.GRACEFUL and self.end == inf and self.component is None
+
+    def hits(self, host: str, component: str) -> bool:
+        """Whether it concerns a process."""
+        return host in self.hosts and self.component in (None, component) and self.step is None
+
+    def delay(self, seconds: float) -> Fault:
+        """Return the same fault at a later time."""
+        return self._replace(start=self.start + seconds, end=self.end + seconds)
+
+
+Schedule = tuple[Fault, ...]
+VERBS = {
+    "crash": Manner.RESET,
+    "restart": Manner.GRACEFUL,
+    "lose": Manner.RESET,
+    "stop": Manner.GRACEFUL,
+    "silence": Manner.SILENT,
+    "isolate": Manner.ISOLATED,
+    "partition": Manner.ISOLATED,
+    "stall": Manner.STALLED,
+    "slow-disk": Manner.SLOW_DISK,
+    "slow-link": Manner.SLOW_LINK,
+}
+RESTARTING = ("crash", "restart")
+"""The verbs after which a process starts again by itself."""
+
+
+def plan_step(step: Step, time: float) -> Fault:
+    """Return a step as an entry of a schedule."""
+    return Fault(Manner.PLANNED, (step.host,), None, time, time, step=step)
+
+
+def list_steps(schedule: Schedule) -> list[Step]:
+    """Return the steps of maintenance in a schedule."""
+    return [fault.step for fault in schedule if fault.step]
+
+
+def require_few_variants(plane: Plane, schedule: Schedule, keys: Keys) -> None:
+    """Check that the leaders of a user's schedule can be placed in every way. Raises InvalidKey."""
+    if prod(len(_list_choices(plane, fault)) for fault in schedule) > VARIANTS_MAX:
+        raise reject_key(keys, "expected fewer steps about a leader: name their machines instead")
+
+
+def list_targets(steps: Sequence[GivenStep]) -> list[str]:
+    """Return the targets of a schedule as they are written."""
+    return [target for step in steps for verb in VERBS for target in getattr(step, verb.replace("-", "_"))]
+
+
+def find_losing_side(plane: Plane, side: Collection[str], voters: Collection[str]) -> tuple[str, ...]:
+    """Return the machines that are unreachable when some are cut off from all others. Users stay with the majority of etcd."""
+    inside = [member for member in plane.list_running(ETCD) if member.host in side and member.host in voters]
+    if has_majority(len(inside), len(voters)):
+        return tuple(host.name for host in plane.machines if host.name not in side)
+    return tuple(side)
+
+
+def place_leaders(plane: Plane, schedule: Schedule) -> Iterator[Schedule]:
+    """Yield the schedule for each way in which its leaders may be placed."""
+    return product(*[_list_choices(plane, fault) for fault in schedule])
+
+
+def _list_choices(plane: Plane, fault: Fault) -> list[Fault]:
+    if fault.hosts or fault.component is None:
+        return [fault]
+    return [fault._replace(hosts=(host,)) for host in plane.list_hosts(fault.component)]
+
+
+def read_faults(plane: Plane, step: GivenStep, verb: str, voters: Collection[str], keys: Keys) -> Iterator[Fault]:
+    """Yield the faults of a step with one of VERBS, as if it were at the time 0. Raises InvalidKey."""
+    length = plane.durations.restart if verb in RESTARTING else inf
+    if step.length is not None:
+        length = read_seconds(step.length, (*keys, "for"))
+    latency = 0.0
+    if VERBS[verb].is_slow:
+        if step.latency is None:
+            raise reject_key(keys, f"expected the key `latency` with {verb}, as in `latency: 200ms`")
+        latency = read_latency(step.latency, (*keys, "latency"))
+    if step.partition:
+        side = dict.fromkeys(host for place in step.partition for host in _find_hosts(plane, place, (*keys, verb)))
+        if not (unreachable := find_losing_side(plane, side, voters)):
+            raise reject_key((*keys, verb), "expected machines on both sides")
+        yield Fault(VERBS[verb], unreachable, None, end=length)
+        return
+    for target in getattr(step, verb.replace("-", "_")):
+        hosts, component = read_target(plane, target, (*keys, verb))
+        if VERBS[verb] is Manner.STALLED or VERBS[verb].is_slow:
+            if component not in (None, ETCD) or (hosts and set(hosts).isdisjoint(plane.list_hosts(ETCD))):
+                raise reject_key((*keys, verb), f"expected a member of etcd, got {target!r}")
+            component = ETCD
+        yield Fault(VERBS[verb], hosts, component, end=length, latency=latency)
+
+
+def read_latency(given: Duration, keys: Keys) -> float:
+    """Return the seconds of a slow disk or link. Raises InvalidKey."""
+    seconds = read_seconds(given or 0.0, keys)
+    if not 0.001 <= seconds <= LATENCY_MAX_S:
+        raise reject_key(keys, f"expected a latency from 1ms to {LATENCY_MAX_S:g}s, such as 200ms")
+    return seconds
+
+
+def read_target(plane: Plane, target: str, keys: Keys) -> tuple[tuple[str, ...], str | None]:
+    """Return the machines of a target, which are none for a leader, and its component. Raises InvalidKey."""
+    match target.split():
+        case ["leader", component]:
+            elected = [name for name in (ETCD, *ELECTED, *plane.operators) if plane.list_hosts(name)]
+            if component not in elected:
+                raise reject_key(keys, explain_unknown_value(component, elected))
+            return (), component
+        case ["endpoint"] if ENDPOINT not in plane.by_name:
+            return tuple(plane.list_hosts(ENDPOINT)) or (ENDPOINT,), ENDPOINT
+        case [component, "on", *place]:
+            hosts = _find_hosts(plane, " ".join(place), keys)
+            present = dict.fromkeys(name for host in hosts for name in plane.list_components(host))
+            if component not in present:
+                raise reject_key(keys, explain_unknown_value(component, present))
+            return hosts, component
+    return _find_hosts(plane, target, keys), None
+
+
+def _find_hosts(plane: Plane, place: str, keys: Keys) -> tuple[str, ...]:
+    places = {"everything": plane.machines, "control-plane": [host for host in plane.machines if host.name not in plane.workers]}
+    if workers := [host for host in plane.machines if host.name in plane.workers]:
+        places["workers"] = workers
+    places |= {f"zone {zone}": hosts for zone, hosts in plane.zones.items() if zone}
+    places |= {host.name: [host] for host in plane.hosts}
+    if place not in places:
+        raise reject_key(keys, explain_unknown_value(place, places))
+    return tuple(host.name for host in places[place])

@@ -1,0 +1,166 @@
+"""Builds the long form of a description, which names each machine and process, and the origin of each value."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from msgspec import structs
+
+from kubeproof.conformance.failover.inputs.description import Description
+from kubeproof.conformance.failover.inputs.flags import LIVENESS, Flags
+from kubeproof.conformance.failover.inputs.merging.endpoints import choose_endpoint, overlay
+from kubeproof.conformance.failover.inputs.merging.machines import Inventory
+from kubeproof.conformance.failover.inputs.merging.members import place_members, resolve_members
+from kubeproof.conformance.failover.inputs.merging.processes import FlagTable, require_distinct_flags
+from kubeproof.conformance.failover.inputs.merging.versions import find_oldest_server, merge_versions
+from kubeproof.conformance.failover.inputs.readers.addresses import LOCALHOST, is_name, parse_host
+from kubeproof.conformance.failover.inputs.readers.facts import Facts, Machine, Tree, Value, add_source, strip_sources
+from kubeproof.conformance.failover.inputs.readers.talos import KUBE_PRISM
+from kubeproof.conformance.failover.inputs.readers.texts import Field
+from kubeproof.conformance.failover.inputs.records import ELECTED, ENDPOINT, ETCD, KUBELET, SERVING, Source
+from kubeproof.conformance.failover.inputs.versions import Version, parse_version
+from kubeproof.conformance.run.configuration import reject_key
+from kubeproof.impl.control_plane.cluster import API_SERVER
+
+PROCESSES = (ETCD, *SERVING, KUBELET)
+AGENT_PROXY = add_source(
+    {"kind": "local", "closes-connections": True}, Source("pkg/agent/loadbalancer/servers.go of k3s", default_of="k3s and RKE2")
+)
+NODE_ENDPOINTS = {"k3s": AGENT_PROXY, "rke2": AGENT_PROXY, "talos": KUBE_PRISM}
+REWRITTEN = ("zones", "machines", "flags", "etcd", "unread")
+"""The keys of a description that are not copied as they are."""
+
+
+def build_long_form(given: Description, written: Field, facts: Facts, release: str | None) -> Tree:
+    """Merge a description with the facts, to which it adds its gaps. Raises InvalidKey and InvalidInput."""
+    require_distinct_flags(given)
+    stated = {key: _locate(inner) for key, inner in written.iter_members() if key not in REWRITTEN}
+    # Only for `node-endpoint` does null differ from no key: it overrides the proxy of a distribution.
+    stated = {key: inner for key, inner in stated.items() if strip_sources(inner) is not None or key == "node-endpoint"}
+    if release:
+        stated["release"] = Value(release, Source("--release"))
+    tree = facts.keys | stated
+    if facts.nodes and "schedulable-control-plane" not in stated:
+        tree.pop("schedulable-control-plane", None)
+    if given.etcd or given.machines:
+        facts.gaps.pop(ETCD, None)
+        tree.pop(ETCD, None)
+    if given.etcd == "managed":
+        tree[ETCD] = _locate(written.get(ETCD))
+    elif ETCD in tree:
+        given = structs.replace(given, etcd="managed")
+    if "release" not in stated and (oldest := find_oldest_server(facts)):
+        tree["release"] = oldest
+    version = _choose_version(tree, stated, facts)
+    inventory = Inventory(given, written, facts)
+    table = FlagTable(inventory, given, written, facts, version)
+    servers = [table.collect(machine, API_SERVER) for machine in inventory.list_running(API_SERVER)]
+    table.check_servers(servers)
+    place_members(inventory, given, facts, [flags["etcd-servers"] for flags in servers if "etcd-servers" in flags])
+    tree[ENDPOINT] = choose_endpoint(inventory, facts, _expand_kind(stated.get(ENDPOINT)))
+    _choose_node_endpoint(tree, stated, facts, version)
+    tree["machines"] = {
+        name: _describe_machine(machine) | _describe_processes(machine, inventory, table, facts, given)
+        for name, machine in inventory.machines.items()
+    }
+    tree["versions"] = merge_versions(inventory, facts, stated, version)
+    _hoist_common(tree)
+    for name, texts in given.unread.items():
+        facts.gaps.setdefault(name, dict.fromkeys(texts))
+    return tree
+
+
+def _locate(field: Field) -> Any:
+    if field.list_keys():
+        return {key: _locate(field.get(key)) for key in field.list_keys()}
+    return {} if field.value == {} else Value(field.value, field.source)
+
+
+def _expand_kind(endpoint: Tree | Value | None) -> Tree | None:
+    return {"kind": endpoint} if isinstance(endpoint, Value) else endpoint
+
+
+def _choose_version(tree: Tree, stated: Tree, facts: Facts) -> Version:
+    """Return the version. Its suffix names the distribution, also if `release` overrides its number."""
+    for release in (facts.keys.get("release"), stated.get("release")):
+        for name in ("k3s", "rke2"):
+            if release and f"+{name}" in str(release.content) and "distribution" not in stated:
+                tree["distribution"] = Value(name, release.source)
+    distribution = tree["distribution"].content if "distribution" in tree else None
+    try:
+        return parse_version(tree["release"].content if "release" in tree else None, distribution)
+    except ValueError as error:
+        if "release" in stated:
+            raise reject_key(("release",), str(error)) from None
+        facts.add_gap("release", f"Kubernetes {tree.pop('release').content} (choose the nearest with --release)")
+        return parse_version(None, distribution)
+
+
+def _choose_node_endpoint(tree: Tree, stated: Tree, facts: Facts, version: Version) -> None:
+    found = facts.keys.get("node-endpoint", NODE_ENDPOINTS.get(version.distribution))
+    own = stated.get("node-endpoint")
+    if isinstance(own, Value) and own.content is None:
+        return
+    if (keys := _expand_kind(own)) is not None:
+        tree["node-endpoint"] = overlay(facts, found if isinstance(found, dict) else None, keys)
+    elif "used-by" in tree[ENDPOINT]:
+        tree.pop("node-endpoint", None)
+    elif found:
+        tree["node-endpoint"] = found
+
+
+def _describe_machine(machine: Machine) -> Tree:
+    keys = {
+        "zone": machine.zone,
+        "addresses": [address for address in dict.fromkeys(machine.addresses) if is_name(address) and address != machine.name],
+        "unreachable": machine.is_unreachable,
+    }
+    tree: Tree = {"runs": Value([component for component in PROCESSES if component in machine.runs], machine.source)}
+    tree |= {key: Value(content, machine.source) for key, content in keys.items() if content}
+    if keys["addresses"] and machine.address_source:
+        tree["addresses"] = Value(keys["addresses"], machine.address_source)
+    if down := {component: symptom for component, symptom in machine.down.items() if component in (*machine.runs, ENDPOINT)}:
+        tree["down"] = down
+    return tree
+
+
+def _describe_processes(machine: Machine, inventory: Inventory, table: FlagTable, facts: Facts, given: Description) -> Tree:
+    tree: Tree = {"uses": {}, "flags": {}}
+    if machine.name in given.machines:
+        tree["uses"] = add_source(given.machines[machine.name].uses, machine.source)
+    for component in PROCESSES:
+        if component not in machine.runs:
+            continue
+        flags = table.collect(machine, component)
+        if component == API_SERVER:
+            if liveness := flags.pop(LIVENESS, None):
+                tree[LIVENESS] = Value(*liveness)
+            addresses = flags.pop("etcd-servers", None)
+            if addresses and given.etcd != "managed" and component not in tree["uses"]:
+                of_etcd: dict[str, Flags] = {member.name: table.collect(member, ETCD) for member in inventory.list_running(ETCD)}
+                if members := resolve_members(inventory, facts, machine, addresses, of_etcd):
+                    tree["uses"][component] = members
+        if component in ELECTED and "master" in flags:
+            host = parse_host(flags["master"].text)
+            server = machine if host == LOCALHOST else inventory.find(host)
+            if server and API_SERVER in server.runs:
+                tree["uses"].setdefault(component, Value([server.name], flags.pop("master").source))
+        tree["flags"][component] = {name: Value(*flag) for name, flag in table.keep_modelled(component, flags).items()}
+    return tree
+
+
+def _hoist_common(tree: Tree) -> None:
+    """Write a flag once if all processes of its component have it from the same place, and omit what is empty."""
+    machines = tree["machines"].values()
+    for component in PROCESSES:
+        copies = [machine["flags"][component] for machine in machines if component in machine["flags"]]
+        for name, value in [*copies[0].items()] if copies else []:
+            if all(flags.get(name) == value for flags in copies):
+                tree.setdefault("flags", {}).setdefault(component, {})[name] = value
+                for flags in copies:
+                    del flags[name]
+    for machine in machines:
+        machine["flags"] = {component: flags for component, flags in machine["flags"].items() if flags}
+        for key in ("uses", "flags"):
+            if not strip_sources(machine[key]):
+                del machine[key]

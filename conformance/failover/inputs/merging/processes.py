@@ -1,0 +1,144 @@
+"""Decides the flags of each process: those of the description, else those of the other files, else its distribution's."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from kubeproof.conformance.failover.inputs.description import Description
+from kubeproof.conformance.failover.inputs.flags import (
+    GATES_FLAG,
+    LIVENESS,
+    Flags,
+    explain_unmodelled,
+    is_decisive,
+    is_modelled,
+    split_gates,
+)
+from kubeproof.conformance.failover.inputs.merging.machines import Inventory
+from kubeproof.conformance.failover.inputs.readers.addresses import LOCALHOST, parse_host, parse_hosts
+from kubeproof.conformance.failover.inputs.readers.facts import Extent, Facts, FlagSet, Machine
+from kubeproof.conformance.failover.inputs.readers.texts import Field, has_variable
+from kubeproof.conformance.failover.inputs.records import ETCD, Setting, Source
+from kubeproof.conformance.failover.inputs.versions import Version
+from kubeproof.conformance.run.configuration import reject_key
+from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.systems.election.coordinated_time import GATE
+from kubeproof.impl.control_plane.cluster import API_SERVER
+
+EMBEDDED_ETCD = Source("pkg/etcd/etcd.go of k3s", default_of="k3s and RKE2")
+SLOW_ETCD = {"election-timeout": Setting("5000", EMBEDDED_ETCD), "heartbeat-interval": Setting("500", EMBEDDED_ETCD)}
+DEFAULTS = {
+    ("k3s", ETCD): SLOW_ETCD,
+    ("rke2", ETCD): SLOW_ETCD,
+    ("talos", API_SERVER): {LIVENESS: Setting("never", Source("k8s/control_plane_static_pod.go", default_of="Talos"))},
+}
+"""The flags in which a distribution differs from Kubernetes and kubeadm."""
+
+
+def require_distinct_flags(given: Description) -> None:
+    """Reject a flag that is given twice, under keys that differ for YAML. Raises InvalidKey."""
+    of_machines = [(("machines", name), machine.flags) for name, machine in given.machines.items()]
+    for keys, table in (((), given.flags), *of_machines):
+        for component, flags in table.items():
+            for name in flags:
+                if name.startswith("-") and name.lstrip("-") in flags:
+                    problem = "expected this flag once, but it is also there without dashes: remove one of them"
+                    raise reject_key((*keys, "flags", component, name), problem)
+
+
+class FlagTable:
+    """The flags of all processes. `written` is the description as a document."""
+
+    def __init__(self, inventory: Inventory, given: Description, written: Field, facts: Facts, version: Version) -> None:
+        self._given = given
+        self._written = written
+        self._facts = facts
+        self._version = version
+        self._sets: dict[str, dict[str, list[FlagSet]]] = {}
+        """The sets by their components and machines. Those for no known machine are under the empty name."""
+        for flag_set in facts.flag_sets:
+            machine = inventory.find(flag_set.machine)
+            self._sets.setdefault(flag_set.component, {}).setdefault(machine.name if machine else "", []).append(flag_set)
+
+    def collect(self, machine: Machine, component: str) -> dict[str, Setting]:
+        """Return all flags of a process."""
+        stated = self._read_written("flags", component) | self._read_written("machines", machine.name, "flags", component)
+        if component == API_SERVER:
+            liveness = self._written.get("machines", machine.name, LIVENESS) or self._written.get("durations", LIVENESS)
+            if liveness:
+                stated[LIVENESS] = liveness.setting
+        by_machine = self._sets.get(component, {})
+        if machine.name in by_machine:
+            sets = [*by_machine[machine.name], *by_machine.get("", ())]
+        else:  # The file of one machine stands for those that were not given.
+            sets = [flag_set for own in by_machine.values() for flag_set in own]
+        found = self._combine(sets, stated)
+        for name, flag in stated.items():
+            if name in found and _normalize(name, found[name]) != _normalize(name, flag):
+                self._facts.assumptions.append(f"{name} at {flag.source} overrides that at {found[name].source}")
+        flags = DEFAULTS.get((self._version.distribution, component), {}) | found | stated
+        return {name: flag for name, flag in flags.items() if name not in self._given.ignore}
+
+    def keep_modelled(self, component: str, flags: Flags) -> dict[str, Setting]:
+        """Return the flags that the records obey. Any other that could matter is a gap, whose value is never shown."""
+        kept = {}
+        if gates := flags.get(GATES_FLAG):
+            is_coordinated, others = split_gates(gates.text)
+            if GATE in [entry.partition("=")[0] for entry in others.split(",")] and not has_variable(others):
+                raise InvalidInput(
+                    gates.source.file, gates.source.line, f"{GATES_FLAG} of {component}: expected {GATE}=true or {GATE}=false"
+                )
+            flags = {**flags, GATES_FLAG: gates._replace(text=others)}
+            if is_coordinated:
+                kept[GATES_FLAG] = gates._replace(text=f"{GATE}=true")
+        for name, flag in flags.items():
+            if not is_decisive(name, flag.text):
+                continue
+            if name == GATES_FLAG:
+                self._facts.gates.append((component, flag))
+            if not is_modelled(component, name, self._version):
+                self._facts.add_gap(name, explain_unmodelled(component, name, flag.source))
+            elif has_variable(flag.text):
+                self._facts.add_gap(name, f"{name} of {component} at {flag.source}, which is a variable (write it in `flags`)")
+            else:
+                kept[name] = flag
+        return kept
+
+    def check_servers(self, servers: Sequence[Flags]) -> None:
+        """Note API servers that cannot stand in for each other."""
+        if len({flags["etcd-prefix"].text if "etcd-prefix" in flags else "/registry" for flags in servers}) > 1:
+            self._facts.add_gap("etcd-prefix", "API servers with different values of etcd-prefix, which share no objects")
+        if len({flags["secure-port"].text if "secure-port" in flags else "6443" for flags in servers}) > 1:
+            self._facts.add_gap("secure-port", "whether the endpoint knows the different values of secure-port")
+        for flags in servers:
+            address = flags.get("bind-address")
+            if address and parse_host(address.text) == LOCALHOST and not self._version.is_one_process:
+                self._facts.add_gap("bind-address", f"bind-address at {address.source}, which no other machine reaches")
+
+    def _read_written(self, *keys: str) -> dict[str, Setting]:
+        return {name.lstrip("-"): flag for name, flag in self._written.get(*keys).read_entries().items()}
+
+    def _combine(self, sets: Sequence[FlagSet], stated: Flags) -> dict[str, Setting]:
+        bases = [flag_set for flag_set in sets if flag_set.extent is not Extent.PATCH]
+        patches = self._unite([flag_set for flag_set in sets if flag_set.extent is Extent.PATCH], stated)
+        return self._unite(bases, {**patches, **stated}) | patches
+
+    def _unite(self, sets: Sequence[FlagSet], overriding: Flags) -> dict[str, Setting]:
+        """Return the first value of each flag. Files that contradict each other about one process are a gap."""
+        flags: dict[str, Setting] = {}
+        for component, own, *_ in sets:
+            for name, flag in own.items():
+                first = flags.setdefault(name, flag)
+                if name in overriding or not (is_decisive(name, flag.text) or is_decisive(name, first.text)):
+                    continue
+                if _normalize(name, first) != _normalize(name, flag):
+                    self._facts.add_gap(name, f"different values for {name} of {component}, at {first.source} and {flag.source}")
+                elif name != LIVENESS and any(other.extent is Extent.WHOLE and name not in other.flags for other in sets):
+                    self._facts.add_gap(
+                        name, f"{name} of {component} at {first.source}, which only some of its files and pods have"
+                    )
+        return flags
+
+
+def _normalize(name: str, flag: Setting) -> object:
+    return {*parse_hosts(flag.text)} if name == "etcd-servers" else flag.text

@@ -1,0 +1,220 @@
+"""What the readers collect. Addresses are still unresolved here, since another file may name their machines."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable, Mapping
+from dataclasses import dataclass, field
+from enum import Enum, auto
+from typing import Any, NamedTuple
+
+from kubeproof.conformance.failover.inputs.readers.addresses import parse_host
+from kubeproof.conformance.failover.inputs.readers.texts import Field, Text, has_variable, reject
+from kubeproof.conformance.failover.inputs.records import ETCD, KUBELET, Setting, Source
+from kubeproof.conformance.systems.kubernetes.inputs.files import Manifest
+from kubeproof.conformance.systems.kubernetes.objects.references import Json
+
+KUBELET_FLAGS = ("nodeLeaseDurationSeconds", "feature-gates", "config")
+"""Only these can change a kubelet's heartbeats. What the others do to its Node is in a dump."""
+PROVIDED = "$provider"
+"""Stands for the address of the API that an infrastructure provider of Cluster API will choose."""
+ENDPOINT_TIMERS = "endpoint-timers"
+"""The name of the gaps that matter only for a limit on API writes."""
+TRACK_SCRIPT = "track-script"
+"""The name of the gaps that matter only if a process fails on a machine that stays up."""
+
+
+class Value(NamedTuple):
+    """The value of a key of our own file, with its origin."""
+
+    content: Any
+    source: Source
+
+
+Tree = dict[str, Any]
+"""A part of our own file, whose leaves are Values."""
+
+
+def strip_sources(tree: Tree | Value) -> Any:
+    """Return the plain content."""
+    if isinstance(tree, Value):
+        return tree.content
+    return {key: strip_sources(inner) for key, inner in tree.items()}
+
+
+def add_source(content: Any, source: Source) -> Any:
+    """Return a tree whose values all have the same origin."""
+    if isinstance(content, dict):
+        return {key: add_source(inner, source) for key, inner in content.items()}
+    return Value(content, source)
+
+
+@dataclass
+class Machine:
+    """A machine as some file knows it."""
+
+    name: str
+    source: Source
+    runs: set[str] = field(default_factory=set)
+    addresses: list[str] = field(default_factory=list)
+    zone: str = ""
+    down: dict[str, Value] = field(default_factory=dict)
+    """The symptom of each process that does not work."""
+    is_unreachable: bool = False
+    address_source: Source | None = None
+    """Where its first address is written, if not at `source`."""
+
+
+class Extent(Enum):
+    """How much a file says about the flags of a process."""
+
+    WHOLE = auto()
+    """What it lacks has its default."""
+    PART = auto()
+    PATCH = auto()
+    """It overrides other files."""
+
+
+class FlagSet(NamedTuple):
+    """The flags that one document gives to a component, on the machine with this name or on all."""
+
+    component: str
+    flags: Mapping[str, Setting]
+    extent: Extent
+    machine: str
+
+
+@dataclass
+class Provider:
+    """A program that provides an address of the API, with the keys of `endpoint` that follow from its file."""
+
+    source: Source
+    keys: Tree
+    addresses: list[str] = field(default_factory=list)
+    backends: list[Machine] = field(default_factory=list)
+    """Without any, it leads to all API servers."""
+    hosts: list[str] = field(default_factory=list)
+    """The names or addresses of the machines that run it, if the file has them."""
+    lease: str = ""
+    can_share_machine: bool = True
+    """False for a balancer that needs the port of the API server."""
+
+
+@dataclass
+class Facts:
+    """All that some files say about a control plane."""
+
+    nodes: list[Json] = field(default_factory=list)
+    objects: list[Manifest] = field(default_factory=list)
+    """All that belongs into the cluster: not the configurations, and not the files of static pods."""
+    running: dict[str, Machine] = field(default_factory=dict)
+    """The machines of a dump."""
+    configured: list[Machine] = field(default_factory=list)
+    """The machines that an installer's files are for. Some have no name."""
+    counts: dict[str, Value] = field(default_factory=dict)
+    """The numbers of `control-plane` nodes and of `workers`."""
+    members: list[Machine] = field(default_factory=list)
+    """The member list of etcd. A learner runs nothing."""
+    has_local_etcd: bool = False
+    sqlite: Source | None = None
+    """A file of k3s that names no datastore, and so allows only one server."""
+    flag_sets: list[FlagSet] = field(default_factory=list)
+    api_addresses: list[Setting] = field(default_factory=list)
+    """The hosts that clients are told to use. An empty one is the first control-plane node."""
+    balancers: list[Provider] = field(default_factory=list)
+    elected: list[Provider] = field(default_factory=list)
+    """The addresses that follow an election."""
+    routers: list[Provider] = field(default_factory=list)
+    """The addresses that VRRP moves."""
+    proxy_pods: dict[str, Source] = field(default_factory=dict)
+    """The static pods of balancers and of keepalived, whose settings are in other files."""
+    keys: Tree = field(default_factory=dict)
+    """The keys of our own file that need no resolution, such as `release`."""
+    versions: dict[tuple[str, str], Value] = field(default_factory=dict)
+    """The versions that processes run, by machine and component. An empty name stands for all machines."""
+    embedded: list[Text] = field(default_factory=list)
+    """The files inside other files that are still to be read."""
+    recognised: list[Source] = field(default_factory=list)
+    """The documents that are about a control plane."""
+    unrecognised: list[Source] = field(default_factory=list)
+    scripts: list[Text] = field(default_factory=list)
+    """The files that keepalived runs."""
+    gates: list[tuple[str, Setting]] = field(default_factory=list)
+    """The flag `feature-gates` of each process that has one, with its component. It is among the gaps, too."""
+    gaps: dict[str, dict[str, None]] = field(default_factory=dict)
+    """What prevents `holds`, by the names under which users can ignore it."""
+    assumptions: list[str] = field(default_factory=list)
+
+    def add_gap(self, name: str, text: str) -> None:
+        """Note something that was not understood."""
+        self.gaps.setdefault(name, {})[text] = None
+
+    def add_flags(self, component: str, flags: Mapping[str, Setting], extent: Extent = Extent.PART, machine: str = "") -> None:
+        """Note the flags of a component."""
+        flags = {name.lstrip("-"): flag for name, flag in flags.items()}
+        if component == KUBELET:
+            flags = {name: flag for name, flag in flags.items() if name in KUBELET_FLAGS}
+        self.flag_sets.append(FlagSet(component, flags, extent, machine))
+
+    def add_version(self, version: Field, machine: str = "", components: Iterable[str] = ()) -> None:
+        """Note the version of Kubernetes in a field, which may be an image. Without components, it is an installer's goal."""
+        found = re.search(r"(?:^v?|:v|:(?=1\.\d\d\.\d))(1\.\d{1,2}\b(\.\d+)?([-+](k3s|rke2r)\d+)?)", version.text)
+        if not found:
+            return
+        value = Value(f"v{found[1].replace('-', '+')}", version.source)
+        self.keys.setdefault("release", value)
+        for component in components:
+            self.versions.setdefault((machine, component), value)
+
+    def add_api_address(self, address: Field) -> None:
+        """Note the address that clients use, if a field has one."""
+        if address:
+            self.api_addresses.append(Setting(parse_host(address.text), address.source))
+
+    def read_number(self, name: str, setting: Setting | None, default: Value, least: float = 0) -> Value:
+        """Read a number that decides a time. A variable is a gap, and has the default. Raises InvalidInput."""
+        if setting is None:
+            return default
+        if has_variable(setting.text):
+            self.add_gap("template", f"{name} at {setting.source}, which is a variable (give the rendered file)")
+            return default
+        if not re.fullmatch(r"[-+]?\d{1,10}(\.\d{1,9})?", setting.text) or float(setting.text) < least:
+            raise reject(setting.source, f"{name}: expected a number of at least {least:g}")
+        number = float(setting.text)
+        return Value(int(number) if number.is_integer() else number, setting.source)
+
+
+def convert_variables(component: str, variables: Mapping[str, Setting]) -> dict[str, Setting]:
+    """Return the environment variables that act as flags."""
+    flags = {}
+    for name, value in variables.items():
+        if component == ETCD and name.startswith("ETCD_"):
+            flags[name.removeprefix("ETCD_").lower().replace("_", "-")] = value
+        elif "HTTP2" in name or name.startswith("KUBE_FEATURE_"):
+            flags[name] = value
+    return flags
+
+
+def read_arguments(arguments: list[Field]) -> list[tuple[str, Setting]]:
+    """Return the flags of a command line. One argument may be a whole command, for a shell."""
+    words = [(word, argument) for argument in arguments for word in argument.text.split()]
+    flags = []
+    for number, (word, argument) in enumerate(words, 1):
+        if re.match(r"--\w", word):
+            name, has_value, value = word[2:].partition("=")
+            if not has_value:
+                is_switch = number == len(words) or words[number][0].startswith(("-", "\\"))
+                value = "true" if is_switch else words[number][0]
+            flags.append((name, Setting(value.strip("\"'"), argument.source)))
+    return flags
+
+
+def read_command(container: Field) -> dict[str, Setting]:
+    """Return the flags of a container."""
+    return dict(read_arguments([*container.get("command").list_items(), *container.get("args").list_items()]))
+
+
+def name_program(container: Field) -> set[str]:
+    """Return the names under which the program of a container may be known: its own, its image's and its command's."""
+    paths = [container.get("image").text, *[word.text for word in container.get("command").list_items()[:1]]]
+    return {container.get("name").text, *[re.split("[:@]", path.rpartition("/")[2])[0] for path in paths]}

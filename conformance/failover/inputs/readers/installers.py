@@ -1,0 +1,94 @@
+"""Recognises the files that describe a control plane, but have no reader. Each is a gap, with the keys to write in its place."""
+
+from __future__ import annotations
+
+import re
+from typing import NamedTuple
+
+from kubeproof.conformance.failover.inputs.readers.facts import Facts
+from kubeproof.conformance.failover.inputs.readers.texts import Field, Text
+from kubeproof.conformance.failover.inputs.records import Source
+
+ALL_KEYS = "`zones`, `etcd`, `endpoint` and `flags`"
+MANAGED = "`zones` and `etcd: managed`, if the provider documents them"
+
+
+class Installer(NamedTuple):
+    """A tool, with patterns for the group and kind of its objects, and for a line of its other files."""
+
+    name: str
+    advice: str
+    objects: str = ""
+    line: str = ""
+
+
+INSTALLERS = (
+    Installer(
+        "kops", "`zones` for etcdClusters, `endpoint` for api, `flags` for kubeControllerManager and the like", r"kops[./]"
+    ),
+    Installer(
+        "Kubespray",
+        "`zones` and `etcd` for the inventory, `node-endpoint: local`, `flags` for kube_kubeadm_*_extra_args",
+        line=r"\s*\[?(kube[-_](control_plane|master|version|network_plugin|apiserver_|controller_|kubeadm_)|loadbalancer_apis)",
+    ),
+    Installer("k0s", "`zones` for the hosts, `etcd` for storage, `endpoint`, `flags` for extraArgs", r".*k0sproject\.io/Cluster"),
+    Installer(
+        "RKE",
+        "`zones` for nodes, `node-endpoint: local`, `flags` for services",
+        line=r"\s+(kube-api:|kube-controller:|- controlplane|role: *\[.*controlplane)",
+    ),
+    Installer("Rancher", "`zones` for machinePools, `distribution`, `flags`", r"(provisioning|management)\.cattle\.io/Cluster$"),
+    Installer("OpenShift", ALL_KEYS, r"(operator|hypershift)\.openshift\.io/(Kube|Etcd|Hosted)", r"baseDomain:"),
+    Installer("kind", "`zones` for nodes, `flags` for kubeadmConfigPatches", r"kind\.(x-k8s|sigs\.k8s)\.io/"),
+    Installer("k3d", "`zones` for servers and agents, `distribution: k3s`, `flags` for extraArgs", r"k3d\.io/"),
+    Installer("KubeOne", ALL_KEYS, r"kubeone\."),
+    Installer("KubeKey", ALL_KEYS, r"kubekey\."),
+    Installer("EKS Anywhere", ALL_KEYS, r"anywhere\.eks\.amazonaws\.com/Cluster"),
+    Installer("eksctl", MANAGED, r"eksctl\.io/"),
+    Installer("Gardener", MANAGED, r"core\.gardener\.cloud/Shoot"),
+    Installer("Cluster API", ALL_KEYS, r"controlplane\.cluster\.x-k8s\.io/"),
+    Installer("kubeadm", ALL_KEYS, r"kubeadm\.k8s\.io/(?!Reset|ClusterStatus)"),
+    Installer("kubectl", "`endpoint` for its server", r"v1/Config$"),
+    Installer("nginx", "`endpoint`, with `check: {path: tcp}` and `idle-timeout`", line=r"\s*upstream +\S+ *\{"),
+    Installer("etcd", "`etcd` and `flags`", line=r"ETCD_\w+=|(initial-cluster|election-timeout|listen-peer-urls):"),
+)
+TELLING_NAME = re.compile(
+    r"control.?plane|api.?server|controller.?manager|kube.?scheduler|etcd|kube.?vip|keepalived|^masters?$|kubernetes.?version",
+    re.IGNORECASE,
+)
+"""A kind or a key with which a custom object could describe a control plane."""
+DEPLOYERS = ("HelmChart", "HelmChartConfig", "HelmRelease", "Application")
+LABELS = {"metadata", "status", "labels", "matchLabels", "selector", "nodeSelector"}
+
+
+def read_text(facts: Facts, text: Text) -> bool:
+    """Note a file without objects if it is that of a known tool."""
+    for installer in INSTALLERS:
+        if installer.line and any(re.match(installer.line, line) for line in text.lines):
+            _add_gap(facts, installer, text.locate())
+            return True
+    return False
+
+
+def read_object(facts: Facts, document: Field, *, is_custom: bool) -> bool:
+    """Note an object if it could describe a control plane."""
+    kind = document.get("kind").text
+    group = document.get("apiVersion").text.partition("/")[0]
+    for installer in INSTALLERS:
+        if installer.objects and re.match(installer.objects, f"{group}/{kind}"):
+            _add_gap(facts, installer, document.source)
+            return True
+    if kind in DEPLOYERS:
+        is_telling = bool(re.search("kube-vip(?!-cloud)", document.text))
+    elif is_custom:
+        keys = [key for inner in document.walk() if LABELS.isdisjoint(inner.keys) for key in inner.list_keys()]
+        is_telling = any(map(TELLING_NAME.search, [kind, *keys])) or bool(re.fullmatch("Kube(let|Cluster)Config", kind))
+    else:
+        is_telling = False
+    if is_telling:
+        facts.add_gap(kind, f"the {kind} at {document.source}, which may describe the control plane (write {ALL_KEYS} instead)")
+    return is_telling
+
+
+def _add_gap(facts: Facts, installer: Installer, source: Source) -> None:
+    facts.add_gap(installer.name, f"the configuration of {installer.name} at {source} (in its place, write {installer.advice})")

@@ -1,0 +1,265 @@
+"""Reads keepalived.conf: how soon VRRP moves the address, what its scripts track, and a virtual server for the API.
+
+The files of all machines are read together, since a script with a weight moves the address only if it outweighs the difference
+between their priorities. Defaults are those of keepalived.conf(5).
+"""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass, field
+
+from kubeproof.conformance.failover.inputs.readers.addresses import parse_host
+from kubeproof.conformance.failover.inputs.readers.facts import TRACK_SCRIPT, Facts, Machine, Provider, Tree, Value, strip_sources
+from kubeproof.conformance.failover.inputs.readers.texts import LOOP, Text, has_variable
+from kubeproof.conformance.failover.inputs.records import Setting, Source
+
+SIGN = re.compile(r"^[ \t]*(vrrp_instance|virtual_server)[ \t]+[^\s=:]", re.MULTILINE)
+TOKEN = re.compile(r""""[^"]*"|'[^']*'|[#!].*|[{}]|[^\s{}#]+""")
+MANUAL = Source("keepalived.conf(5)", default_of="keepalived")
+OWNER_PRIORITY = 255
+API_NAME = re.compile(r"api|kube|k8s|k3s|6443", re.IGNORECASE)
+BALANCER = re.compile(r"haproxy|nginx|envoy", re.IGNORECASE)
+HEALTH = re.compile(r"/(readyz|healthz|livez)(?![\w/])")
+
+
+@dataclass
+class _Block:
+    """A line, with the lines between its braces."""
+
+    words: list[str]
+    source: Source
+    children: list[_Block] = field(default_factory=list)
+
+    @property
+    def argument(self) -> str:
+        return " ".join(self.words[1:])
+
+    def find_all(self, *keywords: str) -> list[_Block]:
+        return [child for child in self.children if child.words[0] in keywords]
+
+    def list_entries(self, *keywords: str) -> list[_Block]:
+        return [entry for block in self.find_all(*keywords) for entry in block.children]
+
+    def get(self, *keywords: str) -> Setting | None:
+        """Return the word after a keyword, which may share its line with others."""
+        for child in reversed(self.children):
+            for word, following in zip(child.words, [*child.words[1:], ""], strict=True):
+                if word in keywords:
+                    return Setting(following, child.source)
+        return None
+
+    def read_number(self, facts: Facts, keyword: str, default: float, least: float = 0) -> Value:
+        return facts.read_number(keyword, self.get(keyword), Value(default, MANUAL), least)
+
+
+def read_all(facts: Facts, texts: Sequence[Text], scripts: Mapping[str, Text]) -> None:
+    """Read the files of one cluster. `scripts` has the other files of the input by their names. Raises InvalidInput."""
+    instances = []
+    for text in texts:
+        root = _parse(text)
+        servers = [server for server in root.find_all("virtual_server") if _serves_api(server)]
+        has_loop = any(map(LOOP.search, text.list_statements().values()))
+        facts.balancers += [_read_virtual_server(facts, server, has_loop) for server in servers]
+        own = _choose_instances(facts, root)
+        instances += [(root, instance) for instance in own]
+        if not servers and not own:
+            facts.add_gap("keepalived", f"keepalived at {root.source}, which has no vrrp_instance and no server on port 6443")
+        for line in root.find_all("include"):
+            facts.add_gap("include", f"the files that {line.source} includes")
+        for number in [*text.list_statements()][:1]:
+            facts.add_gap("template", f"what the template generates at {text.locate(number)} (give the rendered file)")
+    peers = [instance for _, instance in instances]
+    ids = {setting.text for peer in peers if (setting := peer.get("virtual_router_id"))}
+    if len(ids) > 1:
+        facts.add_gap("keepalived", f"instances with different virtual_router_id, at {peers[0].source} and {peers[-1].source}")
+    for root, instance in instances:
+        router = _read_instance(facts, root, instance)
+        tracked = [script for script in _list_tracked(root, instance) if _can_move_address(facts, script, instance, peers)]
+        if tracked:
+            _read_script(facts, tracked[0], instance, router, scripts)
+        for script in [*tracked[1:], *instance.find_all("track_file"), *root.find_all("vrrp_sync_group")]:
+            facts.add_gap(TRACK_SCRIPT, f"what else keepalived tracks at {script.source}")
+        facts.routers.append(router)
+
+
+def _parse(text: Text) -> _Block:
+    stack = [_Block([], text.locate())]
+    for number, line in enumerate(text.mask().lines, 1):
+        current = None
+        for token in TOKEN.findall(line):
+            if token[0] in "#!":
+                break
+            if token == "{":
+                stack += stack[-1].children[-1:]
+                current = None
+            elif token == "}":
+                stack = stack[:-1] or stack
+                current = None
+            elif current is None:
+                current = _Block([token], text.locate(number))
+                stack[-1].children.append(current)
+            else:
+                current.words.append(token.strip("\"';"))
+    return stack[0]
+
+
+def _list_addresses(instance: _Block, keyword: str) -> list[str]:
+    return [parse_host(entry.words[0]) for entry in instance.list_entries(keyword)]
+
+
+def _choose_instances(facts: Facts, root: _Block) -> list[_Block]:
+    """Return the instances that have the address of the API, or else those that are named after it, or else all."""
+    instances = root.find_all("vrrp_instance")
+    known = {address.text for address in facts.api_addresses}
+    chosen = [instance for instance in instances if known.intersection(_list_addresses(instance, "virtual_ipaddress"))]
+    if not chosen:
+        for instance in instances:
+            if any(API_NAME.search(block.argument) for block in (instance, *_list_tracked(root, instance))):
+                chosen.append(instance)
+    for instance in instances:
+        if chosen and instance not in chosen:
+            facts.assumptions.append(f"the vrrp_instance at {instance.source} is not that of the API")
+    return chosen or instances
+
+
+def _read_instance(facts: Facts, root: _Block, instance: _Block) -> Provider:
+    interval = instance.read_number(facts, "advert_int", 1, least=0.01)
+    addresses = _list_addresses(instance, "virtual_ipaddress")
+    versions = [instance.get("version"), *[block.get("vrrp_version") for block in root.find_all("global_defs")]]
+    is_version_3 = any(version and version.text == "3" for version in versions) or ":" in "".join(addresses)
+    missed = instance.read_number(facts, "down_timer_adverts", 3, least=1)
+    # A backup waits for these advertisements and a skew: less than a second (RFC 3768), or than an interval (RFC 5798).
+    seconds = missed.content * interval.content + (interval.content if is_version_3 else 1)
+    keys = {
+        "kind": Value("vip", instance.source),
+        "check": {
+            "path": Value("ping", instance.source),
+            "every": Value(seconds / 4, interval.source),
+            "failures": Value(4, MANUAL),
+        },
+        "vrrp": {"machine": Value(round(seconds, 3), interval.source)},
+    }
+    hosts = _list_addresses(instance, "unicast_peer")
+    own = instance.get("unicast_src_ip")
+    if not hosts or own is None or any(map(has_variable, [own.text, *hosts])):
+        return Provider(instance.source, keys, addresses)
+    return Provider(instance.source, keys, addresses, hosts=[parse_host(own.text), *hosts])
+
+
+def _list_tracked(root: _Block, instance: _Block) -> Iterator[_Block]:
+    """Yield the definitions of what an instance tracks. Its own weight for one overrides that of the definition."""
+    for entry in instance.list_entries("track_script", "track_process"):
+        for script in root.find_all("vrrp_script", "vrrp_track_process"):
+            if script.argument == entry.words[0]:
+                yield _Block(script.words, script.source, [*script.children, entry])
+
+
+def _starts_as_master(instance: _Block) -> bool:
+    state = instance.get("state")
+    return state is not None and state.text == "MASTER"
+
+
+def _read_priority(instance: _Block) -> str:
+    """Return the priority as written, or the default of vrrp_complete_instance in vrrp/vrrp.c."""
+    if priority := instance.get("priority"):
+        return priority.text
+    return str(OWNER_PRIORITY if _starts_as_master(instance) else 100)
+
+
+def _can_move_address(facts: Facts, script: _Block, instance: _Block, peers: Sequence[_Block]) -> bool:
+    weight = script.read_number(facts, "weight", 0, least=-255)
+    if not weight.content:
+        return True  # The instance enters the state FAULT.
+    numbers = sorted(int(priority) for priority in map(_read_priority, peers) if re.fullmatch(r"\d{1,3}", priority))
+    if OWNER_PRIORITY in numbers:
+        reason = f"its owner, with the priority {OWNER_PRIORITY}, ignores scripts with weights"
+    elif instance.get("nopreempt") and not _starts_as_master(instance):
+        reason = "nopreempt is set"
+    elif len(numbers) < 2:
+        advice = "give the files of all machines"
+        facts.add_gap(TRACK_SCRIPT, f"whether the weight at {weight.source} outweighs the other priorities ({advice})")
+        return True
+    elif numbers[-1] - numbers[-2] >= abs(weight.content):
+        reason = "the priorities differ by at least as much"
+    else:
+        return True
+    facts.assumptions.append(f"the weight at {weight.source} never moves the address, since {reason}")
+    return False
+
+
+def _read_script(facts: Facts, script: _Block, instance: _Block, router: Provider, scripts: Mapping[str, Text]) -> None:
+    every = script.read_number(facts, "interval", 1, least=0.1)
+    timeout = script.read_number(facts, "timeout", every.content)
+    if not timeout.content:
+        timeout = every
+    failures = script.read_number(facts, "fall", 1, least=1)
+    delay_s = instance.read_number(facts, "preempt_delay", 0).content + script.read_number(facts, "delay", 0).content
+    seconds = failures.content * every.content + delay_s + router.keys["vrrp"]["machine"].content
+    router.keys["vrrp"]["process"] = Value(round(seconds, 3), script.source)
+    command = " ".join(line.argument for line in script.find_all("script", "process"))
+    for word in command.split():
+        if file := scripts.get(os.path.basename(word)):
+            command += f"\n{file.content}"
+            facts.scripts.append(file)
+    if BALANCER.search(f"{script.argument} {command}"):
+        router.keys["kind"] = Value("balancer", script.source)
+    if not re.search(r"\b(curl|wget|nc|ss|netstat|killall|pidof|pgrep|pkill|ps|systemctl)\s|/dev/tcp/", command):
+        if not script.get("process"):
+            facts.add_gap(TRACK_SCRIPT, f"what the script at {script.source} checks, which is taken as the port (add its file)")
+    # Without --fail, curl succeeds on any response.
+    health = HEALTH.search(command) if re.search(r"\s-[a-zA-Z]*f|--fail|wget|http_code|grep.* .?ok", command) else None
+    router.keys["check"] = {
+        "path": Value(health[0] if health else "tcp", script.source),
+        "every": every,
+        "timeout": timeout,
+        "failures": failures,
+        "successes": script.read_number(facts, "rise", 1, least=1),
+    }
+    if timeout.content > every.content:  # A run is skipped while the last one hangs.
+        router.keys["check"]["sequential"] = Value(True, Source("vrrp/vrrp_scheduler.c", default_of="keepalived"))
+
+
+def _serves_api(server: _Block) -> bool:
+    return any(block.words[-1] == "6443" or has_variable(block.words[-1]) for block in (server, *server.find_all("real_server")))
+
+
+def _read_virtual_server(facts: Facts, server: _Block, has_loop: bool) -> Provider:
+    provider = Provider(server.source, {"kind": Value("balancer", server.source)}, server.words[1:2])
+    reals = [real for real in server.find_all("real_server") if real.argument]
+    if not has_loop:
+        provider.backends = [Machine("", real.source, addresses=[parse_host(real.words[1])]) for real in reals]
+    checks = [real.find_all("TCP_CHECK", "SSL_GET", "HTTP_GET", "MISC_CHECK") for real in reals]
+    if not checks or not all(checks):
+        provider.keys["check"] = {"path": Value("none", server.source)}
+        return provider
+    # A check inherits from its real server, and that from the virtual one (check/check_data.c).
+    inherited = [
+        _Block(check.words, check.source, [*server.children, *real.children, *check.children])
+        for real, own in zip(reals, checks, strict=True)
+        for check in own
+    ]
+    first, *others = (_read_check(facts, check) for check in inherited)
+    has_script = any(real.find_all("MISC_CHECK") for real in reals)
+    if has_script or any(strip_sources(other) != strip_sources(first) for other in others):
+        facts.add_gap("keepalived", f"the checks of {server.source}, which are scripts or differ")
+    provider.keys["check"] = first
+    return provider
+
+
+def _read_check(facts: Facts, check: _Block) -> Tree:
+    health = HEALTH.search(" ".join(line.argument for line in check.list_entries("url")))
+    retries = facts.read_number("retry", check.get("retry", "nb_get_retry"), Value(1, MANUAL))
+    pauses = (
+        check.read_number(facts, "delay_loop", 60, least=0.1),
+        check.read_number(facts, "delay_before_retry", 3 if check.words[0] in ("HTTP_GET", "SSL_GET") else 1),
+    )
+    return {
+        "path": Value(health[0] if health else "tcp", check.source),
+        "every": max(pauses, key=lambda pause: pause.content),
+        "timeout": check.read_number(facts, "connect_timeout", 5),
+        "failures": Value(retries.content + 1, retries.source),
+        "sequential": Value(True, Source("check/check_tcp.c and check_http.c", default_of="keepalived")),
+    }

@@ -1,0 +1,114 @@
+"""Reads kube-vip as a static pod, a DaemonSet, or the values of its chart.
+
+Its address follows a Lease. The holder removes it when it fails to renew (pkg/cluster/clusterLeaderElection.go).
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping
+
+from kubeproof.conformance.failover.inputs.readers.addresses import LOCALHOST, parse_host
+from kubeproof.conformance.failover.inputs.readers.facts import Facts, Provider, Value, name_program, read_command
+from kubeproof.conformance.failover.inputs.readers.texts import Field, has_variable
+from kubeproof.conformance.failover.inputs.records import Setting, Source
+
+VARIABLES = {
+    "controlplane": "cp_enable",
+    "leaderElection": "vip_leaderelection",
+    "leaseDuration": "vip_leaseduration",
+    "leaseRenewDuration": "vip_renewdeadline",
+    "leaseRetry": "vip_retryperiod",
+    "leaseName": "vip_leasename",
+    "vip": "vip_address",
+    "bgp": "bgp_enable",
+    "table": "vip_routingtable",
+    "wireguard": "vip_wireguard",
+    "enableLoadBalancer": "lb_enable",
+    "config-file": "config_file",
+}
+"""The variable that overrides each flag."""
+TIMERS = {"lease-duration": "vip_leaseduration", "renew-deadline": "vip_renewdeadline", "retry-period": "vip_retryperiod"}
+UNMODELLED = {
+    "bgp_enable": "routers decide when the address moves",
+    "vip_routingtable": "routers decide when the address moves",
+    "vip_wireguard": "a tunnel decides when the address moves",
+    "lb_enable": "IPVS spreads the connections",
+    "vip_preserve_on_leadership_loss": "a former holder keeps the address",
+    "leaderElectionType": "the election may be in etcd",
+    "config_file": "another file has settings",
+}
+OFF = ("", "false", "f", "0")
+
+
+def find_container(pod_spec: Field) -> Field | None:
+    """Return the container of kube-vip, if a pod has one."""
+    for container in pod_spec.get("containers").list_items():
+        if name_program(container) & {"kube-vip", "kube-vip-iptables"}:
+            return container
+    return None
+
+
+def read(facts: Facts, document: Field) -> bool:
+    """Read a document if it is one of these. Raises InvalidInput."""
+    kind = document.get("kind").text
+    if not kind and {"cp_enable", "vip_arp", "vip_leaderelection"}.intersection(document.get("env").list_keys()):
+        settings = {"address": document.get("config", "address").setting} | document.get("env").read_entries()
+        _read_settings(facts, document, settings, f":{document.get('image', 'tag').text}", "")
+        return True
+    spec = document.get("spec", "template", "spec") if kind == "DaemonSet" else document.get("spec")
+    container = find_container(spec)
+    if container is None:
+        return False
+    settings = {VARIABLES.get(name, name): flag for name, flag in read_command(container).items()}
+    settings |= {name: variable for name, variable in container.get("env").read_entries().items() if variable.text}
+    if "start" in container.get("args").text.split(","):  # Before `manager`, it served only the control plane.
+        settings.setdefault("cp_enable", Setting("true", container.source))
+        if "vip_leaderelection" not in settings:
+            settings["config_file"] = Setting("true", container.source)
+    if others := container.get("envFrom"):
+        facts.add_gap("kube-vip", f"the variables of kube-vip that {others.source} refers to")
+    if re.search(r"kubernetes\.io/hostname|metadata\.name", spec.get("nodeSelector").text + spec.get("affinity").text):
+        if kind == "DaemonSet":
+            facts.add_gap("kube-vip", f"the nodes that kube-vip selects at {spec.source} (write `endpoint: {{machines: ...}}`)")
+    is_static = kind == "Pod" and not spec.get("serviceAccountName") and "DaemonSet" not in document.get("metadata").text
+    if is_static or "/etc/kubernetes/admin.conf" in container.get("volumeMounts").text:
+        # With that file, it connects to the name `kubernetes`, an alias of its own machine (pkg/manager/manager.go).
+        settings.setdefault("kubernetes_addr", Setting(LOCALHOST, container.source))
+    _read_settings(facts, container, settings, container.get("image").text, spec.get("nodeName").text)
+    return True
+
+
+def _read_settings(facts: Facts, container: Field, settings: Mapping[str, Setting], image: str, node: str) -> None:
+    enabled = {name for name, setting in settings.items() if setting.text.lower() not in OFF}
+    for name, setting in settings.items():
+        if name != name.lower() and name.lower() in VARIABLES.values():
+            facts.assumptions.append(f"{name} at {setting.source} has no effect, since kube-vip reads only {name.lower()}")
+    if not enabled & {"cp_enable", "config_file"}:
+        facts.assumptions.append(f"kube-vip at {container.source} serves only Services, since cp_enable is not set")
+        return
+    if "cp_enable" in enabled and has_variable(settings["cp_enable"].text):
+        facts.add_gap("template", f"cp_enable at {settings['cp_enable'].source}, which is a variable (give the rendered file)")
+    for name, effect in UNMODELLED.items():
+        if name in enabled:
+            facts.add_gap(name, f"{name} of kube-vip at {settings[name].source}, with which {effect}")
+    election = {
+        key: facts.read_number(name, settings.get(name), default, least=1)
+        for (key, name), default in zip(TIMERS.items(), _list_defaults(image), strict=True)
+    }
+    through = Value("service", container.source)
+    if server := settings.get("kubernetes_addr") or settings.get("KUBERNETES_SERVICE_HOST"):
+        through = Value("local", server.source)
+        if parse_host(server.text) not in (LOCALHOST, "kubernetes"):
+            facts.add_gap("kube-vip", f"the API server that kube-vip uses at {server.source}, which is taken as its own")
+    addresses = [parse_host(settings[name].text) for name in ("address", "vip_address") if name in enabled]
+    keys = {"kind": Value("lease", container.source), "election": election, "through": through}
+    lease = settings["vip_leasename"].text if "vip_leasename" in settings else "plndr-cp-lock"
+    facts.elected.append(Provider(container.source, keys, addresses, hosts=[node] if node else [], lease=lease))
+
+
+def _list_defaults(image: str) -> list[Value]:
+    version = re.search(r":v?(\d{1,4})\.(\d{1,4})\.", image)
+    if version and (int(version[1]), int(version[2])) < (1, 1):  # kube-vip#1429
+        return [Value(seconds, Source("cmd/kube-vip.go", default_of="kube-vip before 1.1")) for seconds in (5, 3, 1)]
+    return [Value(seconds, Source("cmd/kube-vip.go", default_of="kube-vip")) for seconds in (15, 10, 2)]

@@ -1,0 +1,157 @@
+"""Reads the machine configuration of Talos: whole, as a patch of either kind, or inside talhelper's talconfig.yaml."""
+
+from __future__ import annotations
+
+import re
+
+from kubeproof.conformance.failover.inputs.readers import kubeadm
+from kubeproof.conformance.failover.inputs.readers.addresses import parse_host
+from kubeproof.conformance.failover.inputs.readers.facts import (
+    Extent,
+    Facts,
+    Machine,
+    Provider,
+    Value,
+    add_source,
+    convert_variables,
+)
+from kubeproof.conformance.failover.inputs.readers.texts import Field, nest
+from kubeproof.conformance.failover.inputs.records import ELECTED, ETCD, KUBELET, SERVING, Source
+from kubeproof.impl.control_plane.cluster import API_SERVER
+from kubeproof.impl.control_plane.names import CONTROLLER_MANAGER, SCHEDULER
+
+SECTIONS = {ETCD: "etcd", API_SERVER: "apiServer", CONTROLLER_MANAGER: "controllerManager", SCHEDULER: "scheduler"}
+KINDS = {"KubeAPIServerConfig": API_SERVER, "KubeControllerManagerConfig": CONTROLLER_MANAGER, "KubeSchedulerConfig": SCHEDULER}
+SESSION = Value(60, Source("network/operator/vip.go", default_of="Talos"))
+KUBE_PRISM = add_source(
+    {"kind": "local", "check": {"path": "tcp", "every": 20, "timeout": 15, "failures": 1}, "used-by": [*ELECTED]},
+    Source("KubePrism in pkg/machinery/constants", default_of="Talos"),
+)
+"""The components use it too: it is the LocalEndpoint of controllers/secrets/root.go, which their kubeconfigs have."""
+TELLING_KEY = re.compile(
+    r"type|certSANs|controlPlane|kubelet|pods|network|disks|install|files|time|sysctls|registries|features|kernel|node[A-Z]\w+"
+    r"|apiServer|controllerManager|scheduler|etcd|proxy|discovery|coreDNS|\w+Manifests|allowScheduling\w+|externalCloudProvider"
+)
+"""Other tools have the keys `machine` and `cluster` too, but not with these inside."""
+PATCH_PATH = re.compile(r"/(machine|cluster)(/[^/]+){0,20}")
+
+
+def read(facts: Facts, document: Field) -> bool:
+    """Read a document if it is one of Talos. Raises InvalidInput."""
+    keys = {*document.list_keys()}
+    inner = [*document.get("machine").list_keys(), *document.get("cluster").list_keys()]
+    kind = document.get("kind").text
+    if keys <= {"version", "debug", "persist", "machine", "cluster", "sops"} and any(map(TELLING_KEY.fullmatch, inner)):
+        _read_configuration(facts, document)
+    elif {"clusterName", "nodes", "endpoint"} <= keys:
+        _read_talhelper(facts, document)
+    elif any(PATCH_PATH.fullmatch(operation.get("path").text) for operation in document.list_items()):
+        for operation in document.list_items():
+            _read_operation(facts, operation)
+    elif kind in ("Layer2VIPConfig", "HCloudVIPConfig"):
+        _read_vip(facts, document.get("name"))
+    elif kind == "KubePrismConfig":
+        facts.keys["node-endpoint"] = KUBE_PRISM
+    elif kind in KINDS:
+        _read_component(facts, KINDS[kind], document, Extent.PATCH, "")
+    else:
+        return False
+    facts.keys.setdefault("distribution", Value("talos", document.source))
+    facts.has_local_etcd = True
+    return True
+
+
+def _read_configuration(facts: Facts, document: Field) -> None:
+    own = document.get("machine")
+    cluster = document.get("cluster")
+    is_whole = bool(own.get("type") and cluster.get("controlPlane"))
+    machine = Machine(own.get("network", "hostname").text, document.source, {KUBELET})
+    _read_interfaces(facts, own.get("network", "interfaces"), machine)
+    if own.get("type").text not in ("worker", "join"):
+        for component, key in SECTIONS.items():
+            if own.get("controlPlane", key, "disabled").text != "true":
+                machine.runs.add(component)
+            _read_component(facts, component, cluster.get(key), Extent.WHOLE if is_whole else Extent.PATCH, machine.name)
+    if own.get("type") or own.get("controlPlane"):
+        facts.configured.append(machine)
+    facts.add_version(own.get("kubelet", "image"), machine.name, [KUBELET])
+    facts.add_flags(KUBELET, own.get("kubelet", "extraArgs").read_entries(), machine=machine.name)
+    kubeadm.read_kubelet(facts, own.get("kubelet", "extraConfig"), machine.name)
+    facts.add_api_address(cluster.get("controlPlane", "endpoint"))
+    _read_scheduling(facts, cluster)
+    prism = own.get("features", "kubePrism", "enabled")
+    if prism.text == "true":
+        facts.keys["node-endpoint"] = KUBE_PRISM | {"kind": Value("local", prism.source)}
+    elif prism or is_whole:
+        facts.keys["node-endpoint"] = Value(None, prism.source)
+    for manifest in (*own.get("pods").list_items(), *cluster.get("inlineManifests").list_items()):
+        if "kube-vip" in manifest.text:
+            facts.add_gap("files", f"kube-vip at {manifest.source} (give its manifest as a file)")
+
+
+def _read_component(facts: Facts, component: str, section: Field, extent: Extent, machine: str) -> None:
+    if component != ETCD:
+        facts.add_version(section.get("image"), machine, [component])
+    if component == SCHEDULER:
+        kubeadm.read_scheduler(facts, section.get("config"), machine)
+    if section.get("enabled").text == "false":
+        facts.add_gap("roles", f"the machines on which {section.source} disables {component} (write `machines`)")
+    flags = convert_variables(component, section.get("env").read_entries()) | section.get("extraArgs").read_entries()
+    facts.add_flags(component, flags, extent, machine)
+
+
+def _read_scheduling(facts: Facts, cluster: Field) -> None:
+    if allowed := cluster.get("allowSchedulingOnControlPlanes") or cluster.get("allowSchedulingOnMasters"):
+        facts.keys["schedulable-control-plane"] = Value(allowed.text == "true", allowed.source)
+
+
+def _read_interfaces(facts: Facts, interfaces: Field, machine: Machine) -> None:
+    for link in interfaces.walk():
+        for address in link.get("addresses").list_items():
+            if not machine.addresses:
+                machine.address_source = address.source
+            machine.addresses.append(parse_host(address.text))
+        if link.get("vip"):
+            _read_vip(facts, link.get("vip", "ip"))
+
+
+def _read_vip(facts: Facts, address: Field) -> None:
+    keys = {"kind": Value("etcd-session", address.source), "election": {"lease-duration": SESSION}}
+    facts.elected.append(Provider(address.source, keys, [parse_host(address.text)]))
+
+
+def _read_operation(facts: Facts, operation: Field) -> None:
+    """Read an operation of a JSON patch as the document that it adds."""
+    path = operation.get("path").text
+    if operation.get("op").text in ("add", "replace") and PATCH_PATH.fullmatch(path):
+        value = nest(path.split("/")[1:], operation.get("value").value)
+        _read_configuration(facts, operation.rewrite(value))
+    elif "admissionControl" not in path:
+        facts.add_gap("patches", f"the operation at {operation.source} (give the patched configuration)")
+
+
+def _read_talhelper(facts: Facts, document: Field) -> None:
+    facts.add_version(document.get("kubernetesVersion"))
+    facts.add_api_address(document.get("endpoint"))
+    _read_scheduling(facts, document)
+    nodes = document.get("nodes").list_items()
+    machines = []
+    for node in nodes:
+        machine = Machine(node.get("hostname").text, node.source, {KUBELET}, [parse_host(node.get("ipAddress").text)])
+        if node.get("controlPlane").text == "true":
+            machine.runs |= {ETCD, *SERVING}
+        interfaces = node.get("networkInterfaces") or document.get("controlPlane", "networkInterfaces")
+        _read_interfaces(facts, interfaces, machine)
+        machines.append(machine)
+        if re.search("extraArgs|extraConfig", node.text):
+            facts.add_gap("patches", f"the flags of the single node at {node.source} (give the generated configurations)")
+    facts.configured += machines
+    facts.counts["control-plane"] = Value(sum(API_SERVER in machine.runs for machine in machines), document.get("nodes").source)
+    for owner in (document, document.get("controlPlane"), document.get("worker"), *nodes):
+        read(facts, owner.get("inlinePatch"))
+        read(facts, owner.get("configPatches"))
+        for patch in owner.get("patches").list_items():
+            if patch.text.startswith("@"):
+                facts.add_gap("patches", f"the files of {owner.get('patches').source} (give the generated configurations)")
+            else:
+                facts.embedded.append(patch.open())

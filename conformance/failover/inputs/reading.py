@@ -1,0 +1,378 @@
+"""Turns the files of `kubeproof failover` into a `ClusterSpec`: a plane, its workloads, the failures to try, and the limits."""
+
+from __future__ import annotations
+
+import json
+import os
+import re
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import replace
+from functools import partial
+from math import inf
+from typing import NamedTuple, TypeVar
+
+from msgspec import structs
+
+from kubeproof.conformance.failover.inputs.description import Description
+from kubeproof.conformance.failover.inputs.discovery import (
+    discover,
+    is_balancer_file,
+    list_misplaced,
+    open_text,
+    open_texts,
+    parse_documents,
+)
+from kubeproof.conformance.failover.inputs.failures import KINDS, Kind, Maintenance, is_usual, read_kind, read_scripted
+from kubeproof.conformance.failover.inputs.flags import EVICTION_TIMEOUT
+from kubeproof.conformance.failover.inputs.layout import build_plane, list_unmodelled
+from kubeproof.conformance.failover.inputs.merging.long_form import build_long_form
+from kubeproof.conformance.failover.inputs.plane import Plane
+from kubeproof.conformance.failover.inputs.procedures import read_procedure
+from kubeproof.conformance.failover.inputs.readers.facts import ENDPOINT_TIMERS, TRACK_SCRIPT, Facts, Tree, Value, strip_sources
+from kubeproof.conformance.failover.inputs.readers.texts import Field, Text, reject
+from kubeproof.conformance.failover.inputs.records import ELECTED, ENDPOINT, KUBELET, Health, Host, Source
+from kubeproof.conformance.failover.inputs.spec import API_WRITES, LIMITS, ClusterSpec, read_accepted, read_limits
+from kubeproof.conformance.failover.inputs.workloads import Workloads
+from kubeproof.conformance.manifests.left_out import describe, find_unaccepted
+from kubeproof.conformance.manifests.problem import Problem
+from kubeproof.conformance.manifests.properties import PROPERTIES
+from kubeproof.conformance.manifests.reading import Inputs, NoWorkload, OnlyLeftOut, read_inputs
+from kubeproof.conformance.manifests.world.topology import iter_strings
+from kubeproof.conformance.run.configuration import InvalidKey, convert, reject_key
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.systems.kubernetes.inputs.applications import find_applications
+from kubeproof.conformance.systems.kubernetes.inputs.documents import Location, Origin, Printed
+from kubeproof.conformance.systems.kubernetes.inputs.files import Loaded, Manifest, read_manifests
+from kubeproof.conformance.systems.kubernetes.inputs.nodes import Nodes
+from kubeproof.conformance.systems.kubernetes.invariants import ALWAYS, EVENTUALLY, READABLE, Invariant, read_invariants
+from kubeproof.conformance.systems.kubernetes.objects import fields
+from kubeproof.conformance.systems.kubernetes.objects.fields import CONTROL_PLANE_ROLES
+from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref
+from kubeproof.impl.apiserver.schema.strict import find_repeated_keys
+from kubeproof.impl.release import FEATURES_SINCE, Release
+
+KEYS = {field.encode_name for field in structs.fields(Description)}
+TELLING_KEY = re.compile(r'^[{ ]?"?(zones|machines|failures|stories|procedures|require|workloads|from)"?:', re.MULTILINE)
+OF_MACHINES = ("machine", "silent-machine", "worker", "zone", "partition")
+"""The kinds of failures in which all processes of a machine fail together."""
+
+
+Built = TypeVar("Built")
+
+
+class Files(NamedTuple):
+    """A description, which may be empty, and what all other files say."""
+
+    written: Field
+    given: Description
+    facts: Facts
+
+
+def read_spec(paths: Sequence[str], limits: Limits, release: str | None = None) -> ClusterSpec:
+    """Read a description, the files of a cluster, or both. Raises InvalidInput and LimitReached."""
+    files = open_files(paths, limits, name=paths[0])
+    facts = files.facts
+    if facts.unrecognised and not (files.written.value or facts.recognised or facts.nodes):
+        expected = (
+            "a description of your cluster (YAML with the key `zones`), the output of `kubectl get -o yaml`, "
+            "or the configuration of an installer or a load balancer"
+        )
+        raise reject(facts.unrecognised[0], f"expected {expected} (`kubeproof help control-plane-files.md`)")
+    return merge_files(files, release, lambda tree: _read(tree, files.written.origin, facts, limits))
+
+
+def open_files(paths: Sequence[str], limits: Limits, *, name: str) -> Files:
+    """Read each file by itself. Without a description, errors about its keys get this `name`. Raises InvalidInput."""
+    description = None
+    texts = []
+    for text in (text for path in paths for text in open_texts(path, limits)):
+        if (document := _find_description(text, limits)) is None:
+            texts.append(text)
+        elif description is None:
+            description = document
+        else:
+            problem = f"expected one description with these files, but {description.origin.file} is one too"
+            raise InvalidInput(text.file, None, problem)
+    written = description or Field({}, Origin(name), Text(name, ""))
+    try:
+        given = convert(written.value, Description)
+        for path in given.sources:
+            texts += open_texts(os.path.join(os.path.dirname(written.origin.file), path), limits)
+        return Files(written, given, discover(texts, limits))
+    except InvalidKey as error:
+        raise written.origin.make_error(error.describe(), *error.keys) from None
+
+
+def merge_files(files: Files, release: str | None, build: Callable[[Tree], Built]) -> Built:
+    """Build something of the long form of some files. An InvalidKey becomes an InvalidInput at the line of its value."""
+    written, given, facts = files
+    tree: Tree = {}
+    try:
+        tree = build_long_form(given, written, facts, release)
+        return build(tree)
+    except InvalidKey as error:
+        source = _find_source(tree, error.keys)
+        if source and source.file != written.origin.file:
+            raise reject(source, error.describe()) from None
+        raise written.origin.make_error(error.describe(), *error.keys) from None
+
+
+def _find_source(tree: Tree | Value, keys: Sequence[str | int]) -> Source | None:
+    """Return the line from which a key of the long form has its value, or one of its values."""
+    if isinstance(tree, Value):
+        return tree.source if tree.source.line else None
+    if keys:
+        return _find_source(tree.get(str(keys[0]), {}), keys[1:])
+    return next(filter(None, (_find_source(inner, ()) for inner in tree.values())), None)
+
+
+def group_paths(paths: Sequence[str]) -> list[Sequence[str]]:
+    """Return the files of each cluster. Several descriptions are several clusters; any other files belong together."""
+    if len(paths) > 1 and all(map(_may_be_description, paths)):
+        return [[path] for path in paths]
+    return [paths]
+
+
+def _may_be_description(path: str) -> bool:
+    if path == "-" or (os.path.exists(path) and not os.path.isfile(path)):
+        return False
+    try:
+        return _find_description(open_text(path, Limits()), Limits()) is not None
+    except InvalidInput:  # It gets a result of its own.
+        return True
+
+
+def _find_description(text: Text, limits: Limits) -> Field | None:
+    """Return the content of a file if it is a description, even with mistakes. Raises InvalidInput."""
+    is_telling = bool(TELLING_KEY.search(text.content))
+    if not is_telling and "apiVersion" in text.content:
+        return None
+    try:
+        documents = parse_documents(text, limits)
+    except InvalidInput:
+        if is_telling:
+            raise
+        return None
+    if not documents:
+        return None
+    first = Field(*documents[0], text)
+    keys = {*first.list_keys()}
+    # The files of other tools share a few keys with ours, such as `endpoint`.
+    if not keys or keys & {"kind", "apiVersion", "items"} or not (is_telling or 2 * len(keys & KEYS) >= len(keys)):
+        return None
+    if len(documents) > 1:
+        raise documents[1].origin.make_error("expected one document: name the files of other objects in `workloads` or `from`")
+    for line, key in find_repeated_keys(first.origin.text):
+        raise InvalidInput(first.origin.file, first.origin.first_line + line - 1, f"expected the key {key} only once")
+    return first
+
+
+def _has_balanced_candidates(plane: Plane) -> bool:
+    return any(process.endpoint == plane.endpoint for component in ELECTED for process in plane.list_processes(component))
+
+
+def _list_harmless(given: Description, plane: Plane) -> Iterator[str]:
+    """Yield the names of the gaps that cannot change a verdict on these failures and limits."""
+    if API_WRITES not in given.require and not (given.require and _has_balanced_candidates(plane)):
+        yield ENDPOINT_TIMERS
+    is_healthy = all(process.health is Health.UP for process in plane.processes)
+    if (
+        is_healthy
+        and not (given.stories or given.procedures)
+        and all(kind.name in OF_MACHINES for kind in _read_kinds(given, plane))
+    ):
+        yield TRACK_SCRIPT
+
+
+def _detach(tree: Tree, facts: Facts, workloads: Sequence[str], *, needs_objects: bool) -> Tree:
+    """Return a long form that can be stored anywhere. It has the gaps, and refers only to the files of the workloads."""
+    files = [*dict.fromkeys(manifest.origin.file for manifest in facts.objects)] if needs_objects else []
+    gaps = {name: [*texts] for name, texts in facts.gaps.items()}
+    if not all(map(os.path.isfile, files)):
+        gaps["workloads"] = ["the objects that came from a pipe (store them in a file, and name it in `from`)"]
+    replaced = {
+        "from": [os.path.abspath(file) for file in files if os.path.isfile(file)],
+        "workloads": [*map(os.path.abspath, workloads)],
+        "unread": gaps,
+    }
+    return {key: inner for key, inner in (tree | replaced).items() if inner}
+
+
+def _read(tree: Tree, origin: Origin, facts: Facts, limits: Limits) -> ClusterSpec:
+    given = convert(strip_sources(tree), Description)
+    paths = [os.path.join(os.path.dirname(origin.file), path) for path in given.workloads]
+    plane = build_plane(given, tree)
+    gaps = [(name, text) for name, texts in facts.gaps.items() for text in texts]
+    gaps += list_unmodelled(plane)
+    files = load_workloads(paths, limits)
+    manifests = [manifest for file in files for manifest in file.manifests]
+    gaps += [("workloads", text) for text in list_misplaced(paths, manifests, facts, limits)]
+    harmless = [*_list_harmless(given, plane)]
+    gaps = [(name, text) for name, text in gaps if name not in given.ignore]
+    unresolved = [text for name, text in gaps if name == ENDPOINT and not _has_balanced_candidates(plane)]
+    unmodelled = [text for name, text in gaps if name not in harmless and text not in unresolved]
+    ignorable = [name for name, text in gaps if text in unmodelled or text in unresolved]
+    invariants = tuple(read_described_invariants(given, origin))
+    workloads = None
+    omitted = []
+    stand_ins: list[Ref] = []
+    assumptions = [f"{name} makes no difference" for name in given.ignore]
+    assumptions += dict.fromkeys(facts.assumptions)
+    assumptions += [f"without effect on these failures and limits: {text}" for name, text in gaps if name in harmless]
+    if any(EVICTION_TIMEOUT in process.flags for process in plane.processes):
+        assumptions.append("pod-eviction-timeout has no effect, since tolerations decide; current releases reject the flag")
+    try:
+        inputs = read_workloads(given, facts, files, invariants, plane.release, limits, Nodes(1, 1, given.node_size))
+    except OnlyLeftOut as error:
+        omitted.append(error.args[2])
+    except NoWorkload:
+        if given.workloads:
+            raise
+    else:
+        objects = inputs.objects if facts.nodes else replace_nodes(inputs, given, plane)
+        workloads = Workloads(Problem(objects, None, invariants, strict=True, release=plane.release), limits)
+        stand_ins += [stand_in.ref for stand_in in inputs.stand_ins]
+        omitted += [*workloads.omitted, *map(describe, find_unaccepted(inputs.left_out, inputs.accepted, "node_loss"))]
+        if "release" not in given.ignore:
+            omitted += _list_newer_fields(objects, plane)
+        if "webhooks" not in given.ignore and workloads.intercepting:
+            unmodelled += workloads.intercepting
+            ignorable.append("webhooks")
+        assumptions += workloads.assumptions
+        assumptions += inputs.assumptions if facts.nodes else _restate_nodes(inputs, given)
+    if invariants and not workloads:
+        raise invariants[0].make_error("expected `workloads` for an invariant to be about")
+    profiles = workloads.profiles if workloads else ()
+    spec = ClusterSpec(
+        plane,
+        _read_kinds(given, plane),
+        tuple(read_scripted(plane, name, steps) for name, steps in given.stories.items()),
+        read_limits(given, plane, has_workloads=bool(profiles or omitted)),
+        workloads,
+        profiles,
+        invariants,
+        tuple(unmodelled),
+        tuple(omitted),
+        tuple(assumptions),
+        unresolved=tuple(unresolved),
+        ignorable=tuple(dict.fromkeys(ignorable)),
+        are_members_known=bool(facts.members) or "zones" not in dict(gaps),
+        stand_ins=frozenset(stand_ins),
+        long_form=_detach(tree, facts, paths, needs_objects=bool(profiles or omitted or invariants)),
+        maintenance=_read_maintenance(given, tree, plane),
+    )
+    return replace(spec, accepted=read_accepted(given, spec))
+
+
+def _read_maintenance(given: Description, tree: Tree, plane: Plane) -> Maintenance:
+    for name, steps in given.procedures.items():
+        if name in given.stories:
+            raise reject_key(("procedures", name), "expected a name that no story has")
+        read_procedure(plane, name, steps, ("procedures", name))
+    origin = "assumed"
+    if given.replacement:
+        origin = f"from {tree['replacement'].source}"
+    elif given.distribution:
+        origin = f"from {tree['distribution'].source}"
+    return Maintenance(given.replacement or plane.version.distribution, origin, given.self_hosted, given.procedures)
+
+
+def _list_newer_fields(objects: Sequence[Json], plane: Plane) -> list[str]:
+    """Return the fields of workloads that the reference obeys, and that an older version would drop."""
+    minor = plane.version.minor or inf
+    words = {*iter_strings([value.get("spec") for value in objects])}
+    newer = [name for name, since in FEATURES_SINCE.items() if minor < since and words.issuperset(name.split("."))]
+    return [f"workloads with {name}, which Kubernetes {plane.version.label} lacks" for name in newer]
+
+
+def _read_kinds(given: Description, plane: Plane) -> tuple[Kind, ...]:
+    if given.failures is None:
+        return tuple(Kind(name, is_requested=False) for name in KINDS if is_usual(plane, name))
+    if not (given.failures or given.stories or given.procedures):
+        raise reject_key(("failures",), "expected a failure or a story")
+    return tuple(dict.fromkeys(read_kind(text, ("failures", number)) for number, text in enumerate(given.failures)))
+
+
+def read_described_invariants(given: Description, origin: Origin) -> Iterator[Invariant]:
+    """Yield the invariants of a description. Raises InvalidInput."""
+    for when, expressions, others in ((ALWAYS, given.always, {}), (EVENTUALLY, given.eventually, given.always)):
+        taken = (*LIMITS, *given.operators, *PROPERTIES, *others)
+        for invariant in read_invariants(expressions, origin.file, partial(origin.find_line, when), field=when, taken=taken):
+            yield replace(invariant, is_eventual=when == EVENTUALLY).resolve(READABLE)
+
+
+def load_workloads(paths: Sequence[str], limits: Limits) -> list[Loaded]:
+    """Read manifests, and render charts and kustomizations. Raises InvalidInput and LimitReached."""
+    for path in filter(os.path.isfile, paths):
+        # The usual error would quote the start of the file, which may have a password.
+        if not path.endswith(".tgz") and is_balancer_file(open_text(path, limits)):
+            raise InvalidInput(path, None, "expected workloads, got the file of a balancer: name it in `from`")
+    applications = find_applications(paths, limits) if paths else []
+    files = [file for application in applications for file in application.render(limits, None, None)]
+    return [Loaded(str(file), tuple(read_manifests([file], limits))) for file in files]
+
+
+def read_workloads(
+    given: Description,
+    facts: Facts,
+    files: Sequence[Loaded],
+    invariants: Sequence[Invariant],
+    release: Release | None,
+    limits: Limits,
+    nodes: Nodes,
+) -> Inputs:
+    """Read the workloads and the objects of a dump. Without Nodes, they get `nodes` that suit them. Raises NoWorkload."""
+    for key, value in (("node-size", given.node_size), ("schedulable-control-plane", given.schedulable_control_plane)):
+        if facts.nodes and value is not None:
+            raise reject_key((key,), "expected either this key or the Nodes of a dump, got both")
+    try:
+        return read_inputs(
+            [*files, _print(facts.objects)],
+            limits,
+            nodes=Nodes() if facts.nodes else nodes,
+            resources=[kind.plural for invariant in invariants for kind in invariant.kinds],
+            release=release,
+        )
+    except InvalidInput as error:
+        if error.args[0] == "--node-size":
+            raise reject_key(("node-size",), error.args[2]) from None
+        if error.args[0] == "--nodes":
+            raise reject_key(("workloads",), "expected no Nodes here: name their files in `from`") from None
+        raise
+
+
+def _print(manifests: Sequence[Manifest]) -> Printed:
+    """Return some objects as one file, in which each keeps its location."""
+    locations = {(found.value["kind"], found.name): Location(found.origin.file, found.origin.line) for found in manifests}
+    text = json.dumps([manifest.value for manifest in manifests])
+    return Printed("from", text.encode(), lambda kind, name, *_: locations[kind, name])
+
+
+def replace_nodes(inputs: Inputs, given: Description, plane: Plane) -> tuple[Json, ...]:
+    """Return the objects with a copy of the generated Node for each node of the plane."""
+    model = next(value for value in inputs.objects if value["kind"] == "Node")
+    is_schedulable = given.schedulable_control_plane
+    if is_schedulable is None:
+        is_schedulable = not plane.workers
+    nodes = [copy_node(model, host) for host in plane.hosts if plane.get(host.name, KUBELET)]
+    for node in nodes:
+        labels = node["metadata"]["labels"]
+        labels.pop(CONTROL_PLANE_ROLES[0], None)
+        if fields.name(node) not in plane.workers:
+            labels[CONTROL_PLANE_ROLES[0]] = ""
+            if not is_schedulable:
+                node["spec"] = {"taints": [{"key": CONTROL_PLANE_ROLES[0], "effect": "NoSchedule"}]}
+    return (*nodes, *[value for value in inputs.objects if value["kind"] != "Node"])
+
+
+def copy_node(model: Json, host: Host) -> Json:
+    """Return a Node like another, with the name and the zone of a machine."""
+    labels = {key: host.zone if key.endswith("/zone") else value for key, value in fields.labels(model).items()}
+    return model | {"metadata": {"name": host.name, "labels": labels | {fields.HOSTNAME: host.name}}}
+
+
+def _restate_nodes(inputs: Inputs, given: Description) -> list[str]:
+    """Return the assumptions, with one about all nodes in place of those about the generated one."""
+    others = [text for text in inputs.assumptions[1:] if "nodes have the labels" not in text]
+    return [f"each node has {given.node_size or 'capacity for all pods'}, and the labels that they select", *others]

@@ -1,0 +1,98 @@
+"""The input of a check: a control plane, its workloads, the failures to try, and the limits on their outages."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field, replace
+from math import inf
+
+from kubeproof.conformance.failover.inputs.description import Description, read_seconds
+from kubeproof.conformance.failover.inputs.failures import Failure, Kind, Maintenance, list_failures
+from kubeproof.conformance.failover.inputs.faults import Schedule, list_steps
+from kubeproof.conformance.failover.inputs.growth import add_machines
+from kubeproof.conformance.failover.inputs.plane import Plane
+from kubeproof.conformance.failover.inputs.readers.facts import Tree
+from kubeproof.conformance.failover.inputs.workloads import Profile, Workloads
+from kubeproof.conformance.run.configuration import reject_key
+from kubeproof.conformance.run.names import explain_unknown_value
+from kubeproof.conformance.systems.kubernetes.invariants import Invariant
+from kubeproof.conformance.systems.kubernetes.objects.references import Ref
+
+API_WRITES = "api-writes"
+SERVICE_WRITES = "service-writes"
+LEADER = "leader"
+PODS_REPLACED = "pods-replaced"
+LIMITS = (API_WRITES, SERVICE_WRITES, LEADER, PODS_REPLACED)
+"""Each of the user's operators has a limit too, under its own name."""
+
+
+@dataclass(frozen=True)
+class ClusterSpec:
+    """All that a check needs. A fix is a changed copy."""
+
+    plane: Plane
+    kinds: tuple[Kind, ...]
+    scripted: tuple[Failure, ...]
+    """The failures under the key `stories`."""
+    limits: Mapping[str, float]
+    """The longest outages that the user accepts. An infinite limit only requires a recovery."""
+    workloads: Workloads | None = None
+    profiles: tuple[Profile, ...] = ()
+    invariants: tuple[Invariant, ...] = ()
+    unmodelled: tuple[str, ...] = ()
+    """The settings that make every verdict unknown."""
+    omitted: tuple[str, ...] = ()
+    """The owners of pods that have no column."""
+    assumptions: tuple[str, ...] = ()
+    accepted: Mapping[str, str] = field(default_factory=dict)
+    """The failures that may exceed the limits, by their names, with the user's reasons."""
+    unresolved: tuple[str, ...] = ()
+    """What is unknown about an endpoint that no candidate uses. Nothing holds, but the outage of a leader stays certain."""
+    ignorable: tuple[str, ...] = ()
+    """The names under which `ignore` accepts what is unmodelled or unresolved."""
+    are_members_known: bool = True
+    """False if the machines are only assumed, so that not even a lost majority is certain."""
+    stand_ins: frozenset[Ref] = frozenset()
+    """The workloads that take the place of custom resources."""
+    long_form: Tree = field(default_factory=dict)
+    """The description from which the plane was built, with the origin of each value, for output only."""
+    maintenance: Maintenance = field(default_factory=Maintenance)
+
+    def add_machines(self, schedule: Schedule) -> ClusterSpec:
+        """Return the cluster with the machines that a schedule creates."""
+        plane = add_machines(self.plane, list_steps(schedule))
+        return self if plane is self.plane else replace(self, plane=plane)
+
+    def list_failures(self, faults: int) -> list[Failure]:
+        """Return the rows of the table."""
+        traits = self.workloads.classify_nodes() if self.workloads else {}
+        return [*list_failures(self.plane, self.kinds, traits, faults, self.maintenance), *self.scripted]
+
+
+def read_limits(given: Description, plane: Plane, *, has_workloads: bool) -> dict[str, float]:
+    """Return the user's limits, and an infinite one for all else, since that must still recover. Raises InvalidKey."""
+    known = (*LIMITS, *plane.operators)
+    limits = {}
+    for name, value in given.require.items():
+        if name not in known:
+            raise reject_key(("require", name), explain_unknown_value(name, known))
+        limits[name] = read_seconds(value, ("require", name))
+    limits.setdefault(API_WRITES, inf)
+    limits.setdefault(LEADER, inf)
+    if plane.service:
+        limits.setdefault(SERVICE_WRITES, inf)
+    if has_workloads:
+        limits.setdefault(PODS_REPLACED, inf)
+    for name in plane.operators:
+        limits.setdefault(name, limits[LEADER])
+    return limits
+
+
+def read_accepted(given: Description, spec: ClusterSpec) -> dict[str, str]:
+    """Return the accepted failures with their reasons. Raises InvalidKey for a name that no row has."""
+    accepted = given.accept if isinstance(given.accept, dict) else dict.fromkeys(given.accept, "")
+    for name in accepted:
+        rows = [failure.name for failure in spec.list_failures(2 if " + " in name else 1)]
+        if name not in rows:
+            raise reject_key(("accept",), explain_unknown_value(name, rows))
+    return accepted

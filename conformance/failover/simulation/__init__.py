@@ -1,0 +1,13 @@
+"""Plays a schedule of faults on impl/control_plane, for typical times and as the oracle of the bounds.
+
+    simulation          the entry point: one run, and what it observes
+    plane               the processes, and the injection of faults
+    steps  members      maintenance, on the members of the simulated Raft
+    addresses  idling   the processes that impl/control_plane lacks, and cheaper ones
+
+It shares no formula with the bounds. Its caller uses them only to choose a `Goal`.
+"""
+
+from kubeproof._moved import forward_names
+
+__getattr__ = forward_names(f"{__name__}.simulation")
