@@ -6,11 +6,13 @@ import ast
 import re
 import sys
 from collections.abc import Iterable, Iterator, Mapping
+from functools import cache
 from graphlib import CycleError, TopologicalSorter
 from pathlib import Path
 
 import pytest
 
+from kubeproof._moved import moved_to
 from kubeproof.conformance.run.details.kinds import KINDS
 
 ROOT = Path(__file__).parent.parent
@@ -217,6 +219,7 @@ def test_shared_writers_know_no_details_of_a_single_command():
 
 WITHOUT_CIRCLES = (
     "conformance/explore",
+    "conformance/failover",
     "conformance/manifests/incidents",
     "conformance/systems/kubernetes/model/failover",
     "impl/apiserver",
@@ -234,14 +237,19 @@ def imports_among(modules: Mapping[str, str]) -> dict[str, set[str]]:
                 assert not node.level, f"{module} has a relative import"
                 inside = [f"{node.module}.{alias.name}" for alias in node.names]
                 found[module] |= {name if name in modules else str(node.module) for name in inside}
-    return {module: imported & modules.keys() for module, imported in found.items()}
+    return {module: {moved_to(name) or name for name in imported} & modules.keys() for module, imported in found.items()}
+
+
+@cache
+def read_imports(package):
+    files = {file.relative_to(ROOT).with_suffix(""): file.read_text() for file in sorted((ROOT / package).rglob("*.py"))}
+    return imports_among({".".join(("kubeproof", *file.parts)).removesuffix(".__init__"): files[file] for file in files})
 
 
 @pytest.mark.long
 @pytest.mark.parametrize("package", WITHOUT_CIRCLES)
 def test_modules_depend_on_each_other_one_way(package: str) -> None:
-    files = {file.relative_to(ROOT).with_suffix(""): file.read_text() for file in sorted((ROOT / package).rglob("*.py"))}
-    imports = imports_among({".".join(("kubeproof", *file.parts)).removesuffix(".__init__"): files[file] for file in files})
+    imports = read_imports(package)
     assert any(imports.values())
     assert not circles(imports)
 
@@ -272,3 +280,40 @@ def test_each_folder_of_logs_imports_only_from_those_before_it():
         imported = {name.removeprefix(package).partition(".")[0] for name in names if name.startswith(package)}
         assert imported
         assert imported <= set(folders[:count]), folder
+
+
+# ---- the folders of failover
+
+FAILOVER = "kubeproof.conformance.failover."
+FAILOVER_MAY_IMPORT = {
+    "inputs": [],
+    # The other inputs count voters and spare nodes for the bounds. The simulation has to find that out by itself.
+    "simulation": [f"inputs.{name}" for name in ("description", "faults", "periods", "plane", "records", "steps", "versions")],
+    "bounds": ["inputs"],
+    "advice": ["inputs", "bounds"],
+}
+
+
+def list_forbidden_in_failover(folder, imports):
+    """Return the modules that a folder imports, directly or not, although it must not."""
+    reached = [module for module in imports if f"{module}.".startswith(f"{FAILOVER}{folder}.")]
+    assert reached
+    for module in reached:
+        reached.extend(imports[module].difference(reached))
+    allowed = tuple(f"{FAILOVER}{name}." for name in (folder, *FAILOVER_MAY_IMPORT[folder]))
+    return [module.removeprefix(FAILOVER) for module in reached if not f"{module}.".startswith(allowed)]
+
+
+@pytest.mark.parametrize("folder", FAILOVER_MAY_IMPORT)
+def test_the_folders_of_failover_have_an_order_and_the_simulation_shares_only_records_with_the_bounds(folder):
+    assert list_forbidden_in_failover(folder, read_imports("conformance/failover")) == []
+
+
+@pytest.mark.parametrize("name", ["bounds.routing", "routing"])
+def test_an_indirect_import_of_the_bounds_is_found_also_by_an_old_name(name):
+    modules = {
+        f"{FAILOVER}simulation.plane": f"from {FAILOVER}inputs import records",
+        f"{FAILOVER}inputs.records": f"from {FAILOVER}{name} import DIAL_S",
+        f"{FAILOVER}bounds.routing": "",
+    }
+    assert list_forbidden_in_failover("simulation", imports_among(modules)) == ["bounds.routing"]

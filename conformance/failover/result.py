@@ -36,10 +36,10 @@ from kubeproof.conformance.failover.describing import summarize_plane
 from kubeproof.conformance.failover.inputs.failures import Failure
 from kubeproof.conformance.failover.inputs.faults import Manner, Schedule
 from kubeproof.conformance.failover.inputs.periods import Period, find_longest, format_seconds
-from kubeproof.conformance.failover.inputs.plane import Plane
+from kubeproof.conformance.failover.inputs.plane import API_WRITES, SERVICE_WRITES, Plane
 from kubeproof.conformance.failover.inputs.reading import read_spec
 from kubeproof.conformance.failover.inputs.records import ELECTED, KUBELET
-from kubeproof.conformance.failover.inputs.spec import API_WRITES, LEADER, PODS_REPLACED, SERVICE_WRITES, ClusterSpec
+from kubeproof.conformance.failover.inputs.spec import LEADER, PODS_REPLACED, ClusterSpec
 from kubeproof.conformance.failover.inputs.workloads import Loss
 from kubeproof.conformance.failover.observing import choose_goal, observe
 from kubeproof.conformance.failover.simulation.plane import Goal

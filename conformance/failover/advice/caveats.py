@@ -12,9 +12,9 @@ from kubeproof.conformance.failover.bounds.servers import DEAD_CONNECTION_S
 from kubeproof.conformance.failover.inputs.failures import Failure
 from kubeproof.conformance.failover.inputs.faults import Manner
 from kubeproof.conformance.failover.inputs.periods import format_seconds
-from kubeproof.conformance.failover.inputs.plane import Plane
+from kubeproof.conformance.failover.inputs.plane import API_WRITES, Plane
 from kubeproof.conformance.failover.inputs.records import DATASTORE, ELECTED, ENDPOINT, ETCD, KUBELET, Endpoint, Health
-from kubeproof.conformance.failover.inputs.spec import API_WRITES, ClusterSpec
+from kubeproof.conformance.failover.inputs.spec import ClusterSpec
 from kubeproof.conformance.run.details.failover import REDUNDANT_BALANCER
 from kubeproof.conformance.systems.election.coordinated_time import GATE
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count, join_with_and

@@ -15,7 +15,7 @@ from typing import Any
 from kubeproof.conformance.failover.advice.caveats import name_some
 from kubeproof.conformance.failover.advice.overlaps import compare_overlaps
 from kubeproof.conformance.failover.inputs.expansion import spread_over_zones
-from kubeproof.conformance.failover.inputs.plane import Plane
+from kubeproof.conformance.failover.inputs.plane import API_WRITES, Plane
 from kubeproof.conformance.failover.inputs.reading import copy_node
 from kubeproof.conformance.failover.inputs.records import (
     DATASTORE,
@@ -30,7 +30,7 @@ from kubeproof.conformance.failover.inputs.records import (
     Process,
     point_to,
 )
-from kubeproof.conformance.failover.inputs.spec import API_WRITES, LEADER, LIMITS, PODS_REPLACED, ClusterSpec
+from kubeproof.conformance.failover.inputs.spec import LEADER, LIMITS, PODS_REPLACED, ClusterSpec
 from kubeproof.conformance.systems.election.coordinated_time import GATE
 from kubeproof.conformance.systems.election.failover_time import Timing
 from kubeproof.conformance.systems.kubernetes.inputs.decoding import find_pod_template

@@ -13,10 +13,10 @@ from kubeproof.conformance.failover.bounds.outages import OutageBound, bound_fai
 from kubeproof.conformance.failover.inputs.failures import Failure, read_scripted, revise
 from kubeproof.conformance.failover.inputs.faults import list_steps
 from kubeproof.conformance.failover.inputs.periods import format_latency
-from kubeproof.conformance.failover.inputs.plane import Plane
+from kubeproof.conformance.failover.inputs.plane import API_WRITES, Plane
 from kubeproof.conformance.failover.inputs.records import ETCD, Host
 from kubeproof.conformance.failover.inputs.revisions import list_revisions
-from kubeproof.conformance.failover.inputs.spec import API_WRITES, PODS_REPLACED, ClusterSpec
+from kubeproof.conformance.failover.inputs.spec import PODS_REPLACED, ClusterSpec
 from kubeproof.conformance.failover.inputs.steps import Action
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput

@@ -16,9 +16,9 @@ from kubeproof.conformance.failover.bounds.slowness import REQUESTS_OF_RECOVERY,
 from kubeproof.conformance.failover.inputs.failures import Failure
 from kubeproof.conformance.failover.inputs.faults import Fault, Schedule
 from kubeproof.conformance.failover.inputs.periods import Period, drop_past, find_longest, finish_work, unite
-from kubeproof.conformance.failover.inputs.plane import Plane
+from kubeproof.conformance.failover.inputs.plane import API_WRITES, SERVICE_WRITES, Plane
 from kubeproof.conformance.failover.inputs.records import ELECTED, KUBELET, Timers
-from kubeproof.conformance.failover.inputs.spec import API_WRITES, LEADER, PODS_REPLACED, SERVICE_WRITES, ClusterSpec
+from kubeproof.conformance.failover.inputs.spec import LEADER, PODS_REPLACED, ClusterSpec
 from kubeproof.conformance.failover.inputs.steps import Action
 from kubeproof.conformance.failover.inputs.workloads import Loss, Profile
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref

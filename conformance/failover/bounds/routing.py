@@ -8,16 +8,10 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from math import inf
 
-from kubeproof.conformance.failover.bounds.servers import (
-    DEAD_CONNECTION_S,
-    LATENCY_S,
-    STORAGE_WAIT_S,
-    ServerBounds,
-    bound_retransmission,
-)
+from kubeproof.conformance.failover.bounds.servers import DEAD_CONNECTION_S, LATENCY_S, ServerBounds, bound_retransmission
 from kubeproof.conformance.failover.inputs.faults import Fault, Manner
 from kubeproof.conformance.failover.inputs.periods import Period, finish_work, format_seconds, intersect, subtract
-from kubeproof.conformance.failover.inputs.records import ENDPOINT, Endpoint, Process, Vrrp
+from kubeproof.conformance.failover.inputs.records import ENDPOINT, STORAGE_WAIT_S, Endpoint, Process, Vrrp
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
 from kubeproof.impl.apiserver.server_endpoints import VALID_S
 from kubeproof.impl.control_plane.api_server import REGISTRATION_S

@@ -20,7 +20,7 @@ from kubeproof.conformance.failover.inputs.periods import (
     unite,
 )
 from kubeproof.conformance.failover.inputs.plane import Plane
-from kubeproof.conformance.failover.inputs.records import DATASTORE, ETCD, Health, Process
+from kubeproof.conformance.failover.inputs.records import DATASTORE, ETCD, STORAGE_WAIT_S, Health, Process
 from kubeproof.conformance.failover.inputs.steps import ATTEMPT_S, Action
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_count
 from kubeproof.impl.control_plane.cluster import API_SERVER
@@ -34,8 +34,6 @@ ELECTION_TIMEOUTS = 4
 """A member campaigns after less than two election timeouts. This allows for one split vote."""
 STALL_NOTICED_S = 2.0
 """A member sends heartbeats until its next write reaches the stalled disk."""
-STORAGE_WAIT_S = 20.0
-"""A starting API server exits if it cannot connect to etcd for this long (storagebackend/factory/etcd3.go, dialTimeout)."""
 CRASH_LOOP_MAX_S = 300.0
 
 

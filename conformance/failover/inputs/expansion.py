@@ -20,7 +20,7 @@ from kubeproof.conformance.failover.inputs.description import (
     read_seconds,
 )
 from kubeproof.conformance.failover.inputs.faults import list_targets
-from kubeproof.conformance.failover.inputs.plane import Plane
+from kubeproof.conformance.failover.inputs.plane import SERVICE_WRITES, Plane
 from kubeproof.conformance.failover.inputs.records import (
     COMPONENTS,
     ELECTED,
@@ -35,7 +35,7 @@ from kubeproof.conformance.failover.inputs.records import (
     Vrrp,
     point_to,
 )
-from kubeproof.conformance.failover.inputs.spec import LIMITS, SERVICE_WRITES
+from kubeproof.conformance.failover.inputs.spec import LIMITS
 from kubeproof.conformance.failover.inputs.versions import Version
 from kubeproof.conformance.run.configuration import Keys, reject_key
 from kubeproof.conformance.run.names import explain_unknown_value

@@ -12,6 +12,11 @@ from kubeproof.impl.control_plane.cluster import API_SERVER
 from kubeproof.impl.control_plane.names import CONTROLLER_MANAGER, SCHEDULER
 from kubeproof.impl.release import Release
 
+API_WRITES = "api-writes"
+"""The name of the outages of the users' endpoint."""
+SERVICE_WRITES = "service-writes"
+"""The name of the outages of the Service `kubernetes`."""
+
 
 class Durations(NamedTuple):
     """What depends on the machines, and on no flag."""

@@ -26,12 +26,12 @@ from kubeproof.conformance.failover.inputs.failures import KINDS, Kind, Maintena
 from kubeproof.conformance.failover.inputs.flags import EVICTION_TIMEOUT
 from kubeproof.conformance.failover.inputs.layout import build_plane, list_unmodelled
 from kubeproof.conformance.failover.inputs.merging.long_form import build_long_form
-from kubeproof.conformance.failover.inputs.plane import Plane
+from kubeproof.conformance.failover.inputs.plane import API_WRITES, Plane
 from kubeproof.conformance.failover.inputs.procedures import read_procedure
 from kubeproof.conformance.failover.inputs.readers.facts import ENDPOINT_TIMERS, TRACK_SCRIPT, Facts, Tree, Value, strip_sources
 from kubeproof.conformance.failover.inputs.readers.texts import Field, Text, reject
 from kubeproof.conformance.failover.inputs.records import ELECTED, ENDPOINT, KUBELET, Health, Host, Source
-from kubeproof.conformance.failover.inputs.spec import API_WRITES, LIMITS, ClusterSpec, read_accepted, read_limits
+from kubeproof.conformance.failover.inputs.spec import LIMITS, ClusterSpec, read_accepted, read_limits
 from kubeproof.conformance.failover.inputs.workloads import Workloads
 from kubeproof.conformance.manifests.left_out import describe, find_unaccepted
 from kubeproof.conformance.manifests.problem import Problem

@@ -29,6 +29,8 @@ SERVING = (API_SERVER, *ELECTED)
 COMPONENTS = (ETCD, *SERVING, ENDPOINT, KUBELET)
 """A process of any other component is a replica of the user's own operator."""
 EndpointKind = Literal["balancer", "vip", "lease", "etcd-session", "local", "dns", "single", "service"]
+STORAGE_WAIT_S = 20.0
+"""A starting API server exits if it cannot connect to etcd for this long (storagebackend/factory/etcd3.go, dialTimeout)."""
 
 
 class Source(NamedTuple):

@@ -10,7 +10,7 @@ from kubeproof.conformance.failover.inputs.description import Description, read_
 from kubeproof.conformance.failover.inputs.failures import Failure, Kind, Maintenance, list_failures
 from kubeproof.conformance.failover.inputs.faults import Schedule, list_steps
 from kubeproof.conformance.failover.inputs.growth import add_machines
-from kubeproof.conformance.failover.inputs.plane import Plane
+from kubeproof.conformance.failover.inputs.plane import API_WRITES, SERVICE_WRITES, Plane
 from kubeproof.conformance.failover.inputs.readers.facts import Tree
 from kubeproof.conformance.failover.inputs.workloads import Profile, Workloads
 from kubeproof.conformance.run.configuration import reject_key
@@ -18,8 +18,6 @@ from kubeproof.conformance.run.names import explain_unknown_value
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 
-API_WRITES = "api-writes"
-SERVICE_WRITES = "service-writes"
 LEADER = "leader"
 PODS_REPLACED = "pods-replaced"
 LIMITS = (API_WRITES, SERVICE_WRITES, LEADER, PODS_REPLACED)

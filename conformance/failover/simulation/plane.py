@@ -9,13 +9,10 @@ from itertools import product
 from math import inf
 from typing import NamedTuple
 
-from kubeproof.conformance.failover.bounds.routing import get_warning_seconds
-from kubeproof.conformance.failover.bounds.servers import STORAGE_WAIT_S
 from kubeproof.conformance.failover.inputs import records
 from kubeproof.conformance.failover.inputs.faults import Fault, Manner, Schedule, list_steps
-from kubeproof.conformance.failover.inputs.plane import Plane
-from kubeproof.conformance.failover.inputs.records import ELECTED, ENDPOINT, ETCD, KUBELET, Endpoint, Health, Vrrp
-from kubeproof.conformance.failover.inputs.spec import API_WRITES, SERVICE_WRITES
+from kubeproof.conformance.failover.inputs.plane import API_WRITES, SERVICE_WRITES, Plane
+from kubeproof.conformance.failover.inputs.records import ELECTED, ENDPOINT, ETCD, KUBELET, STORAGE_WAIT_S, Endpoint, Health, Vrrp
 from kubeproof.conformance.failover.inputs.steps import Action
 from kubeproof.conformance.failover.simulation.addresses import ElectedAddress, Keepalived, ServiceProxy, Session
 from kubeproof.conformance.failover.simulation.idling import LeanApiServer, QuiescentMember
@@ -349,7 +346,9 @@ class SimulatedPlane(Unobserved):
     def _list_warnings(self) -> Iterator[tuple[float, Fault, Balancer, str]]:
         """Yield how long before a fault each balancer sees a server fail its checks, because it or its machine shuts down."""
         for fault, record, endpoint in product(self._schedule, self._plane.list_processes(API_SERVER), self._balancers):
-            seconds = get_warning_seconds(record, endpoint, fault)
+            seconds = 0.0
+            if fault.manner is Manner.GRACEFUL and endpoint.balancing.notices_shutdown:
+                seconds = record.timers.shutdown_delay
             is_noticed = seconds > 0 or (fault.component is None and fault.manner in (Manner.RESET, Manner.GRACEFUL))
             if endpoint.kind == "service":
                 is_noticed = fault.manner is Manner.GRACEFUL
