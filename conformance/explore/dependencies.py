@@ -52,6 +52,11 @@ def find_dependencies(code: Iterable[Path]) -> list[Path]:
     return sorted({*found, *data})
 
 
+def find_direct_imports(path: Path) -> set[Path]:
+    """Return the files of the modules that a source file imports by name, and those of their packages."""
+    return {*_ModuleFinder().find_imports(path, path.read_text(encoding="utf-8", errors="replace"))}
+
+
 def is_installed(path: Path) -> bool:
     """Return whether a module belongs to another installed package, which changes only as a whole.
 

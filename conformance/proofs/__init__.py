@@ -4,7 +4,7 @@ The logic itself is in models/logic: it splits a property into obligations, such
 gives each to Z3. This package schedules that work and turns it into results.
 
 - prove.py proves properties, and mutants.py checks that broken protocols fail. work.py distributes their tasks, and
-  second_opinion.py repeats obligations with cvc5.
+  second_opinion.py repeats obligations with cvc5. kept.py keeps finished proofs in the cache.
 - chain.py follows the links between specifications, and collects their obligations and hypotheses.
 - custom.py handles a user's specification, which may be wrong. custom_file.py loads it; precedence.py, discarded.py and
   undecorated.py find slips in its Python; and narration.py explains its counterexamples.

@@ -139,8 +139,8 @@ def _check_mutants_of_file(name: str, how: ProofOptions, limits: Limits) -> list
 
 
 def _disable_caches(how: ProofOptions) -> ProofOptions:
-    """Hints and interrupted runs are kept by the name of a specification, which a file may share with one that ships."""
-    return replace(how, hints={}, update_hints=False, resumes=False)
+    """Hints and earlier runs are kept by the name of a specification, which a file may share with one that ships."""
+    return replace(how, hints={}, update_hints=False, resumes=False, keeps=False)
 
 
 def _locate_error(error: InvalidInput) -> EvidenceDetails:

@@ -12,6 +12,9 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
+from functools import partial
+
+from msgspec import UNSET
 
 from kubeproof.conformance.proofs.attempt import Attempt
 from kubeproof.conformance.proofs.chain import (
@@ -25,6 +28,7 @@ from kubeproof.conformance.proofs.chain import (
     name_hypothesis,
 )
 from kubeproof.conformance.proofs.describe import build_statement, list_assumptions, list_ghost_guards
+from kubeproof.conformance.proofs.kept import KeptOutcomes, recall_or_prove
 from kubeproof.conformance.proofs.notation import format_formula
 from kubeproof.conformance.proofs.refutation import refute_unproven
 from kubeproof.conformance.proofs.work import (
@@ -59,6 +63,16 @@ def prove(
 
     That may also be known by one of its `aliases`.
     """
+    prove_anew = partial(_load_and_prove, names, wanted, how, limits, aliases)
+    if how.keeps:
+        yield from recall_or_prove(([*names], wanted, [*aliases]), how, prove_anew)
+    else:
+        yield from prove_anew()
+
+
+def _load_and_prove(
+    names: Sequence[str], wanted: str | None, how: ProofOptions, limits: Limits, aliases: Sequence[str]
+) -> Iterator[Result]:
     specs: dict[str, Specification] = {}
     for name in names:
         try:
@@ -95,25 +109,32 @@ def attempt_proofs(
     specs: Mapping[str, Specification], wanted: str | None, how: ProofOptions, limits: Limits, *, with_controls: bool
 ) -> Iterator[tuple[str, Attempt]]:
     """Yield the attempt at each property and control, after the name of its specification."""
-    targets = {name: select_targets(spec, wanted) for name, spec in specs.items()}
+    targets = {name: _list_obligations(spec, wanted) for name, spec in specs.items()}
     # controls first: they take long, and a long task at the end would leave the other processes idle
     tasks: list[Task | Control] = []
-    if wanted is None and with_controls:
+    if wanted is None and with_controls and how.has_all_controls:
         tasks += [control for spec in specs.values() for control in list_controls(spec)]
     if with_controls:
-        inner = dict.fromkeys(control for name in specs for target in targets[name] for control in _list_inner_controls(target))
+        inner = dict.fromkeys(
+            control for name in specs for target, _ in targets[name] for control in _list_inner_controls(target)
+        )
         tasks += [control for control in inner if control not in tasks]
-    tasks += dict.fromkeys(task for name, spec in specs.items() for target in targets[name] for task in _list_tasks(spec, target))
+    tasks += dict.fromkeys(task for name in specs for _, obligations in targets[name] for task in obligations)
     parts = {part.spec.name: part.spec for spec in specs.values() for theorem in spec.theorems.values() for part in theorem.parts}
     links = [link for spec in specs.values() for link in list_links(spec)]
     parts |= {side.name: side for link in links for side in (link.lower, link.upper, link.product)}
     hinted = parts.keys() - specs.keys() if how.update_hints else parts.keys()
     how = replace(how, hints={**load_hints(hinted), **how.hints})
-    done, missing = run_proof_tasks({**parts, **specs}, tasks, how, limits)
+    kept = KeptOutcomes({task.spec for task in tasks} if how.keeps else (), how)
+    remaining = [task for task in tasks if task not in kept.outcomes]
+    done, missing = run_proof_tasks({**parts, **specs}, remaining, how, limits)
+    if len(done) == len(remaining):
+        kept.keep(done)
+    done += [kept.outcomes[task] for task in tasks if task in kept.outcomes]
     if how.update_hints:
         for spec in specs.values():
             save_hints(spec, [each for each in done if isinstance(each, Outcome) and each.task.spec == spec.name])
-    yield from _collect_attempts(specs, targets, tasks, done, missing)
+    yield from _collect_attempts(specs, targets, tasks, done, missing, kept)
 
 
 def select_targets(spec: Specification, wanted: str | None) -> list[Property | Theorem]:
@@ -140,6 +161,10 @@ def save_hints(spec: Specification, done: Iterable[Outcome]) -> None:
     hints.save(spec.name, Hints({name: proof for name, proof in proofs.items() if name in known}, old.breaks))
 
 
+def _list_obligations(spec: Specification, wanted: str | None) -> list[tuple[Property | Theorem, list[Task]]]:
+    return [(target, _list_tasks(spec, target)) for target in select_targets(spec, wanted)]
+
+
 def _list_tasks(spec: Specification, target: Property | Theorem) -> list[Task]:
     """Return the obligations on which a property depends, with those of the specifications that it relies on."""
     tasks = [task for link in list_links(spec) for task in list_link_tasks(link)]
@@ -163,26 +188,30 @@ def check_controls(spec: Specification, how: ProofOptions, limits: Limits) -> di
 
 def _collect_attempts(
     specs: Mapping[str, Specification],
-    targets: Mapping[str, Sequence[Property | Theorem]],
+    targets: Mapping[str, Sequence[tuple[Property | Theorem, Sequence[Task]]]],
     tasks: Sequence[Task | Control],
     done: Sequence[Outcome | ControlOutcome],
     missing: Gap,
+    kept: KeptOutcomes,
 ) -> Iterator[tuple[str, Attempt]]:
     outcomes = {each.task: each for each in done if isinstance(each, Outcome)}
     checked = {task: ControlOutcome(task, missing.reason, True, 0.0) for task in tasks if isinstance(task, Control)}
     checked |= {each.control: each for each in done if isinstance(each, ControlOutcome)}
     for name, spec in specs.items():
-        for target in targets[name]:
-            of_target = [outcomes.get(task) for task in _list_tasks(spec, target)]
-            attempt = _assess_proof(spec, target, of_target, missing)
+        for target, obligations in targets[name]:
+            attempt = _assess_proof(spec, target, [*map(outcomes.get, obligations)], missing)
             for control in _list_inner_controls(target):
                 if attempt.holds and control in checked and checked[control].wrong is not None:
                     reason = f"it relies on {control.spec}, which fails {control.name}: {checked[control].wrong}"
                     attempt.add_gap(GapKind.UNSETTLED, reason)
+            if attempt.holds:
+                attempt.details.kept = kept.find_time(obligations) or UNSET
             yield spec.name, attempt
         for control in list_controls(spec):
             if control in checked:
-                yield spec.name, _assess_control(spec, checked[control])
+                attempt = _assess_control(spec, checked[control])
+                attempt.details.kept = kept.find_time([control]) or UNSET
+                yield spec.name, attempt
 
 
 def _assess_proof(spec: Specification, target: Property | Theorem, outcomes: Sequence[Outcome | None], missing: Gap) -> Attempt:

@@ -34,6 +34,8 @@ from kubeproof.models.logic.vacuity import list_impossible, list_without_run
 
 WITNESS_S = 60.0
 SOLVER = f"z3 {z3.get_version_string()}"
+PROVER = ("models/logic", "conformance/proofs", "conformance/run", "conformance/workers")
+"""The folders with the code that turns a specification into results."""
 NO_OUTCOME = Gap(GapKind.FAILED_WORK, "it was not checked")
 
 T = TypeVar("T")
@@ -92,6 +94,10 @@ class ProofOptions:
     """Whether to reuse what the same proof had finished when it was interrupted. The specifications must be those that ship,
     since only their files are in the key of the cache.
     """
+    keeps: bool = False
+    """Whether to reuse and keep finished proofs (kept.py). This, too, is only for the specifications that ship."""
+    has_all_controls: bool = True
+    """If false, only the controls run on which the verdict of a property depends."""
 
 
 def load_specification(name: str) -> Specification:
@@ -114,17 +120,19 @@ def run_proof_tasks(
     def work(task: Task | Control) -> Outcome | ControlOutcome:
         return prover(task) if isinstance(task, Task) else _check(specs[task.spec], task)
 
-    def task_of(outcome: Outcome | ControlOutcome) -> Task | Control:
-        return outcome.task if isinstance(outcome, Outcome) else outcome.control
-
     done: list[Outcome | ControlOutcome] = []
     try:
-        for outcome in run_resumably(work, tasks, task_of, Outcome | ControlOutcome, how, limits):
+        for outcome in run_resumably(work, tasks, get_task, Outcome | ControlOutcome, how, limits):
             done.append(outcome)
             how.progress(len(done), len(tasks))
     except INTERRUPTIONS as reason:
         return done, make_gap(reason)
     return done, NO_OUTCOME
+
+
+def get_task(outcome: Outcome | ControlOutcome) -> Task | Control:
+    """Return the task of which this is the outcome."""
+    return outcome.task if isinstance(outcome, Outcome) else outcome.control
 
 
 def run_resumably(
@@ -139,7 +147,7 @@ def run_resumably(
     if not how.resumes:
         yield from how.executor.map_unordered(work_in_time, tasks, limits.check)
         return
-    cache_key = hash_program(("models",)), SOLVER, tasks, how.update_hints, how.opinion is not None
+    cache_key = hash_program((*PROVER, "models")), SOLVER, tasks, how.update_hints, how.opinion is not None
     unfinished: Unfinished[R] = Unfinished(cache_key, type_)
     known = {task: unfinished.get(str(task)) for task in tasks}
     yield from (result for result in known.values() if result is not None)

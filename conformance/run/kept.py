@@ -1,4 +1,4 @@
-"""Keeps the results of finished searches in the user's cache folder, so that no search runs twice.
+"""Keeps the results of finished searches and proofs in the user's cache folder, so that none runs twice.
 
 An entry is named by a digest of kubeproof's files, of Python with its installed packages, and of all that the search depends on.
 It is typed JSON with a checksum, so reading one runs no code, and a damaged one is a miss. The folder has a limit of size, and
@@ -40,11 +40,15 @@ class Kept(msgspec.Struct, Generic[T]):
 
 
 class Entry(Generic[T]):
-    """The place of one search in the cache. `repr(search)` must have all that its result depends on, and `type_` is that of T."""
+    """The place of one search in the cache. `repr(search)` must have all that its result depends on, and `type_` is that of T.
 
-    def __init__(self, search: object, type_: Any) -> None:
+    `parts` are the folders of kubeproof whose files can change the result.
+    """
+
+    def __init__(self, search: object, type_: Any, parts: tuple[str, ...] = SEARCHING_PARTS) -> None:
         self._search = search
         self._type = type_
+        self._parts = parts
 
     def recall(self) -> Kept[T] | None:
         """Return what an earlier run has kept, if anything."""
@@ -79,7 +83,7 @@ class Entry(Generic[T]):
             _evict(path.parent)
 
     def _locate(self) -> Path:
-        key = repr((hash_program(SEARCHING_PARTS), _list_dependencies(), self._search))
+        key = repr((hash_program(self._parts), _list_dependencies(), self._search))
         return locate_cache_folder("searches", sha256(key.encode()).hexdigest())
 
 

@@ -33,8 +33,9 @@ def make_jobs(options: ProveOptions, execution: Execution) -> Iterator[Job]:
 def prove_specifications(
     options: ProveOptions, execution: Execution, limits: Limits, *, resumes: bool = False
 ) -> Iterable[Result]:
-    """Yield each result when it is ready. If it `resumes`, the obligations of an interrupted run count. Raises InvalidInput."""
+    """Yield each result when it is ready. If it `resumes`, what earlier runs have proven counts. Raises InvalidInput."""
     from kubeproof.conformance.proofs.custom import check_all_mutants, prove_all
+    from kubeproof.conformance.proofs.custom_file import is_file_name
     from kubeproof.conformance.proofs.prove import load_hints
     from kubeproof.conformance.proofs.second_opinion import check_satisfiability, require_cvc5
     from kubeproof.conformance.proofs.work import ProofOptions
@@ -54,7 +55,9 @@ def prove_specifications(
     def count(done: int, total: int) -> None:
         show_progress(f"{done:,} of {total:,} {noun}")
 
-    how = ProofOptions(execution.make_executor(), hints, options.update_hints, opinion, count, resumes=resumes)
+    # A user's file may change a shipped specification that it imports.
+    keeps = resumes and not options.update_hints and not any(map(is_file_name, names))
+    how = ProofOptions(execution.make_executor(), hints, options.update_hints, opinion, count, resumes=resumes, keeps=keeps)
     if options.mutants:
         return _require_mutant(check_all_mutants(names, how, limits), " ".join(names))
     return prove_all(names, options.property, how, limits, find_ids(options.property or ""))

@@ -12,7 +12,7 @@ from msgspec import UNSET
 
 from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.lines import abridge, detail, indent, keep_first, keep_whole, label_advice, make_printable
-from kubeproof.conformance.report.results import format_verdict
+from kubeproof.conformance.report.results import format_time, format_verdict
 from kubeproof.conformance.run.details.proof import (
     MutantDetails,
     NamedHypothesis,
@@ -122,9 +122,12 @@ def format_proof(result: Result, explain: bool, named: Collection[str] = (), ear
         return [f"EXCEPTION {result.subject}", *indent([f"can happen: {details.sentence}"])]
     title = f"{format_verdict(choose_heading(result))}  {make_printable(result.subject):{NAME_WIDTH}}"
     row = f"{title}  {_count_obligations(details)}"
-    full_row = ", ".join(filter(None, (row, format_property_counts(result), f"{result.seconds:.1f} s")))
+    time = format_time(result) if details.kept else f"{result.seconds:.1f} s"
+    full_row = ", ".join(filter(None, (row, format_property_counts(result), time)))
     if result.verdict is Verdict.INVALID or (result.verdict is Verdict.HOLDS and not explain and details.confirmed is UNSET):
         row = title.rstrip()
+    if details.kept:
+        row += f"  ({time})"
     explanation = [*_explain_proof(details)]
     if not explain:
         explanation = detail(explanation, "proof outline", 1)

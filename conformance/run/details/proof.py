@@ -106,6 +106,8 @@ class ProofDetails(SolverDetails):
     """The number of steps of that Run."""
     states: list[SpecificationState] | UnsetType = UNSET
     """The states of that Run, or of the step for which induction fails."""
+    kept: str | UnsetType = UNSET
+    """The time of the proof in UTC, if all of it comes from the cache."""
 
 
 class MutantDetails(SolverDetails):
