@@ -14,7 +14,7 @@ from kubeproof.conformance.systems.kubernetes.inputs.deployers import Deployer
 from kubeproof.conformance.systems.kubernetes.inputs.references import Reference
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref
-from kubeproof.impl.release import MIXED, Release
+from kubeproof.impl.release import DEFAULT_RELEASE, Release
 
 Scores = Literal["even", "any"]
 
@@ -70,7 +70,7 @@ class Problem:
     """The hazards of traffic.py that are violations, and not notes."""
     strict: bool = False
     """Whether a loss that no placement avoids is a violation."""
-    release: Release = MIXED
+    release: Release = DEFAULT_RELEASE
     failing: frozenset[str] | None = None
     """If given, only these nodes fail, and the caller has made sure that the control plane and its evictions survive that."""
     deployer: Deployer | None = None

@@ -18,7 +18,7 @@ from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.apiserver.representation import accepted
 from kubeproof.impl.apiserver.routes import require_valid_timeout
 from kubeproof.impl.apiserver.strategy import Kind, Object
-from kubeproof.impl.release import MIXED, Release
+from kubeproof.impl.release import DEFAULT_RELEASE, Release
 
 OPENAPI_PROTOBUF = "application/com.github.proto-openapi.spec.v2.v1.0+protobuf"
 HEALTH = frozenset(f"/{probe}{check}" for probe in ("healthz", "livez", "readyz") for check in ("", "/etcd", "/log", "/ping"))
@@ -70,7 +70,7 @@ SUBRESOURCES = {
 class Discovery:
     """Answers requests that are not about objects. The documents are made from the registry."""
 
-    def __init__(self, kinds: Iterable[Kind], release: Release = MIXED) -> None:
+    def __init__(self, kinds: Iterable[Kind], release: Release = DEFAULT_RELEASE) -> None:
         self._release = release
         rank = {group: number for number, group in enumerate(ORDER)}
         self._groups: dict[str, dict[str, list[Kind]]] = {}

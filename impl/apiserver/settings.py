@@ -7,7 +7,7 @@ from ipaddress import IPv4Network
 from typing import NamedTuple
 
 from kubeproof.impl.apiserver.users import User
-from kubeproof.impl.release import MIXED, Release
+from kubeproof.impl.release import DEFAULT_RELEASE, Release
 
 ISSUER = "https://kubernetes.default.svc"
 
@@ -28,7 +28,7 @@ class Settings(NamedTuple):
     """The audiences of the API server itself, of which a token needs one."""
     static_tokens: Mapping[str, User] = {}
     """The users of --token-auth-file, by their tokens."""
-    release: Release = MIXED
+    release: Release = DEFAULT_RELEASE
     minor: int | None = None
     """The minor version of a real component that it serves. The rows of `Older` apply accordingly."""
     coordinates_elections: bool = False

@@ -15,7 +15,7 @@ from kubeproof.impl.client.informer import Informer, Unavailable
 from kubeproof.impl.client.process import Handle, Requests, answered, sender
 from kubeproof.impl.client.requests import DEFINITIONS, Resource
 from kubeproof.impl.client.workers import PATIENCE, Patience, Workers
-from kubeproof.impl.release import MIXED, Release
+from kubeproof.impl.release import DEFAULT_RELEASE, Release
 
 RESYNC_S = 12 * 60 * 60
 """The time after which controllers reconcile all objects again (--min-resync-period)."""
@@ -34,7 +34,7 @@ class ControllerManager:
         user_agent: str = "kube-controller-manager",
         bugs: Bugs = NO_BUGS,
         patience: Patience = PATIENCE,
-        release: Release = MIXED,
+        release: Release = DEFAULT_RELEASE,
     ) -> None:
         self.user_agent = user_agent
         controllers = tuple(controllers)

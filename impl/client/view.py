@@ -7,7 +7,7 @@ from collections.abc import Callable, Hashable, Iterable
 from typing import Any, NamedTuple, TypeVar
 
 from kubeproof.impl.client.requests import Object, Resource
-from kubeproof.impl.release import MIXED, Release
+from kubeproof.impl.release import DEFAULT_RELEASE, Release
 
 
 class Key(NamedTuple):
@@ -63,7 +63,7 @@ ViewState = tuple[tuple[Resource, tuple[tuple[Key, str], ...]], ...]
 class View:
     """The latest observed state of each object. Objects are shared between controllers, so they must not be changed."""
 
-    def __init__(self, release: Release = MIXED) -> None:
+    def __init__(self, release: Release = DEFAULT_RELEASE) -> None:
         self.release = release
         """The release of the process that has this cache. A step reads it as a real controller reads its feature gates."""
         self._objects: dict[Resource, dict[Key, Object]] = {}

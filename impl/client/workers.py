@@ -19,7 +19,7 @@ from kubeproof.impl.client.requests import Object, Resource, collection_of
 from kubeproof.impl.client.times import relative
 from kubeproof.impl.client.view import Key, View, ViewState, key_of
 from kubeproof.impl.client.work_queue import DELAY_MAX_S, QueueState, WorkQueue
-from kubeproof.impl.release import MIXED, Release
+from kubeproof.impl.release import DEFAULT_RELEASE, Release
 
 
 class Patience(NamedTuple):
@@ -64,7 +64,11 @@ class Workers:
     """Each controller works on its keys one after the other, with the view as it was at the last observation."""
 
     def __init__(
-        self, controllers: Iterable[Controller], bugs: Bugs = NO_BUGS, patience: Patience = PATIENCE, release: Release = MIXED
+        self,
+        controllers: Iterable[Controller],
+        bugs: Bugs = NO_BUGS,
+        patience: Patience = PATIENCE,
+        release: Release = DEFAULT_RELEASE,
     ) -> None:
         self.view, self._bugs, self.patience = View(release), bugs, patience
         self._workers = [_Worker(each, self) for each in controllers if each.runs_in(release)]

@@ -35,7 +35,7 @@ from kubeproof.impl.control_plane.messages import (
     StoreWatch,
 )
 from kubeproof.impl.etcd.errors import ErrTimeout
-from kubeproof.impl.release import MIXED, Behaviour, Release
+from kubeproof.impl.release import DEFAULT_RELEASE, Behaviour, Release
 from kubeproof.impl.store import StoreError
 from kubeproof.impl.store.requests import RangeRequest, TxnRequest, WatchCreateRequest
 
@@ -100,7 +100,7 @@ class ApiServerProcess(Process):
         token_key: str = "",
         libraries: Libraries | None = None,
         access: Access = OPEN,
-        release: Release = MIXED,
+        release: Release = DEFAULT_RELEASE,
         *,
         coordinates_elections: bool = False,
     ) -> None:

@@ -38,7 +38,7 @@ from kubeproof.impl.etcd.server import ServerOptions
 from kubeproof.impl.node import Kubelet
 from kubeproof.impl.node.machine import POD_ADDRESSES
 from kubeproof.impl.raft.bugs import Bugs as RaftBugs
-from kubeproof.impl.release import MIXED, Behaviour, Release
+from kubeproof.impl.release import DEFAULT_RELEASE, Behaviour, Release
 from kubeproof.impl.scheduler.configuration import DEFAULT as DEFAULT_CONFIGURATION
 from kubeproof.impl.scheduler.configuration import Configuration
 from kubeproof.impl.sim.network import Network
@@ -124,7 +124,7 @@ class Options(NamedTuple):
     """RE2 and CEL, for clusters that real clients use."""
     access: Access = OPEN
     hashed: Hashed = keep
-    release: Release = MIXED
+    release: Release = DEFAULT_RELEASE
     endpoint: Endpoint = Endpoint()
     """The load balancer of a real release. In the mix, clients try the API servers in turn."""
 

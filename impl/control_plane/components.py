@@ -19,7 +19,7 @@ from kubeproof.impl.controllers import Options as ControllerOptions
 from kubeproof.impl.controllers import all_controllers, controllers
 from kubeproof.impl.controllers.role_aggregation import ROLE_AGGREGATION
 from kubeproof.impl.node.machine import POD_ADDRESSES, Machine
-from kubeproof.impl.release import MIXED, Release
+from kubeproof.impl.release import DEFAULT_RELEASE, Release
 from kubeproof.impl.scheduler import SchedulerProcess
 from kubeproof.impl.scheduler.configuration import DEFAULT, Configuration
 from kubeproof.impl.scheduler.framework.plugin import Choose
@@ -64,7 +64,7 @@ def master(
     has_rbac: bool = False,
     is_reversed: bool = False,
     without: Collection[str] = (),
-    release: Release = MIXED,
+    release: Release = DEFAULT_RELEASE,
 ) -> tuple[Master, ...]:
     """The components of a master. `choose` takes one of several nodes that are equally good for a pod.
 

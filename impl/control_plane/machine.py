@@ -7,7 +7,7 @@ from math import ceil
 from typing import Any
 
 from kubeproof.impl.apiserver.messages import Request
-from kubeproof.impl.release import MIXED, Release
+from kubeproof.impl.release import DEFAULT_RELEASE, Release
 from kubeproof.impl.sim.network import Network
 from kubeproof.impl.sim.world import World
 
@@ -59,7 +59,7 @@ class Machine:
 class Connections:
     """The network between processes, whose connections break as a whole: no message is lost in the middle of a stream."""
 
-    def __init__(self, world: World, network: Network, release: Release = MIXED) -> None:
+    def __init__(self, world: World, network: Network, release: Release = DEFAULT_RELEASE) -> None:
         self.release = release
         self.network, self._world = network, world
         self.processes: dict[str, Process] = {}

@@ -6,7 +6,7 @@ from kubeproof.impl.client.requests import Object
 from kubeproof.impl.node.containers import TERMINATED
 from kubeproof.impl.node.images import Behaviours, by_name
 from kubeproof.impl.node.pods import NodePod, new_pod
-from kubeproof.impl.release import MIXED
+from kubeproof.impl.release import DEFAULT_RELEASE
 from kubeproof.impl.scheduler.framework import PodInfo
 
 POD_ADDRESSES = "10.244.0.0/14"
@@ -50,7 +50,7 @@ class Machine:
         self.writes_events = False
         """Whether the kubelet writes Events about containers that cannot start or keep failing."""
         self.behaviours: Behaviours = by_name
-        self.kubelet_version = MIXED.git_version
+        self.kubelet_version = DEFAULT_RELEASE.git_version
 
     @property
     def address(self) -> str:

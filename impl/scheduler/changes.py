@@ -5,7 +5,7 @@ from __future__ import annotations
 from functools import partial
 from typing import Any
 
-from kubeproof.impl.release import MIXED, Behaviour, Release
+from kubeproof.impl.release import DEFAULT_RELEASE, Behaviour, Release
 from kubeproof.impl.scheduler.framework import Change, ObjectInfo, Plugin, PodInfo
 from kubeproof.impl.scheduler.plugins.inter_pod_affinity import InterPodAffinity
 
@@ -29,7 +29,7 @@ def matters(change: Change) -> bool:
     return read is None or read(change.old) != read(change.new)
 
 
-def may_help(plugin: Plugin, pod: PodInfo, change: Change, release: Release = MIXED) -> bool:
+def may_help(plugin: Plugin, pod: PodInfo, change: Change, release: Release = DEFAULT_RELEASE) -> bool:
     """Whether a plugin, which has rejected a pod, may accept it after a change.
 
     Changed taints help in any case, as a new node becomes ready by them (pkg/scheduler/scheduler.go, buildQueueingHintMap).

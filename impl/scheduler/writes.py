@@ -14,7 +14,7 @@ from typing import Any, NamedTuple
 from kubeproof.impl.apiserver.messages import Request
 from kubeproof.impl.client.conditions import observe_generation
 from kubeproof.impl.client.requests import PODS, delete, delete_by_name, patch, patch_by_name
-from kubeproof.impl.release import MIXED, Behaviour, Release
+from kubeproof.impl.release import DEFAULT_RELEASE, Behaviour, Release
 from kubeproof.impl.scheduler.framework import PodInfo
 
 PATCH_ATTEMPTS = 4
@@ -29,7 +29,7 @@ class Report(NamedTuple):
     reason: str = ""
     message: str = ""
     nomination: str | None = None
-    release: Release = MIXED
+    release: Release = DEFAULT_RELEASE
 
     def requests(self, now: float) -> Iterator[Request]:
         """One request, or none if the pod says so already."""
@@ -58,7 +58,7 @@ class Eviction(NamedTuple):
     victims: tuple[PodInfo, ...]
     cleared: tuple[PodInfo, ...] = ()
     has_uids: bool = False
-    release: Release = MIXED
+    release: Release = DEFAULT_RELEASE
 
     def requests(self, now: float) -> Iterator[Request]:
         """Clear the nominations, then mark and delete each victim."""

@@ -39,7 +39,7 @@ from kubeproof.impl.client.view import View, key_of
 from kubeproof.impl.controllers.kinds import BY_NAME
 from kubeproof.impl.controllers.options import DEFAULT
 from kubeproof.impl.controllers.resource_quota import resource_quota
-from kubeproof.impl.release import MIXED, Release
+from kubeproof.impl.release import DEFAULT_RELEASE, MIXED, Release
 
 RESOURCES = {kind: stored.resource for (_, kind), stored in BY_NAME.items()}
 """The built-in kinds by their names."""
@@ -66,7 +66,7 @@ CHECK_EVERY = 100
 class Api:
     """A server with the objects that admission reads. Queries leave it as it was, and may raise LimitReached."""
 
-    def __init__(self, objects: Sequence[Json], limits: Limits | None = None, release: Release = MIXED) -> None:
+    def __init__(self, objects: Sequence[Json], limits: Limits | None = None, release: Release = DEFAULT_RELEASE) -> None:
         self._limits = limits or Limits()
         self._requests = 0
         self.release = release
@@ -139,7 +139,8 @@ class Api:
 
     def _compute_quota_statuses(self, namespace: str, present: Iterable[Json]) -> dict[str, Json]:
         """Return the statuses that the quota controller would write if these objects existed, by their request paths."""
-        view = build_view([*self.quotas[namespace], *present])
+        # A real release omits the usage of kinds that it does not know, and this view has no definitions of custom kinds.
+        view = build_view([*self.quotas[namespace], *present], MIXED)
         statuses = {}
         for quota in self.quotas[namespace]:
             for request in resource_quota(DEFAULT).reconcile(view, None, key_of(quota), NOW):
@@ -210,7 +211,7 @@ def find_resource(value: Json) -> Resource:
     return resource._replace(group_version=f"/apis/{version}") if version and "/" in version else resource
 
 
-def build_view(objects: Iterable[Json], release: Release = MIXED) -> View:
+def build_view(objects: Iterable[Json], release: Release = DEFAULT_RELEASE) -> View:
     """Return an informer cache with these built-in objects, for a controller to read."""
     view = View(release)
     for value in objects:

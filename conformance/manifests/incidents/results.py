@@ -255,7 +255,8 @@ class _Reporter:
                 source = f"kubeproof manifests {self.subject} --event {counterexample.event}"
                 problem = derive_problem(self.problem, counterexample.event, is_at_minimum=counterexample.is_at_minimum)
                 if not counterexample.group:
-                    problem = Problem(tuple(self.inputs.assessment.objects), None, tuple(self.inputs.assessment.evaluated))
+                    assessment = self.inputs.assessment
+                    problem = Problem(tuple(assessment.objects), None, tuple(assessment.evaluated), release=self.problem.release)
                 runs.write(file, source, problem, counterexample, places)
         advice = (
             self.adviser.suggest(counterexample, self.inputs.origins) if self.adviser and counterexample.group else Advice([])

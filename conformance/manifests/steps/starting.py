@@ -128,7 +128,7 @@ def _add_revision(
     owner = values[0]
     kind = values[0]["kind"]
     if kind == "Deployment":
-        view = build_view(values)
+        view = build_view(values, controllers.release)
         step = create_newest(view, rollout_of(owner, values[1:]), replicas, NOW)
         plan = controllers.record_plan("", step, number, values, 0, view)
     elif kind == "StatefulSet":

@@ -98,7 +98,7 @@ class Controllers:
     """The controllers of a group's workloads."""
 
     def __init__(self, workloads: Sequence[Workload], templates: Templates, effort: Effort, release: Release) -> None:
-        self._release = release
+        self.release = release
         self._workloads = workloads
         self._templates = templates
         self._effort = effort
@@ -191,7 +191,7 @@ class Controllers:
 
     def _reconcile(self, workload: int, values: list[Json], position: int, pods: list[Json], nodes: Sequence[Json] = ()) -> Plan:
         self._effort.spend(CALL_EFFORT + 2 * len(pods) + len(nodes))
-        view = build_view([*values, *pods, *nodes], self._release)
+        view = build_view([*values, *pods, *nodes], self.release)
         controller = self._by_kind[values[position]["kind"]]
         self._ties = []
         step = controller.reconcile(view, None, key_of(values[position]), NOW)

@@ -52,7 +52,7 @@ class Replacement:
         self.names = frozenset({*operator.replaces, *controllers})
         self.actors = frozenset({ALL_ACCOUNTS[name] for name in controllers} | ({SCHEDULER} & self.names))
         """The same components, by the actor names that rules use."""
-        self.script = load_script(operator.script) if operator.script else None
+        self.script = load_script(operator.script)._replace(release=operator.release) if operator.script else None
         self.scheduler_names = list_profiles(operator.configuration)
         self.node_grace_s = DEFAULT.node_monitor_grace_period
         """The time without a heartbeat after which a node is unreachable."""

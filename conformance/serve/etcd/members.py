@@ -24,6 +24,7 @@ from kubeproof.impl.control_plane.faults import Faults, Report
 from kubeproof.impl.control_plane.store_port import StorePort, StoreStream
 from kubeproof.impl.etcd.requests import MemberHeader, Request, Response
 from kubeproof.impl.raft.types import NO_ID
+from kubeproof.impl.release import MIXED
 from kubeproof.impl.sim.world import World
 from kubeproof.impl.store import StoreError
 from kubeproof.impl.store.requests import WatchRequest, WatchResponse
@@ -39,7 +40,8 @@ class Members:
         """Start, and elect a leader."""
         require_known("--faults", plan.faults, FAULTS)
         self.world = World(plan.seed)
-        options = Options(plan.masters, nodes=0, bugs=switched_on(plan.bugs), without=(API_SERVER,))
+        # The timers and connections are those of `simulate etcd`.
+        options = Options(plan.masters, nodes=0, bugs=switched_on(plan.bugs), without=(API_SERVER,), release=MIXED)
         self._cluster = Cluster(self.world, options, Unobserved())
 
         def report_fault(name: str, where: str, seconds: int) -> None:

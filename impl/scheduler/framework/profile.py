@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import Any, NamedTuple
 
-from kubeproof.impl.release import MIXED, Release
+from kubeproof.impl.release import DEFAULT_RELEASE, Release
 from kubeproof.impl.scheduler.framework.bugs import AS_RELEASED, PluginBugs
 from kubeproof.impl.scheduler.framework.plugin import Plugin
 
@@ -43,7 +43,7 @@ class Profile(NamedTuple):
     percentage_of_nodes_to_score: int = 0
     """So many feasible nodes are enough; 0 lets the number of nodes decide."""
     bugs: PluginBugs = AS_RELEASED
-    release: Release = MIXED
+    release: Release = DEFAULT_RELEASE
 
     @classmethod
     def of(cls, plugins: Iterable[Plugin], weights: Mapping[str, int] | None = None, **others: Any) -> Profile:

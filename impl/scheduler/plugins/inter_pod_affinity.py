@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 from typing import NamedTuple
 
-from kubeproof.impl.release import MIXED, Behaviour, Release
+from kubeproof.impl.release import DEFAULT_RELEASE, Behaviour, Release
 from kubeproof.impl.scheduler.framework import (
     SKIP,
     Change,
@@ -64,7 +64,7 @@ class InterPodAffinity(Plugin):
         weight = arguments.at("hardPodAffinityWeight").number(1, most=100)
         return cls(weight, arguments.at("ignorePreferredTermsOfExistingPods").flag())
 
-    def queueing_hint(self, pod: PodInfo, change: Change, release: Release = MIXED) -> bool:
+    def queueing_hint(self, pod: PodInfo, change: Change, release: Release = DEFAULT_RELEASE) -> bool:
         affinity, old, new = affinity_of(pod), change.old, change.new
         if change.resource == "nodes" and new:
             before = old.labels if old else NO_LABELS

@@ -15,7 +15,7 @@ from kubeproof.conformance.systems.kubernetes.host.server import ReportingServer
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
 from kubeproof.impl.apiserver.settings import Settings
 from kubeproof.impl.client.times import timestamp
-from kubeproof.impl.release import MIXED, Release
+from kubeproof.impl.release import DEFAULT_RELEASE, Release
 
 BEGIN = 1_767_225_600.0
 """2026-01-01T00:00:00Z"""
@@ -29,7 +29,7 @@ BACKGROUND_KINDS = "leases", "events"
 class Cluster(Processes):
     """An API server and named processes. The clock advances only after all work that is due has been done."""
 
-    def __init__(self, seed: int = 0, release: Release = MIXED) -> None:
+    def __init__(self, seed: int = 0, release: Release = DEFAULT_RELEASE) -> None:
         self.now = BEGIN
         self.writes: MutableSequence[Write] = []
         """All writes, except those of `BACKGROUND_KINDS`."""

@@ -24,7 +24,7 @@ from kubeproof.impl.apiserver.registry.horizontal_pod_autoscaler import HORIZONT
 from kubeproof.impl.apiserver.releases.dropping import drop_disabled_fields
 from kubeproof.impl.apiserver.schema import NotDecodable, Type, decode, drop_gated_fields, repeated_keys, type_of
 from kubeproof.impl.apiserver.strategy import Kind, Object
-from kubeproof.impl.release import MIXED, Behaviour, Release
+from kubeproof.impl.release import DEFAULT_RELEASE, Behaviour, Release
 
 HOOK = "helm.sh/hook"
 HOOK_DELETION = "helm.sh/hook-delete-policy"
@@ -67,7 +67,7 @@ class Decoder:
     resources: Collection[str] = DECISIVE
     is_strict: bool = True
     """Whether an unknown field in a manifest is an error, as it is for `kubectl apply`. In a saved object it never is."""
-    release: Release = MIXED
+    release: Release = DEFAULT_RELEASE
     is_release_known: bool = False
     """Whether the user's cluster is known to have that release."""
     ignored: Counter[str] = field(default_factory=Counter)

@@ -33,7 +33,7 @@ from kubeproof.impl.apiserver.settings import Settings
 from kubeproof.impl.apiserver.watch import Watch
 from kubeproof.impl.client.requests import Object
 from kubeproof.impl.client.times import timestamp
-from kubeproof.impl.release import MIXED, Release
+from kubeproof.impl.release import DEFAULT_RELEASE, Release
 from kubeproof.impl.store import Options, Server, StoreError
 from kubeproof.impl.store.records import Event as StoreEvent
 from kubeproof.impl.store.records import EventType
@@ -178,7 +178,7 @@ class Api(Program):
     has_repeated: bool = False
     has_backup: bool = False
     cancels_watches: bool = True
-    release: Release = MIXED
+    release: Release = DEFAULT_RELEASE
 
     def initial(self) -> Stored:
         return Stored(seen=((),) * self.lagging)

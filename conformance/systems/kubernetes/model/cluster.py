@@ -15,7 +15,7 @@ from kubeproof.conformance.run.names import require_known
 from kubeproof.conformance.systems.kubernetes.model.api import Answers, Sent, View
 from kubeproof.conformance.systems.kubernetes.model.programs import Program
 from kubeproof.impl.controllers.fixes import KNOWN_FIXES, Fixes
-from kubeproof.impl.release import MIXED, Release
+from kubeproof.impl.release import DEFAULT_RELEASE, Release
 
 Switches = TypeVar("Switches")
 
@@ -56,7 +56,7 @@ class Cluster(NamedTuple):
 class Bugs:
     """The injected bugs and the enabled fixes of an exploration. `fixes` is a comma-separated list."""
 
-    def __init__(self, names: Iterable[str] = (), fixes: str = "", release: Release = MIXED) -> None:
+    def __init__(self, names: Iterable[str] = (), fixes: str = "", release: Release = DEFAULT_RELEASE) -> None:
         self.release = release
         """The release into which they are injected."""
         self._names = frozenset(names)

@@ -35,7 +35,7 @@ from kubeproof.impl.client.informer import News, after_a_break, at_the_start
 from kubeproof.impl.client.process import Requests
 from kubeproof.impl.client.requests import Resource
 from kubeproof.impl.client.workers import Workers, WorkersState
-from kubeproof.impl.release import MIXED, Release
+from kubeproof.impl.release import DEFAULT_RELEASE, Release
 
 SHORT_S = 1
 """A requeue delay below this many seconds may expire at any moment, even in a model without a clock."""
@@ -90,7 +90,7 @@ class Manager(Program):
     agent: str = "kube-controller-manager"
     outside: Outside = NOTHING
     kept_by: str = ""
-    release: Release = MIXED
+    release: Release = DEFAULT_RELEASE
 
     def initial(self) -> Managing:
         return Managing(None, outside=self.outside.initial())

@@ -32,7 +32,7 @@ from kubeproof.impl.cloud.bugs import KNOWN_BUGS as CLOUD_BUGS
 from kubeproof.impl.control_plane.bugs import RELEASED_NAMES
 from kubeproof.impl.controllers.bugs import KNOWN_BUGS as CONTROLLER_BUGS
 from kubeproof.impl.node.bugs import KNOWN_BUGS as NODE_BUGS
-from kubeproof.impl.release import MIXED, Release
+from kubeproof.impl.release import DEFAULT_RELEASE, Release
 from kubeproof.impl.scheduler.bugs import KNOWN_BUGS as SCHEDULER_BUGS
 from kubeproof.impl.scheduler.framework.bugs import KNOWN_BUGS as PLUGIN_BUGS
 
@@ -59,7 +59,7 @@ def model(
     bugs: Sequence[str] = (),
     fixes: str = "",
     without: str = "",
-    release: Release = MIXED,
+    release: Release = DEFAULT_RELEASE,
 ) -> Model:
     """Build the model of a cluster, with faults in addition to its own.
 

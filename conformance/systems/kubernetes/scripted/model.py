@@ -34,7 +34,7 @@ from kubeproof.conformance.systems.kubernetes.scripted.scripts import SCRIPTS
 from kubeproof.conformance.systems.kubernetes.scripted.watches import DELAY, DISCONNECT, EXPIRE
 from kubeproof.impl.controllers import all_controllers
 from kubeproof.impl.controllers import bugs as controller_bugs
-from kubeproof.impl.release import MIXED, Release
+from kubeproof.impl.release import DEFAULT_RELEASE, Release
 from kubeproof.impl.scheduler import bugs as scheduler_bugs
 
 FAULTS = "faults"
@@ -122,7 +122,7 @@ def model(
     late_calls: bool = False,
     fixed: bool = False,
     bugs: Sequence[str] = (),
-    release: Release = MIXED,
+    release: Release = DEFAULT_RELEASE,
 ) -> Model:
     """Build the model of a script. An execution has at most that many `faults`, of the kinds that are enabled.
 

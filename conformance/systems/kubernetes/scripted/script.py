@@ -26,7 +26,7 @@ from kubeproof.impl.apiserver.webhook_calls import Call, Result
 from kubeproof.impl.client.controller import Controller
 from kubeproof.impl.client.requests import Resource
 from kubeproof.impl.cloud import Cloud
-from kubeproof.impl.release import MIXED, Release
+from kubeproof.impl.release import DEFAULT_RELEASE, Release
 from kubeproof.impl.scheduler.bugs import AS_RELEASED
 from kubeproof.impl.scheduler.bugs import Bugs as SchedulerBugs
 from kubeproof.impl.scheduler.configuration import Configuration
@@ -140,7 +140,7 @@ class Script(NamedTuple):
     """What prevents these hazards in a real cluster, if that is known."""
     fixed: Script | None = None
     """The same script with processes that are better than the release, and keep these rules as well."""
-    release: Release = MIXED
+    release: Release = DEFAULT_RELEASE
     scheduler_bugs: SchedulerBugs = AS_RELEASED
 
     def as_released(self, hazards: Sequence[Rule], **processes: Any) -> Script:

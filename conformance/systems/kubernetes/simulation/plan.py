@@ -16,7 +16,7 @@ from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.impl.control_plane.bugs import NAMES
 from kubeproof.impl.control_plane.faults import FAULTS, LEFT_OUT
 from kubeproof.impl.control_plane.workloads import WORKLOADS
-from kubeproof.impl.release import MIXED, Release
+from kubeproof.impl.release import DEFAULT_RELEASE, MIXED, Release
 from kubeproof.impl.sim.world import SEED_MAX
 
 ALL = "all"
@@ -35,7 +35,7 @@ class Plan(NamedTuple):
     topology: str = "stacked"
     bugs: tuple[str, ...] = ()
     workload: tuple[str, ...] = ()
-    release: Release = MIXED
+    release: Release = DEFAULT_RELEASE
 
     def to_options(self) -> dict[str, Any]:
         """Return the plan as the options of a trace's header."""
@@ -78,5 +78,5 @@ def make_cluster_plan(
 
 
 def read_cluster_plan(options: Mapping[str, Any]) -> Plan:
-    """Return the plan in the header of a trace. Raises InvalidInput."""
-    return make_cluster_plan(**read_plan(Plan, options)._asdict())
+    """Return the plan in the header of a trace, which is of the mix unless it names a release. Raises InvalidInput."""
+    return make_cluster_plan(**read_plan(Plan, {"release": MIXED, **options})._asdict())

@@ -40,7 +40,7 @@ from kubeproof.impl.apiserver.storage import is_exact
 from kubeproof.impl.apiserver.watch import Event, Watch
 from kubeproof.impl.apiserver.webhook_calls import Webhooks
 from kubeproof.impl.client.times import timestamp
-from kubeproof.impl.release import MIXED, Release
+from kubeproof.impl.release import DEFAULT_RELEASE, Release
 
 JSON = "application/json"
 
@@ -90,7 +90,7 @@ class OpenWatch(NamedTuple):
 class ApiChecker(ComparingChecker):
     """Checks the responses in order. `events` counts the accepted lines."""
 
-    def __init__(self, authorization: Authorization = "AlwaysAllow", release: Release = MIXED) -> None:
+    def __init__(self, authorization: Authorization = "AlwaysAllow", release: Release = DEFAULT_RELEASE) -> None:
         super().__init__(SAME_ANSWERS, "the trace has no response")
         seconds = count(BEGIN + 1)
         self._clock: Callable[[], str] = lambda: timestamp(next(seconds))

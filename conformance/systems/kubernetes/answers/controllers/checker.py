@@ -45,7 +45,7 @@ from kubeproof.impl.client.process import Handle
 from kubeproof.impl.client.requests import NAMESPACES, create, get
 from kubeproof.impl.cloud import USER_AGENT, Cloud, cloud_controllers
 from kubeproof.impl.controllers import Options, controllers
-from kubeproof.impl.release import MIXED, Release
+from kubeproof.impl.release import DEFAULT_RELEASE, Release
 
 RECORDED_WITH = Options(
     node_monitor_period=0.5,
@@ -84,7 +84,7 @@ class Difference(Mismatch):
 class ControllersChecker(ComparingChecker):
     """Takes the steps in order. `events` counts those after which all is the same."""
 
-    def __init__(self, header: ControllersHeader, release: Release = MIXED) -> None:
+    def __init__(self, header: ControllersHeader, release: Release = DEFAULT_RELEASE) -> None:
         super().__init__(SAME_AT_REST, "no step has a converged object, a write, or a request to a listed kind")
         self._header = header
         self.release = release

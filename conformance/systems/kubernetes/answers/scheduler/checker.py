@@ -16,7 +16,7 @@ from kubeproof.conformance.systems.kubernetes.answers.scheduler.cluster import C
 from kubeproof.conformance.systems.kubernetes.answers.scheduler.decisions import decide
 from kubeproof.conformance.systems.kubernetes.answers.scheduler.recording import FIELDS, Case, SchedulerHeader, flatten_decision
 from kubeproof.conformance.systems.kubernetes.objects.fields import READ_ERRORS
-from kubeproof.impl.release import MIXED, Behaviour, Release
+from kubeproof.impl.release import DEFAULT_RELEASE, Behaviour, Release
 from kubeproof.impl.scheduler.framework import PodInfo
 from kubeproof.impl.scheduler.plugins import DEFAULT_PROFILE
 from kubeproof.impl.scheduler.plugins.node_declared_features import NodeDeclaredFeatures
@@ -29,7 +29,7 @@ SAME_DECISIONS = Agreement("same_decisions", "Every decision is one that the ref
 class DecisionChecker(ComparingChecker):
     """Checks the cases in order. `events` counts those that are accepted."""
 
-    def __init__(self, path: str, header: SchedulerHeader, release: Release = MIXED) -> None:
+    def __init__(self, path: str, header: SchedulerHeader, release: Release = DEFAULT_RELEASE) -> None:
         filters = [plugin.name for plugin in DEFAULT_PROFILE.filter]
         if not release.has(Behaviour.DECLARED_FEATURES_REQUIRED) and NodeDeclaredFeatures.name not in header.filters:
             filters.remove(NodeDeclaredFeatures.name)

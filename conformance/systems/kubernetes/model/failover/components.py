@@ -36,7 +36,7 @@ from kubeproof.impl.node.containers import Run
 from kubeproof.impl.node.images import Behaviour
 from kubeproof.impl.node.kubelet import heartbeats, pods_controller
 from kubeproof.impl.node.pods import cared_for
-from kubeproof.impl.release import MIXED, Release
+from kubeproof.impl.release import DEFAULT_RELEASE, Release
 from kubeproof.impl.scheduler.bugs import AS_RELEASED
 from kubeproof.impl.scheduler.configuration import Configuration
 from kubeproof.impl.scheduler.framework import PodInfo
@@ -108,7 +108,7 @@ class _Session(View):
     Node Leases are not stored. They are made up on demand: a reachable kubelet has always just renewed its own.
     """
 
-    def __init__(self, ask: Ask, node: str = "", release: Release = MIXED) -> None:
+    def __init__(self, ask: Ask, node: str = "", release: Release = DEFAULT_RELEASE) -> None:
         super().__init__(release)
         self._ask = ask
         self._node = node
@@ -175,7 +175,7 @@ def reconcile(
     release: Release, controller: Controller, bugs: Bugs, key: Hashable, ask: Ask, *, has_timeouts: bool = True
 ) -> SyncResult:
     """Let a controller of kube-controller-manager sync a key. Without timeouts it does so once, at the time of the clock."""
-    workers = Workers([controller], bugs)
+    workers = Workers([controller], bugs, release=release)
     session = _Session(ask, release=release)
     if not has_timeouts:
         session.now = next((clock.value["time"] for clock in ask(Select(CLOCKS, index_all, None))), NOW)
@@ -188,7 +188,7 @@ def reconcile(
 def monitor_nodes(release: Release, controller: Controller, ask: Ask) -> SyncResult:
     """Let the node lifecycle controller, which has known all nodes while they were healthy, watch them for a grace period."""
     session = _Session(ask, release=release)
-    workers = Workers([controller], Bugs(own_writes_not_awaited=True))
+    workers = Workers([controller], Bugs(own_writes_not_awaited=True), release=release)
     for node in session.all(NODES):
         healthy = node | {"spec": {}, "status": {"conditions": [{"type": "Ready", "status": "True"}]}}
         workers.view.put(NODES, Key("", node["metadata"]["name"]), healthy)

@@ -32,7 +32,7 @@ from kubeproof.impl.client.bugs import Bugs as ClientBugs
 from kubeproof.impl.client.requests import PODS, REPLICA_SETS
 from kubeproof.impl.controllers.bugs import Bugs as ControllerBugs
 from kubeproof.impl.controllers.replica_set import replica_set
-from kubeproof.impl.release import MIXED, Release
+from kubeproof.impl.release import Release
 from kubeproof.impl.scheduler.bugs import Bugs as SchedulerBugs
 
 POD = {
@@ -58,7 +58,7 @@ def model(
     symmetry: bool,
     every_order: bool,
     bugs: Sequence[str],
-    release: Release = MIXED,
+    release: Release,
 ) -> Model:
     """Build the model. Control-plane nodes suffer `fault` up to `faults` times, while users delete pods and scale.
 
@@ -72,7 +72,7 @@ def model(
         create_object(REPLICA_SETS, "web", spec=template),
     )
     programs: dict[str, Program] = {LEASES: Leases(2, pauses=fault == "pause")}
-    injected = Bugs(bugs)
+    injected = Bugs(bugs, release=release)
     controllers = (replica_set(injected.apply_to(ControllerBugs())),)
     manager = Manager(lambda _: controllers, injected.apply_to(ClientBugs()), lag=lag, is_normalized=True)
     scheduler = SchedulerProgram(

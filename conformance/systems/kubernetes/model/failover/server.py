@@ -28,7 +28,7 @@ from kubeproof.impl.apiserver.settings import Settings
 from kubeproof.impl.apiserver.webhook_calls import Webhooks
 from kubeproof.impl.client.requests import CRON_JOBS, Object, collection_of
 from kubeproof.impl.client.times import timestamp
-from kubeproof.impl.release import MIXED, Release
+from kubeproof.impl.release import DEFAULT_RELEASE, Release
 from kubeproof.impl.store.records import Event, EventType
 from kubeproof.impl.store.requests import DeleteRangeRequest, PutRequest
 
@@ -86,7 +86,7 @@ def _to_stored(value: Object) -> Object:
 class Api(Alone):
     """Serves requests about single objects. The entry points are `serve` and `evict`, which are memoized."""
 
-    def __init__(self, bugs: Bugs, *, has_scalings: bool, release: Release = MIXED) -> None:
+    def __init__(self, bugs: Bugs, *, has_scalings: bool, release: Release = DEFAULT_RELEASE) -> None:
         self._has_scalings = has_scalings
         self._events: list[Event] = []
         super().__init__(lambda: timestamp(NOW), Random(0), bugs=bugs, settings=Settings(release=release))

@@ -43,7 +43,7 @@ from kubeproof.conformance.systems.kubernetes.model.failover.workloads import (
 from kubeproof.conformance.systems.kubernetes.model.programs import LAG
 from kubeproof.impl.client.bugs import Bugs as ClientBugs
 from kubeproof.impl.controllers.fixes import KNOWN_FIXES
-from kubeproof.impl.release import MIXED, Release
+from kubeproof.impl.release import DEFAULT_RELEASE, MIXED, Release
 from kubeproof.impl.scheduler.bugs import AS_RELEASED
 from kubeproof.impl.scheduler.bugs import KNOWN_BUGS as SCHEDULER_BUGS
 
@@ -157,7 +157,7 @@ def model(
     outages: int = 0,
     fixes: str = "",
     when_scaled: str = DELETE,
-    release: Release = MIXED,
+    release: Release = DEFAULT_RELEASE,
     feature_gates: str = "",
     given: Mapping[str, Any] | None = None,
     invariants: Mapping[str, Any] | None = None,
