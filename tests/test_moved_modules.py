@@ -16,7 +16,8 @@ from kubeproof._moved import MOVED, RENAMED
 from kubeproof.conformance import systems
 from kubeproof.impl import election, raft, store
 
-ELSEWHERE = {old: new for old, new in MOVED.items() if not new.startswith(f"{old}.")}
+SPLIT = "conformance.systems.kubernetes.manifests"
+ELSEWHERE = {old: new for old, new in MOVED.items() if not new.startswith(f"{old}.") and old != SPLIT}
 
 
 @pytest.fixture(autouse=True)
@@ -57,6 +58,12 @@ import kubeproof.conformance.commands.failover.options
 print(kubeproof.conformance.commands.failover.options.DEFAULTS.seeds)
 """
     assert run(program) == "3\n"
+
+
+def test_a_folder_of_which_a_part_has_stayed():
+    for name in "checking", "search", "search.search", "fields.releases":
+        assert import_module(f"kubeproof.{SPLIT}.{name}") is import_module(f"kubeproof.conformance.manifests.{name}")
+    assert import_module(f"kubeproof.{SPLIT}.releases").__name__ == f"kubeproof.{SPLIT}.releases"
 
 
 def test_a_module_that_has_moved_twice():
